@@ -60,7 +60,10 @@ const RolesReply = listOf(z.looseObject({ roleid: text, privs: z.string().defaul
 const UsersReply = listOf(
   z.looseObject({
     userid: text,
-    tokens: listOf(z.looseObject({ tokenid: text, privsep: flag.default(true) })).default([]),
+    tokens: z.preprocess(
+      (value) => value ?? [],
+      listOf(z.looseObject({ tokenid: text, privsep: flag.default(true) })),
+    ),
   }),
 );
 export const AclReply = listOf(

@@ -84,6 +84,7 @@ export const UsersReply = listOf(
     userid: z.string(),
     tokens: z
       .array(z.looseObject({ tokenid: z.string(), expire: seconds.default(0), privsep: flag.default(true) }))
-      .default([]),
+      .nullish()
+      .transform((tokens) => tokens ?? []),
   }),
 );
