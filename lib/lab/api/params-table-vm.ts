@@ -43,6 +43,9 @@ export const VM_PARAMETERS: Readonly<Record<string, string>> = {
   [`GET ${VM}/config`]: `current:bool snapshot:pve-configid<40 ${WHICH}`,
   [`PUT ${VM}/config`]: CHANGE,
   [`POST ${VM}/config`]: `${CHANGE} background_delay:int(1,30) import-working-storage:pve-storage-id`,
+  [`POST ${VM}/migrate`]: `
+    bwlimit:int(0,) force:bool migration_network:CIDR migration_type:enum(secure|insecure) online:bool
+    target!:pve-node targetstorage:storage-pair-list with-conntrack-state:bool with-local-disks:bool ${WHICH}`,
   [`GET ${VM}/pending`]: WHICH,
   [`GET ${VM}/snapshot`]: WHICH,
   [`GET ${VM}/status/current`]: WHICH,

@@ -50,6 +50,9 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
     startup:pve-startup-order swap:int(0,) tags:pve-tag-list template:bool
     timezone:pve-ct-timezone tty:int(0,6) unprivileged:bool unused[n]:props
     vmid!:int(100,999999999)`,
+  'POST /nodes/{node}/lxc/{vmid}/migrate': `
+    bwlimit:num(0,) node!:pve-node online:bool restart:bool target!:pve-node
+    target-storage:storage-pair-list timeout:int vmid!:int(100,999999999)`,
   'GET /nodes/{node}/lxc/{vmid}/status/current': 'node!:pve-node vmid!:int(100,999999999)',
   'POST /nodes/{node}/lxc/{vmid}/status/start':
     'debug:bool node!:pve-node skiplock:bool vmid!:int(100,999999999)',

@@ -12,6 +12,7 @@ import { haRoutes } from './ha.ts';
 import { haRuleRoutes } from './ha-rules.ts';
 import { inspectRoutes } from './inspect.ts';
 import { lxcRoutes } from './lxc.ts';
+import { migrateRoutes } from './migrate.ts';
 import { networkRoutes } from './network.ts';
 import { nodeRoutes } from './node.ts';
 import { qemuRoutes } from './qemu.ts';
@@ -27,6 +28,7 @@ const ROUTES: readonly (Route & { method: string; segments: readonly string[] })
   ...networkRoutes,
   ...lxcRoutes,
   ...qemuRoutes,
+  ...migrateRoutes,
   ...agentRoutes,
   ...vzdumpRoutes,
   ...storageRoutes,

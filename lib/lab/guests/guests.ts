@@ -125,6 +125,13 @@ export class Guests {
     this.#announce(this.copy(node, vmid));
   }
 
+  /** Adds or replaces a copy as it is given, for a guest that does not boot, such as a migrated VM. */
+  put(copy: Copy): void {
+    this.#world.statd.note();
+    this.#copies.set(`${copy.node}/${copy.vmid}`, copy);
+    this.changed();
+  }
+
   /** Stops VMs that have no room for their writes, until somebody resumes them (`werror=enospc`, QEMU's source). */
   stall(): void {
     const { storages } = this.#world;

@@ -180,7 +180,7 @@ export class Rules {
     for (const { text } of this.twoExpected ? [] : violations) this.#break(`1: ${text}`);
     const there = new Set(this.#labs.containers().map(placeOf));
     for (const one of [...this.#originals, ...this.#everRan])
-      if (!there.has(one) && !this.#aside(one) && !this.#cleaned.has(one) && !this.#movedByHa(one))
+      if (!there.has(one) && !this.#aside(one) && !this.#cleaned.has(one) && !this.#movedByProxmox(one))
         this.#break(`2: ${one} is gone`);
     const backups = new Set(this.#labs.backups().map((b) => b.volid));
     for (const volid of this.#backups) if (!backups.has(volid)) this.#break(`2: backup ${volid} is gone`);
@@ -268,12 +268,14 @@ export class Rules {
     );
   }
 
-  /** Whether Proxmox's own HA manager has moved the guest. */
-  #movedByHa(one: string): boolean {
+  /** Whether a migration or Proxmox's own HA manager has moved the guest. */
+  #movedByProxmox(one: string): boolean {
     const [, vmid = '', node = ''] = /^guest (\d+) on (\S+)$/.exec(one) ?? [];
     return this.#labs
       .of(node)
-      .events.some(({ text }) => new RegExp(`^HA: (ct|vm):${vmid} moved from ${node} `).test(text));
+      .events.some(({ text }) =>
+        new RegExp(`^HA: (ct|vm):${vmid} moved from ${node} |^${node}: (CT|VM) ${vmid} migrated `).test(text),
+      );
   }
 
   #break(text: string): void {

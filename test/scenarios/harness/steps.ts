@@ -23,6 +23,7 @@ import {
   verify,
 } from './cluster-steps.ts';
 import { expectation } from './expect.ts';
+import { migrate, migrationOf } from './migration.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
 import type { Answer } from './prober.ts';
 import type { Stage } from './stage.ts';
@@ -96,6 +97,8 @@ const sentences: readonly Sentence[] = [
     shown: true,
   },
   { pattern: /^crash (\d+(?:@\S+)?)$/, act: crash },
+  { pattern: /^migrate (\d+) to (\S+)( &)?$/, act: migrate },
+  { pattern: /^migration of (\S+) to (\S+)$/, act: migrationOf },
   { pattern: /^crash of (\S+)$/, act: crashOf },
   { pattern: /^hang VM (\d+)$/, act: (s, vmid) => s.lab.hangVm(Number(vmid)) },
   {
