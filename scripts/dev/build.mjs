@@ -1,6 +1,5 @@
 // Bundles the command line into dist/: one small entry and one chunk per command, loaded only when that command
-// runs (cron pays the start-up every minute). `npm ci` runs it through the `postprepare` script:
-// npm would warn whoever installs the package of a `prepare`.
+// runs (cron pays the start-up every minute). `npm ci` runs it through prepare.mjs.
 import { build, transform } from 'esbuild';
 import { createHash } from 'node:crypto';
 import { spawnSync } from 'node:child_process';

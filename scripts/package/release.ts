@@ -16,6 +16,8 @@ const shown = $({ stdio: 'inherit' });
 async function build(version: string, out: string, context: string): Promise<void> {
   // The caches fit only the Node that made them.
   await $`rm -f dist/*.cache`;
+  // As `prepack` does, but without building again.
+  await $`npm pkg delete scripts.prepare`;
   await $`npm pack --ignore-scripts --silent --pack-destination ${out}`;
   const made = await $`${process.execPath} scripts/dev/run.mjs scripts/package/deb.ts ${out}`;
   await $`cp ${made.stdout.trim()} scripts/package/Containerfile scripts/package/minutely.sh ${context}`;

@@ -107,11 +107,11 @@ test(
     const assets = join(folder, 'new');
     offers(assets, version);
     assert.match(readFileSync(asked, 'utf8'), new RegExp(`^gh release create v${version} --verify-tag`, 'm'));
-    assert.ok(
-      !execFileSync('tar', ['-tzf', join(assets, `proxwarden-${version}.tgz`)], {
-        encoding: 'utf8',
-      }).includes('.cache'),
-    );
+    const tarball = join(assets, `proxwarden-${version}.tgz`);
+    assert.ok(!execFileSync('tar', ['-tzf', tarball], { encoding: 'utf8' }).includes('.cache'));
+    // npm warns about install scripts at every installation.
+    const manifest = execFileSync('tar', ['-xOzf', tarball, 'package/package.json'], { encoding: 'utf8' });
+    assert.doesNotMatch(manifest, /"(preinstall|install|postinstall|prepare)":/);
 
     const early = `${version}-rc.1`;
     const again = await release(`v${early}`, 'again', { built: early, RELEASED: 'yes' });

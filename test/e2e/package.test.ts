@@ -57,10 +57,6 @@ describe('the installed package', () => {
   });
 
   test('anywhere, the lab works by what it says, without any other file of ProxWarden', async () => {
-    const scripts = /"(preinstall|install|postinstall|prepare)":/.exec(
-      readFileSync(join(installed.root, 'package.json'), 'utf8'),
-    );
-    assert.equal(scripts, null, 'npm warns of scripts that the package does not have');
     const cwd = join(installed.folder, 'anywhere');
     mkdirSync(cwd);
     const type = (words: string[], env: Readonly<Record<string, string>> = {}): Promise<Ran> =>
