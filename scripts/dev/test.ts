@@ -1,7 +1,7 @@
 /**
  * Bundles every test file (shared chunks, source maps) and runs them with Node's own test runner. Their output and files are
- * searched for secrets, and they stay on loopback (preload/). `npm test` runs all but REST, which `npm test -- --rest` runs (CI
- * does both); `npm test -- inventory decide` runs all files whose path contains one of the words.
+ * searched for secrets, and they stay on loopback (preload/). `npm test` runs all files but REST, `--rest` runs those, and
+ * `--fast` leaves out SLOW as well. `npm test -- inventory decide` runs all files whose path contains one of the words.
  */
 import { build } from 'esbuild';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,27 +15,26 @@ function walk(dir: string): string[] {
 }
 const words = process.argv.slice(2).filter((a) => !a.startsWith('-'));
 const rest = process.argv.includes('--rest');
-const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--rest');
+const fast = process.argv.includes('--fast');
+const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--rest' && a !== '--fast');
 /**
- * `npm test` has two minutes on two cores, so it leaves these out: tests with many random cases of something that others show
- * with one, tests with the machine's own programs (sshd, cron, fence agents, a browser), the commands as processes, the lab
- * against its recordings, and the longest of those whose subject a scenario also plays.
+ * Files that test nothing without an extra program: sshd, curl, a browser, dpkg, network namespaces, or npm's cache. In the other
+ * files, the few tests that need such a program skip where it is missing.
  */
-const REST = [
-  /^test\/(ci|contract|fuzz|random|waits)\//,
+const REST =
+  /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|newcomer-installs)|tell\/report\/page)\./;
+/** Left out by `--fast`, which also plays only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
+const SLOW = [
+  /^test\/(ci|contract|fuzz|random|real|waits)\//,
   /^test\/e2e\/(?!cli\.)/,
   /^test\/(doctor\/(audit|faults|truth)|scenarios\/(batch|clusters|lost|overlap|own-time|rehearse|removal|runners|standby-runners|two-copies|typed)|state\/(crowd|cut))\./,
-  /^test\/(act\/(ask-copy|backups|broken-disk|failover|fence-agent|guard|pct|reconcile|root-shell)|cli\/init[\w-]*|security\/install|tell\/report\/page|docs\/(runbook|commands))\./,
+  /^test\/(act\/(backups|broken-disk|failover|fence-agent|guard|pct|reconcile)|cli\/init[\w-]*|security\/install|docs\/(runbook|commands))\./,
 ];
-/** Tests that run partly in each (PROXWARDEN_TESTS): scenarios, and the points at which a process is killed. */
-const BOTH = /^test\/(scenarios\/scenarios|faults\/kill)\./;
-const files = walk('test')
-  .filter((f) =>
-    words.length === 0
-      ? BOTH.test(f) || REST.some((one) => one.test(f)) === rest
-      : words.some((w) => f.includes(w)),
-  )
-  .toSorted();
+function isSelected(file: string): boolean {
+  if (words.length > 0) return words.some((word) => file.includes(word));
+  return REST.test(file) === rest && !(fast && SLOW.some((pattern) => pattern.test(file)));
+}
+const files = walk('test').filter(isSelected).toSorted();
 if (files.length === 0) {
   console.error(`no test file matches ${words.join(' ')}`);
   process.exit(2);
@@ -130,7 +129,7 @@ async function run(): Promise<number> {
     PROXWARDEN_BEYOND: beyond,
     // The process of each test file inherits this, and so do the processes that the tests start.
     NODE_OPTIONS: `--require ${JSON.stringify(preload)}`,
-    PROXWARDEN_TESTS: words.length > 0 ? 'all' : rest ? 'rest' : 'first',
+    PROXWARDEN_TESTS: fast ? 'fast' : 'all',
   };
   const how = ['--enable-source-maps', '--test', '--test-concurrency=4', ...flags];
   return node([...how, ...entries()], env);

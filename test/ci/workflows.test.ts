@@ -22,7 +22,6 @@ import { fakeGitHub } from './github.ts';
 import { readWorkflow, runWorkflow, type JobRan, type Situation } from './workflow.ts';
 
 const FOLDER = join('.github', 'workflows');
-const skip = process.env['SOAK'] === undefined && 'it takes some seconds of a processor: npm run soak';
 const NAMES = readdirSync(FOLDER).map((name) => name.replace(/\.yml$/, ''));
 
 test('the workflows are valid, pinned by SHA, and have no more rights than they need', async () => {
@@ -177,7 +176,7 @@ test('an inventory in a repository of its own, with the tool from its package', 
     },
   );
 
-  await t.test('inventory: the comment of before says that it is not valid any more', { skip }, async () => {
+  await t.test('inventory: the comment of before says that it is not valid any more', async () => {
     const broken = await pull(
       7,
       'me/inventory',
@@ -281,28 +280,21 @@ test('an inventory in a repository of its own, with the tool from its package', 
     assert.deepEqual(changed, ['+    home: pve3']);
   });
 
-  await t.test(
-    'drift: an issue where no pull request may be opened; closed when it is merged',
-    { skip },
-    async () => {
-      // The repository doesn't let jobs open pull requests.
-      for (const one of github.things) one.state = 'closed';
-      github.pullsAllowed = false;
-      const branch = git(work, 'rev-parse', 'origin/proxwarden/drift');
-      assert.equal((await job('drift')).code, 0);
-      assert.deepEqual(github.writes.splice(0), ['POST /pulls', 'POST /issues']);
-      git(work, 'fetch', '--quiet', 'origin');
-      const same = git(work, 'rev-parse', 'origin/proxwarden/drift');
-      assert.equal(same, branch, 'the same again is not pushed again');
+  await t.test('drift: an issue where no pull request may be opened; closed when it is merged', async () => {
+    // The repository doesn't let jobs open pull requests.
+    for (const one of github.things) one.state = 'closed';
+    github.pullsAllowed = false;
+    const branch = git(work, 'rev-parse', 'origin/proxwarden/drift');
+    assert.equal((await job('drift')).code, 0);
+    assert.deepEqual(github.writes.splice(0), ['POST /pulls', 'POST /issues']);
+    git(work, 'fetch', '--quiet', 'origin');
+    const same = git(work, 'rev-parse', 'origin/proxwarden/drift');
+    assert.equal(same, branch, 'the same again is not pushed again');
 
-      git(work, 'push', '--quiet', 'origin', 'origin/proxwarden/drift:main');
-      const merged = await job('drift');
-      assert.equal(merged.code, 0, says(merged));
-      const issue = github.things.find(({ kind }) => kind === 'issue');
-      assert.deepEqual(
-        [github.writes.splice(0), issue?.state],
-        [[`PATCH /issues/${issue?.number}`], 'closed'],
-      );
-    },
-  );
+    git(work, 'push', '--quiet', 'origin', 'origin/proxwarden/drift:main');
+    const merged = await job('drift');
+    assert.equal(merged.code, 0, says(merged));
+    const issue = github.things.find(({ kind }) => kind === 'issue');
+    assert.deepEqual([github.writes.splice(0), issue?.state], [[`PATCH /issues/${issue?.number}`], 'closed']);
+  });
 });

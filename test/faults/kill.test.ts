@@ -3,8 +3,8 @@
  * next runs bring the world to the end of an undisturbed story, or to that of one without the command. The points are those
  * that the undisturbed process reaches: around every write, every request and every hook.
  *
- * `npm test` takes those points of the first story that are around changes in the cluster or hooks; `npm run test:rest` takes its
- * writes, and a few points of other stories. SOAK=1 takes all, and repeats them with another event before the next run;
+ * `npm test` takes every point of the first story at which something has changed, and a few points of other stories;
+ * `npm run test:fast` only its requests and hooks. SOAK=1 takes all, and repeats them with another event before the next run;
  * KILL_PART=2/8 takes the second eighth; KILL_STORY=word only the stories with that word.
  */
 import assert from 'node:assert/strict';
@@ -27,7 +27,7 @@ const [PART = 1, PARTS = 1] = (process.env['KILL_PART'] ?? '1/1').split('/').map
 const WORD = process.env['KILL_STORY'] ?? '';
 const SEED = Number(process.env['KILL_SEED'] ?? '20261122');
 
-const PART_OF_TESTS = process.env['PROXWARDEN_TESTS'] ?? 'all';
+const FAST = process.env['PROXWARDEN_TESTS'] === 'fast';
 /** How many of the other stories `npm test` plays, and how many points of each. */
 const STORIES_DRAWN = 3;
 const POINTS_DRAWN = 2;
@@ -69,14 +69,15 @@ function chosen(): { index: number; name: string; choose: (points: readonly Poin
     }));
   const [first, ...others] = named;
   assert.ok(first !== undefined);
-  const isFirst = ({ kind }: Point): boolean => kind !== 'write';
-  if (PART_OF_TESTS === 'first')
-    return [{ ...first, choose: (points) => points.filter(hasChanged).filter(isFirst) }];
+  if (FAST)
+    return [
+      { ...first, choose: (points) => points.filter(hasChanged).filter(({ kind }) => kind !== 'write') },
+    ];
   return [
     {
       ...first,
       choose: (points) => [
-        ...points.filter(hasChanged).filter((point) => PART_OF_TESTS === 'all' || !isFirst(point)),
+        ...points.filter(hasChanged),
         ...draw(
           points.filter((point) => !hasChanged(point)),
           FIRST_DRAWN,

@@ -74,9 +74,8 @@ function atOnce(tasks: readonly Task[]): number {
 }
 
 // The folders `batch`, `batch-over-runs` and `fleet` play the same in less time.
-const skip = process.env['SOAK'] === undefined && 'it takes 40 s of a processor: npm run soak';
 
-test('40 containers, room for 25: by priority, within the limits, the rest named', { skip }, async (t) => {
+test('40 containers, room for 25: by priority, within the limits, the rest named', async (t) => {
   const world = WorldFile.parse(parse(read('world.yaml')));
   const slow = { ...world, containers: world.containers.map((c) => ({ ...c, diskMiB: 3000 })) };
   const limits = `failoversPerHour: 100, restoresPerNode: ${PER_NODE}, restoresPerStorage: ${PER_STORAGE}`;

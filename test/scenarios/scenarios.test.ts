@@ -28,10 +28,7 @@ function tell(): void {
     .map((entry) => entry.name)
     .filter((name) => only === undefined || only.some((word) => name.includes(word)))
     .toSorted();
-  // `npm test` plays one scenario for each number of the regression list, `npm run test:rest` the others.
-  const part = process.env['PROXWARDEN_TESTS'] ?? 'all';
-  const first = onePerNumber(names);
-  const played = names.filter((name) => part === 'all' || (part === 'first') === first.has(name));
+  const played = process.env['PROXWARDEN_TESTS'] === 'fast' ? [...onePerNumber(names)] : names;
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
 
