@@ -30,14 +30,15 @@ export class Checker {
     this.#core = core;
   }
 
+  /** The running copies that have a network link. */
+  get connected(): CheckedCopy[] {
+    return [...this.#copies.values()].flat().filter(({ isolated }) => !isolated);
+  }
+
   /** Checks all running copies of a lab. Call it after every change. */
   check(lab: object, running: readonly CheckedCopy[]): void {
     this.#copies.set(lab, running);
-    const copies = [...this.#copies.values()].flat();
-    const groups = groupBy(
-      copies.filter(({ isolated }) => !isolated),
-      ({ identity }) => identity,
-    );
+    const groups = groupBy(this.connected, ({ identity }) => identity);
     const overlaps = new Set<string>();
     for (const [identity, group] of groups) {
       if (group.length < 2) continue;

@@ -5,6 +5,7 @@ import type { Nodes } from './cluster/nodes.ts';
 import { pct, type PctEnd } from './guests/pct.ts';
 import { shutdownNode } from './cluster/power.ts';
 import { carryOutOrder, type QuickOrder, type QuickResult } from './guests/shell.ts';
+import type { ServiceSpec } from './spec.ts';
 import { attachedTo, statusOf } from './status.ts';
 import type { Storages } from './storage/storage.ts';
 import type { Task } from './tasks.ts';
@@ -202,6 +203,14 @@ export class Lab implements LabControl {
   /** The QEMU of a VM stops answering. */
   hangVm(vmid: number): void {
     this.#world.guests.hang(this.#ownerOf(vmid), vmid);
+  }
+
+  /** Writes services to the disk of a running copy. Its later backups contain them. */
+  install(node: string, vmid: number, services: readonly ServiceSpec[]): void {
+    const disk = this.#world.guests.copy(node, vmid)?.disk;
+    if (disk == null) throw new Error(`guest ${vmid} is not running on ${node}`);
+    disk.content = { ...disk.content, services };
+    this.#world.core.changed();
   }
 
   /** Everything besides the config that names a guest by its vmid. */

@@ -26,7 +26,7 @@ export interface Disk {
   readonly vmid: number;
   readonly sizeMiB: number;
   readonly ctime: number;
-  readonly content: DiskContent;
+  content: DiskContent;
 }
 
 export interface Archive {

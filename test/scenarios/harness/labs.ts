@@ -28,11 +28,17 @@ export class Labs implements Shared {
       clock,
       network,
       hex,
-    }: { clock: VirtualClock; network: Network; hex: (seed: number) => (bytes: number) => string },
+      specOf = worldOf,
+    }: {
+      clock: VirtualClock;
+      network: Network;
+      hex: (seed: number) => (bytes: number) => string;
+      specOf?: typeof worldOf;
+    },
   ) {
     const lab = (file: ClusterFile, net: number): StagedLab =>
       new StagedLab(
-        { clock, world: worldOf(file, net), randomHex: hex(1 + net), shelves: this.#shelves },
+        { clock, world: specOf(file, net), randomHex: hex(1 + net), shelves: this.#shelves },
         network,
         this,
         twoSupplies,

@@ -1,0 +1,185 @@
+/** The cluster as its administrator controls it: power, cables, the API and a shell as root. */
+import { readFileSync } from 'node:fs';
+import { request } from 'undici';
+import * as z from 'zod';
+import { withDeadline } from '../../lib/clock.ts';
+import type { Driver, InLab } from './driver.ts';
+import { until } from './wait.ts';
+
+export type Params = Readonly<Record<string, string | number>>;
+type Method = 'GET' | 'POST' | 'PUT' | 'DELETE';
+
+const REQUEST_MS = 40_000;
+/** A ticket is valid for two hours. */
+const TICKET_MS = 3_600_000;
+
+const Reply = z.object({ data: z.unknown() });
+const Login = z.object({ ticket: z.string(), CSRFPreventionToken: z.string() });
+const Task = z.object({ upid: z.string(), type: z.string(), id: z.string().nullish() });
+const TaskStatus = z.object({ status: z.string(), exitstatus: z.string().optional() });
+const Member = z.object({ type: z.string(), quorate: z.coerce.number().optional() });
+const Resource = z.object({
+  type: z.string(),
+  node: z.string().default(''),
+  status: z.string().optional(),
+  storage: z.string().optional(),
+});
+const ListedGuest = z.object({
+  vmid: z.number(),
+  type: z.string(),
+  node: z.string(),
+  name: z.string().optional(),
+  status: z.string().optional(),
+});
+export type ListedGuest = z.infer<typeof ListedGuest>;
+
+export class Cluster {
+  readonly #driver: Driver;
+  readonly #crashed = new Set<string>();
+  #login: { readonly at: number; readonly headers: Record<string, string> } | null = null;
+
+  constructor(driver: Driver) {
+    this.#driver = driver;
+  }
+
+  /** The node fails at once. Its plug stays on. */
+  async crash(node: string): Promise<void> {
+    this.#crashed.add(node);
+    await this.#driver.devices.power(node, 'off');
+  }
+
+  /** Switches the node's plug off. */
+  powerOff(node: string): Promise<void> {
+    return this.#driver.devices.switchPlug(node, 'off');
+  }
+
+  /** Switches the plug on and starts the node. Does not wait for it to boot. */
+  powerOn(node: string): Promise<void> {
+    this.#crashed.delete(node);
+    return this.#driver.devices.switchPlug(node, 'on');
+  }
+
+  plug(node: string): 'on' | 'off' {
+    return this.#driver.devices.plug(node);
+  }
+
+  /** Pulls the node's network cable. Its guests keep running. */
+  disconnect(node: string): Promise<void> {
+    this.#driver.observer.setDisconnected(node, true);
+    return this.#driver.network(node, 'disconnect');
+  }
+
+  async connect(node: string): Promise<void> {
+    await this.#driver.network(node, 'connect');
+    this.#driver.observer.setDisconnected(node, false);
+  }
+
+  /** Runs a shell command as root and returns its output. Rejects if it fails. `inLab` has the same effect in the lab. */
+  root(node: string, command: string, inLab: InLab): Promise<string> {
+    this.#driver.log(`root@${node}# ${command}`);
+    return this.#driver.root(node, command, inLab);
+  }
+
+  /** Reads from the API as root, through `via`, or else the node in the path, or else a node that is up. */
+  async get<T>(path: string, schema: z.ZodType<T>, via?: string): Promise<T> {
+    return schema.parse(await this.#call('GET', path, {}, via));
+  }
+
+  /** Writes to the API as root. If that starts a task, waits for it and rejects if it fails. */
+  async call(method: Exclude<Method, 'GET'>, path: string, params: Params = {}): Promise<void> {
+    const upid = await this.begin(method, path, params);
+    if (typeof upid !== 'string' || !upid.startsWith('UPID:')) return;
+    const status = `/nodes/${upid.split(':')[1] ?? ''}/tasks/${encodeURIComponent(upid)}/status`;
+    const end = await until(this.#driver, `${upid} ends`, async () => {
+      return (await this.get(status, TaskStatus)).exitstatus;
+    });
+    if (!/^(OK|WARNINGS)/.test(end)) throw new Error(`${method} ${path}: ${end}`);
+  }
+
+  /** Like `call`, but returns the reply (such as a task ID) at once. */
+  begin(method: Exclude<Method, 'GET'>, path: string, params: Params = {}): Promise<unknown> {
+    this.#driver.log(`root: ${method} ${path} ${JSON.stringify(params)}`);
+    return this.#call(method, path, params);
+  }
+
+  guests(via?: string): Promise<ListedGuest[]> {
+    return this.get('/cluster/resources?type=vm', z.array(ListedGuest), via);
+  }
+
+  /** The config of a container. */
+  config({ node, vmid }: { readonly node: string; readonly vmid: number }): Promise<Record<string, unknown>> {
+    return this.get(`/nodes/${node}/lxc/${vmid}/config`, z.record(z.string(), z.unknown()));
+  }
+
+  /** Waits until a task of this type (`vzrestore`, `vzdump`, `startall` …) is running on the node, and returns its ID. */
+  untilTask(node: string, type: string, vmid?: number): Promise<string> {
+    const find = async (): Promise<string | undefined> => {
+      const tasks = await this.get(`/nodes/${node}/tasks?source=active`, z.array(Task));
+      return tasks.find((task) => task.type === type && (vmid === undefined || task.id === `${vmid}`))?.upid;
+    };
+    return until(this.#driver, `${type} runs on ${node}`, find, { everySeconds: 0.1 });
+  }
+
+  /** Waits until these nodes (default: all) have quorum, see each other and the backups, and have started their guests. */
+  async untilOnline(...named: string[]): Promise<void> {
+    const { nodes, storage } = this.#driver.site;
+    const names = named.length > 0 ? named : nodes.map(({ name }) => name);
+    const isReady = async (via: string): Promise<boolean> => {
+      const members = await this.get('/cluster/status', z.array(Member), via);
+      const resources = await this.get('/cluster/resources', z.array(Resource), via);
+      const tasks = await this.get(`/nodes/${via}/tasks?source=active`, z.array(Task));
+      const sees = (node: string): boolean =>
+        resources.some((one) => one.node === node && one.type === 'node' && one.status === 'online') &&
+        resources.some(
+          (one) => one.node === node && one.storage === storage.backup && one.status === 'available',
+        );
+      if (!members.some(({ quorate }) => quorate === 1) || !names.every(sees)) return false;
+      await this.#driver.root(via, 'systemctl is-active pve-guests', () => undefined);
+      return tasks.every(({ type }) => type !== 'startall');
+    };
+    for (const name of names)
+      await until(this.#driver, `${name} is online`, () => isReady(name), { seconds: 420, everySeconds: 2 });
+  }
+
+  #isUp(node: string): boolean {
+    const { observer } = this.#driver;
+    return this.plug(node) === 'on' && !this.#crashed.has(node) && !observer.isDisconnected(node);
+  }
+
+  async #call(method: Method, path: string, params: Params, via?: string): Promise<unknown> {
+    const { site, clock } = this.#driver;
+    const wanted = via ?? /^\/nodes\/([^/]+)\//.exec(path)?.[1];
+    const node = site.nodes.find(({ name }) => (wanted === undefined ? this.#isUp(name) : name === wanted));
+    if (node === undefined) throw new Error(`${method} ${path}: no node to ask`);
+    const api = `https://${node.address}:8006/api2/json`;
+    if (this.#login === null || clock.now() - this.#login.at > TICKET_MS) {
+      const password = readFileSync(site.passwordFile, 'utf8').replace(/\n$/, '');
+      const reply = await this.#send('POST', `${api}/access/ticket`, { username: 'root@pam', password }, {});
+      const { ticket, CSRFPreventionToken } = Login.parse(reply);
+      const headers = { cookie: `PVEAuthCookie=${ticket}`, csrfpreventiontoken: CSRFPreventionToken };
+      this.#login = { at: clock.now(), headers };
+    }
+    return this.#send(method, `${api}${path}`, params, this.#login.headers);
+  }
+
+  #send(method: Method, url: string, params: Params, headers: Record<string, string>): Promise<unknown> {
+    const { clock, dispatcher } = this.#driver;
+    const form = new URLSearchParams(
+      Object.entries(params).map(([key, value]): [string, string] => [key, `${value}`]),
+    );
+    const hasBody = method === 'POST' || method === 'PUT';
+    return withDeadline(clock, REQUEST_MS, undefined, async (signal) => {
+      const response = await request(hasBody || form.size === 0 ? url : `${url}?${form.toString()}`, {
+        dispatcher,
+        method,
+        signal,
+        headers: hasBody ? { ...headers, 'content-type': 'application/x-www-form-urlencoded' } : headers,
+        body: hasBody ? form.toString() : null,
+      });
+      const text = await response.body.text();
+      if (response.statusCode !== 200)
+        throw new Error(`${method} ${url}: ${response.statusCode} ${response.statusText} ${text}`);
+      return Reply.parse(JSON.parse(text)).data;
+    });
+  }
+}

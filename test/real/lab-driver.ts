@@ -1,0 +1,226 @@
+/** Runs sequences against a fresh lab on the virtual clock. ProxWarden runs in this process, as it does in scenarios. */
+import { setMaxListeners } from 'node:events';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Asker } from '../../lib/cli/ask.ts';
+import { labDispatcher } from '../../lib/lab/dispatcher.ts';
+import type { WorldSpec } from '../../lib/lab/spec.ts';
+import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
+import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
+import { watchFiles } from '../scenarios/harness/files.ts';
+import { countingHex } from '../scenarios/harness/hex.ts';
+import { Labs } from '../scenarios/harness/labs.ts';
+import { runtimeOf, type Surroundings } from '../scenarios/harness/machine.ts';
+import type { Network } from '../scenarios/harness/prober.ts';
+import { here } from '../scenarios/harness/programs.ts';
+import { Runner } from '../scenarios/harness/runner.ts';
+import { ipOfNode, WorldFile, worldOf } from '../scenarios/harness/world.ts';
+import { scratchFolder } from '../scratch.ts';
+import { Devices } from './devices.ts';
+import type { Answers, Driver, InLab, Process, Site, Topology } from './driver.ts';
+import { Observer } from './observer.ts';
+
+const DEVICES = '10.0.0.5:8080';
+/** It is stored in a file, so it can't be one of the marked secrets. */
+const PASSWORD = 'password of the lab';
+/** The certificate that the harness shows for every node. */
+const FINGERPRINT = Array<string>(32).fill('AB').join(':');
+const YEAR_MS = 365 * 86_400_000;
+
+/** A fresh installation: only root exists. */
+const freshSpec: typeof worldOf = (file, net): WorldSpec => {
+  const spec = worldOf(file, net);
+  return {
+    ...spec,
+    nodes: spec.nodes.map((node) => ({ ...node, fingerprint: FINGERPRINT })),
+    tokens: [],
+    users: [{ id: 'root@pam', password: PASSWORD, privileges: { '/': ['*'] } }],
+    // The lab's template has 5 MiB, so a backup or restore takes seconds, as on real nodes.
+    throughputMiB: 2,
+  };
+};
+
+export class LabDriver implements Driver {
+  readonly isReal = false;
+  readonly clock = new VirtualClock();
+  readonly directory = scratchFolder('sequence');
+  readonly observer = new Observer();
+  readonly devicesUrl = `http://${DEVICES}`;
+  readonly transcript: string[] = [];
+  readonly site: Site;
+  readonly devices: Devices;
+  readonly dispatcher: Driver['dispatcher'];
+  readonly #labs: Labs;
+  readonly #surroundings: Surroundings;
+  readonly #runners = new Map<number, Runner>();
+  readonly #start = this.clock.now();
+  #pid = 1000;
+  #loggedEvents = 0;
+
+  constructor(topology: Topology) {
+    watchFiles();
+    const { clock } = this;
+    const names = topology === 'three' ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'];
+    this.site = {
+      topology,
+      nodes: names.map((name, index) => ({ name, address: ipOfNode(index) })),
+      passwordFile: join(this.directory, 'password'),
+      storage: { local: 'local', backup: 'nas', shared: 'nas' },
+      template: 'nas:vztmpl/alpine-3.19-default_20240207_amd64.tar.zst',
+      diskGiB: 0.125,
+      bridge: 'vmbr0',
+      guestAddresses: [1, 2, 3, 4, 5, 6].map((n) => `10.0.0.10${n}/24`),
+    };
+    writeFileSync(this.site.passwordFile, PASSWORD, { mode: 0o600 });
+    const world = WorldFile.parse({
+      nodes: names,
+      qdevice: topology === 'two-qdevice',
+      storages: [
+        { id: 'local', content: ['rootdir', 'images'] },
+        { id: 'nas', content: ['backup', 'vztmpl', 'rootdir', 'images'], shared: true },
+      ],
+    });
+    const network: Network = {
+      runnerCut: false,
+      outside: new Set([DEVICES]),
+      forced: new Map(),
+      nodes: new Map(this.site.nodes.map(({ name, address }) => [address, name])),
+    };
+    const labs = new Labs(world, { clock, network, hex: countingHex, specOf: freshSpec });
+    const lab = labs.main;
+    this.#labs = labs;
+    this.dispatcher = labDispatcher(lab, clock, (origin) => lab.nodeAt(new URL(origin).hostname));
+    this.devices = new Devices(async (node, state) => (state === 'on' ? lab.revive(node) : lab.kill(node)));
+    this.#surroundings = {
+      clock,
+      labs,
+      network,
+      skewMs: 0,
+      hookCodes: new Map(),
+      hooksRun: [],
+      mails: [],
+      certificatesEnd: clock.now() + YEAR_MS,
+      hex: countingHex(7),
+      runnerAt: world.runnerAt,
+      bootedAt: 0,
+      realOwners: false,
+      isAlive: (pid) => this.#runners.has(pid),
+      detach: (args, variables) => {
+        const places = ['inventory', 'state'].flatMap((name) => [`--${name}`, join(this.directory, name)]);
+        this.#launch([...args, ...places], undefined, variables);
+      },
+    };
+    lab.onChange(() => this.#observe());
+  }
+
+  async network(node: string, state: 'connect' | 'disconnect'): Promise<void> {
+    if (state === 'connect') this.#labs.main.mendNetwork(node);
+    else this.#labs.main.cut(node);
+  }
+
+  async root(node: string, _command: string, inLab: InLab): Promise<string> {
+    const status = this.#labs.nodes().find(({ name }) => name === node);
+    if (status?.power !== 'on' || status.network !== 'up') throw new Error(`ssh does not reach ${node}`);
+    const output: unknown = await inLab(this.#labs.main);
+    return typeof output === 'string' ? output : '';
+  }
+
+  async grantShell(): Promise<object> {
+    return { ssh: { user: 'root' } };
+  }
+
+  start(args: readonly string[], answers?: Answers): Process {
+    return this.#launch(args, answers, {});
+  }
+
+  async writePage({ node, vmid }: { node: string; vmid: number }, host: string, body: string): Promise<void> {
+    this.#labs.main.install(node, vmid, [{ kind: 'http', host, port: 80, body }]);
+  }
+
+  async readPage(address: string): Promise<string | null> {
+    const services = this.#labs.running().flatMap((copy) => copy.services);
+    return services.find(({ host, up }) => host === address && up)?.body ?? null;
+  }
+
+  log(text: string): void {
+    const add = (at: number, line: string): number =>
+      this.transcript.push(`${((at - this.#start) / 1000).toFixed(1).padStart(7)}  ${line}`);
+    const { events } = this.#labs.main;
+    for (const event of events.slice(this.#loggedEvents)) add(event.at, `lab: ${event.text}`);
+    this.#loggedEvents = events.length;
+    add(this.clock.now(), text);
+  }
+
+  close(): void {
+    for (const runner of this.#runners.values()) runner.die();
+    this.#labs.main.close();
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  /** Reports the lab's true state. The second round confirms an overlap, however short it is. */
+  #observe(): void {
+    const copies = this.#labs.main.checker.connected.map(({ node, vmid, hostname, identity }) => {
+      return { node, vmid, name: hostname, mac: identity };
+    });
+    for (const { name } of [...this.site.nodes, ...this.site.nodes])
+      this.observer.report(
+        name,
+        copies.filter(({ node }) => node === name),
+      );
+  }
+
+  #launch(argv: readonly string[], answers: Answers | undefined, env: Record<string, string>): Process {
+    const { clock, devices } = this;
+    const runner = new Runner({ name: 'a', pid: ++this.#pid, command: argv.join(' '), clock });
+    this.#runners.set(runner.pid, runner);
+    let [stdout, output] = ['', ''];
+    const print = (text: string): void => {
+      if (runner.dead) return;
+      output += `${text}\n`;
+      this.log(`  ${text}`);
+    };
+    const handle = async (_node: string, { path, body }: LabRequest): Promise<LabResponse> => {
+      if (runner.dead) await runner.alive(Promise.resolve());
+      return { status: 200, statusText: 'OK', headers: {}, body: await devices.handle(path, body) };
+    };
+    const { signal } = new AbortController();
+    setMaxListeners(0, signal);
+    const ended = here({
+      argv,
+      cwd: this.directory,
+      runner,
+      runtime: {
+        ...runtimeOf(this.#surroundings, runner, (_who, text) => print(text), env),
+        httpDispatcher: async () => labDispatcher({ handle }, clock, () => 'devices'),
+      },
+      io: {
+        out: (text) => {
+          stdout += `${text}\n`;
+          print(text);
+        },
+        err: print,
+        tty: false,
+        columns: 1000,
+      },
+      asker: answers === undefined ? undefined : () => askerOf(answers, print),
+      signal,
+      clock,
+      serve: () => Promise.reject(new Error('only separate processes need this')),
+    }).then((code) => {
+      this.#runners.delete(runner.pid);
+      this.log(`  exit ${code}`);
+      return { code, stdout, output };
+    });
+    return { ended, output: () => output, kill: () => runner.die() };
+  }
+}
+
+function askerOf(answers: Answers, print: (text: string) => void): Asker {
+  const ask = async (question: string, fallback = ''): Promise<string> => {
+    print(question);
+    const reply = answers.find(([pattern]) => pattern.test(question))?.[1];
+    if (reply === undefined) throw new Error(`the sequence has no answer to: ${question}`);
+    return reply === '' ? fallback : reply;
+  };
+  return { ask, secret: ask, confirm: async (question) => (await ask(question)) === 'yes' };
+}
