@@ -7,8 +7,10 @@ import type { JobChange } from '../model/storage.ts';
 import type { TaskListEntry } from './api.ts';
 import { get, path } from './calls.ts';
 import { taskEntries } from './guest.ts';
+import { UsersReply } from './inspect-schemas.ts';
+import { listOf, omitted } from './reply.ts';
 import type { Rotation } from './rotation.ts';
-import { flag, listOf, text } from './scalars.ts';
+import { flag, text } from './scalars.ts';
 import { TasksReply } from './schemas.ts';
 import type { Call, CallOptions } from './transport.ts';
 
@@ -56,19 +58,8 @@ export interface Accounts {
   setBackupJob(change: JobChange, options?: CallOptions): Promise<void>;
 }
 
-const RolesReply = listOf(z.looseObject({ roleid: text, privs: z.string().default('') }));
-const UsersReply = listOf(
-  z.looseObject({
-    userid: text,
-    tokens: z.preprocess(
-      (value) => value ?? [],
-      listOf(z.looseObject({ tokenid: text, privsep: flag.default(true) })),
-    ),
-  }),
-);
-export const AclReply = listOf(
-  z.looseObject({ path: z.string(), roleid: text, ugid: text, propagate: flag.default(true) }),
-);
+const RolesReply = listOf(z.looseObject({ roleid: text, privs: omitted(text, '') }));
+export const AclReply = listOf(z.looseObject({ path: text, roleid: text, ugid: text, propagate: flag }));
 export const PoolsReply = listOf(z.looseObject({ poolid: text }));
 const TokenReply = z.looseObject({ value: z.string().min(1) });
 

@@ -6,8 +6,9 @@ import * as z from 'zod';
 import { ctOrVm } from '../model/guest-kind.ts';
 import { guestPath } from './calls.ts';
 import { RequestError } from './failure.ts';
+import { extra, omitted } from './reply.ts';
 import type { Rotation } from './rotation.ts';
-import { extra, flag, whole } from './scalars.ts';
+import { flag, text, whole } from './scalars.ts';
 import type { Call, CallOptions } from './transport.ts';
 
 /** How a program has ended. */
@@ -31,8 +32,8 @@ const StartedReply = z.looseObject({ pid: whole });
 const EndedReply = z.looseObject({
   exited: flag,
   exitcode: extra(whole),
-  'out-data': extra(z.string()),
-  'err-data': extra(z.string()),
+  'out-data': omitted(text, ''),
+  'err-data': omitted(text, ''),
 });
 
 export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): GuestAgent {
@@ -66,8 +67,8 @@ export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>):
       return reply.exited
         ? {
             exitCode: reply.exitcode ?? -1,
-            stdout: reply['out-data'] ?? '',
-            stderr: reply['err-data'] ?? '',
+            stdout: reply['out-data'],
+            stderr: reply['err-data'],
           }
         : null;
     },

@@ -101,6 +101,8 @@ export interface PveReads {
   readonly endpoints: readonly string[];
   /** Chooses the endpoint that reads use first, and writes only. observe sets it to one whose view is quorate. */
   useEndpoint(endpoint: string): void;
+  /** The unreadable rows that this client's lists so far have left out, one sentence each. */
+  skipped(): string[];
   /** The reads of `doctor`, about the cluster's configuration. */
   readonly inspect: Inspection;
   /** The reads of `init`, about a cluster that is not in an inventory yet. */

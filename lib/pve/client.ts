@@ -57,13 +57,14 @@ export function createPveClient(options: PveClientOptions): PveApi {
     cluster,
     endpoints,
     useEndpoint: rotation.use,
+    skipped: transport.skipped,
     inspect: createInspection(rotation),
     survey: createSurvey(rotation),
     accounts: createAccounts(rotation),
     agent: agentMethods(rotation),
     version: async (callOptions) =>
       (await read(get('reading the version', null, '/version'), VersionReply, callOptions)).version,
-    /** The numbers in the reply say whether a privilege propagates to sub-paths; the token has it in both cases. */
+    /** The values in the reply say whether a privilege propagates to sub-paths; the token has it in both cases. */
     async permissions(callOptions) {
       const call = get(`reading the privileges of ${who}`, null, '/access/permissions');
       const reply = await read(call, PermissionsReply, callOptions);

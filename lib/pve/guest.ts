@@ -146,6 +146,8 @@ export function taskEntries(reply: z.infer<typeof TasksReply>, self: string): Ta
     seen.add(task.upid);
     const { node, type, id, user } = parsed;
     const startedAt = task.starttime === undefined ? parsed.startedAt : task.starttime * 1000;
+    // An exit status proves the end, even if its time is missing.
+    const { endtime = /^running$/i.test(task.status ?? 'running') ? undefined : 0 } = task;
     return [
       {
         upid: task.upid,
@@ -155,8 +157,8 @@ export function taskEntries(reply: z.infer<typeof TasksReply>, self: string): Ta
         user,
         ours: user === self,
         startedAt,
-        endedAt: task.endtime === undefined ? null : Math.max(task.endtime * 1000, startedAt),
-        exitstatus: task.endtime === undefined ? null : (task.status ?? null),
+        endedAt: endtime === undefined ? null : Math.max(endtime * 1000, startedAt),
+        exitstatus: endtime === undefined ? null : (task.status ?? null),
       },
     ];
   });
@@ -170,23 +172,23 @@ export function backupViews(
     const fromName = vmidOf(entry.volid);
     const vmid = entry.vmid ?? fromName;
     const type = GuestKind.safeParse(entry.subtype ?? (fromName === null ? null : kindOf(entry.volid))).data;
-    // Without a time the backup can't be told from an old one, so it can't be used. Times in names are not read: a file's is
-    // the node's local time, a snapshot's on a Proxmox Backup Server is UTC.
-    if (type === undefined || vmid === null || entry.ctime === undefined) return [];
+    const { volid, ctime, size } = entry;
+    // Times in names are not read: a file's is the node's local time, a snapshot's on a Proxmox Backup Server is UTC.
+    if (type === undefined || vmid === null || ctime === undefined || size === undefined) return [];
     return [
       {
         cluster: place.cluster,
         storage: place.storage,
-        volid: entry.volid,
+        volid,
         vmid,
         ...kindOnly({ type }),
-        at: entry.ctime * 1000,
-        size: entry.size,
-        notes: entry.notes ?? '',
+        at: ctime * 1000,
+        size,
+        notes: entry.notes,
         protected: entry.protected,
         verification: entry.verification?.state ?? null,
         encrypted: entry.encrypted ?? null,
-        unfinished: withoutManifest(entry),
+        unfinished: withoutManifest({ volid, size }),
         damaged: null,
         archived: null,
         problem: null,

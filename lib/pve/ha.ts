@@ -39,8 +39,8 @@ export function haMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): Me
     async haMaintenance(options) {
       const call = get('reading the state of the HA manager', null, '/cluster/ha/status/manager_status');
       const { manager_status: said } = await read(call, HaManagerReply, options);
-      const asked = Object.entries(said?.node_request ?? {}).filter(([, { maintenance }]) => maintenance);
-      const honoured = Object.entries(said?.node_status ?? {}).filter(([, state]) => state === 'maintenance');
+      const asked = Object.entries(said.node_request).filter(([, request]) => request?.maintenance === true);
+      const honoured = Object.entries(said.node_status).filter(([, state]) => state === 'maintenance');
       return [...new Set([...asked, ...honoured].map(([node]) => node))].toSorted();
     },
     async haGroups(options) {
@@ -67,10 +67,10 @@ export function haMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): Me
     },
     async haLrms(options) {
       const call = get('reading the state of the HA manager', null, '/cluster/ha/status/manager_status');
-      const { manager_status: manager, lrm_status: lrms = {} } = await read(call, HaManagerReply, options);
+      const { manager_status: manager, lrm_status: lrms } = await read(call, HaManagerReply, options);
       return {
-        masterAt: manager?.timestamp === undefined ? null : manager.timestamp * 1000,
-        words: Object.entries(lrms).flatMap(([node, { state, mode, timestamp }]) =>
+        masterAt: manager.timestamp === undefined ? null : manager.timestamp * 1000,
+        words: Object.entries(lrms).flatMap(([node, { state, mode, timestamp } = {}]) =>
           state === undefined || timestamp === undefined
             ? []
             : [{ node, state, mode: mode ?? 'unknown', timestamp }],
@@ -95,10 +95,6 @@ function nodeNames(list: string): string[] {
 
 /** Whether HA is disarmed, or being disarmed, so that it ignores its entries. */
 export function ignoresEntries(status: z.infer<typeof HaStatusReply>): boolean {
-  return status.some(
-    (one) =>
-      one.type === 'fencing' &&
-      one.resource_mode === 'ignore' &&
-      ['disarming', 'disarmed'].includes(one['armed-state']),
-  );
+  // Only the mode `freeze` is known to keep them.
+  return status.some((one) => one.type === 'fencing' && (one.resource_mode ?? 'freeze') !== 'freeze');
 }

@@ -144,7 +144,7 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     async backupNotes(node, volid, options) {
       const where = path('nodes', node, 'storage', storageOf(volid), 'content', volid);
       const call = get(`reading the notes of backup ${volid}`, node, where);
-      return (await read(call, schemas.VolumeReply, options)).notes ?? '';
+      return (await read(call, schemas.VolumeReply, options)).notes;
     },
     async snapshots(node, guest, options) {
       const where = guestPath(node, guest, 'snapshot');
@@ -156,13 +156,7 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     },
     async privileges(options) {
       const call = get('reading the token’s privileges', null, '/access/permissions');
-      const reply = await read(call, PermissionsReply, options);
-      return Object.fromEntries(
-        Object.entries(reply).map(([where, held]) => [
-          where,
-          Object.fromEntries(Object.entries(held).map(([name, propagates]) => [name, propagates === 1])),
-        ]),
-      );
+      return read(call, PermissionsReply, options);
     },
     async token(user, token, options) {
       // The token's entry is read from the list of users, since a token has no right to ask for it directly.
@@ -216,19 +210,14 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     async votes(options) {
       const call = get('reading the cluster’s votes', null, '/cluster/config/nodes');
       const reply = await read(call, schemas.ConfigNodesReply, options);
-      return Object.fromEntries(
-        reply.flatMap(({ node, name, quorum_votes }) => {
-          const who = node ?? name;
-          return who === undefined ? [] : [[who, quorum_votes] as const];
-        }),
-      );
+      return Object.fromEntries(reply.map(({ node, quorum_votes: votes }) => [node, votes]));
     },
     async qdevice({ endpoint, ...options } = {}) {
       const call = get('reading the state of the QDevice', null, '/cluster/config/qdevice');
       const reply = await (endpoint === undefined
         ? read(call, schemas.QdeviceReply, options)
         : ask(endpoint, call, schemas.QdeviceReply, options));
-      return reply?.Model === undefined && reply?.State === undefined
+      return Object.keys(reply).length === 0
         ? null
         : { state: reply.State ?? 'unknown', host: reply['QNetd host'] ?? '' };
     },

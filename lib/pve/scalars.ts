@@ -1,4 +1,4 @@
-/** Scalar values of PVE's answers. Perl doesn't keep numbers and strings apart, so both are accepted where either may come. */
+/** Scalar values of PVE's replies. Perl doesn't keep numbers and strings apart, so both are accepted everywhere. */
 import * as z from 'zod';
 import { isReserved, plainText } from '../text.ts';
 import { parseUpid } from './upid.ts';
@@ -9,7 +9,7 @@ export const number = z
     z.number(),
     z
       .string()
-      .regex(/^-?\d+(?:\.\d+)?$/)
+      .regex(/^-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/)
       .transform(Number),
   ])
   .refine((value) => Math.abs(value) <= Number.MAX_SAFE_INTEGER);
@@ -19,8 +19,13 @@ export const whole = number.refine(Number.isInteger);
 export const seconds = number.refine((value) => value >= 0 && value < 253_402_300_800);
 export const text = z.union([z.string(), z.number()]).transform(String);
 /** A line that a program has written, and that people see. */
-export const line = z.string().transform((written) => plainText(written, 1000));
-export const flag = z.union([z.boolean(), z.number(), z.string()]).transform((value) => isOn(String(value)));
+export const line = text.transform((written) => plainText(written, 1000));
+/** Yes or no. Perl's own false is the empty string. */
+export const flag = z
+  .union([z.boolean(), text])
+  .transform(String)
+  .refine((value) => isOn(value) || /^(?:0|off|no|false|)$/i.test(value), { error: 'is neither 0 nor 1' })
+  .transform(isOn);
 
 /** Whether a value in Proxmox VE's files means yes; its answers say 1. */
 export function isOn(written: string | undefined): boolean {
@@ -36,34 +41,5 @@ export const taskId = z.string().refine((upid) => parseUpid(upid) !== null, { er
 function named(pattern: RegExp) {
   return text.refine((name) => pattern.test(name) && !isReserved(name), {
     error: 'is no name that it can have',
-  });
-}
-
-/** A field with extra information that proves nothing. If it can't be read, it counts as unknown. */
-export function extra<T extends z.ZodType>(schema: T) {
-  return schema.optional().catch(undefined);
-}
-
-/**
- * A list from which odd entries are left out. If not a single entry can be read, it is another kind of list. `evidence`:
- * entries whose absence would prove something; if such an entry is odd, the whole list is refused.
- */
-export function listOf<T>(entry: z.ZodType<T>, evidence: (given: unknown) => boolean = () => false) {
-  return z.array(z.unknown()).transform((given, context): T[] => {
-    const read: T[] = [];
-    const odd: z.core.$ZodIssue[] = [];
-    let holds = true;
-    for (const [index, one] of given.entries()) {
-      const { success, data, error } = entry.safeParse(one);
-      if (success) read.push(data);
-      else {
-        holds &&= !evidence(one);
-        odd.push(...error.issues.slice(0, 1).map((issue) => ({ ...issue, path: [index, ...issue.path] })));
-      }
-    }
-    const [first] = odd;
-    if (first === undefined || (holds && read.length > 0)) return read;
-    context.addIssue({ code: 'custom', path: first.path, message: first.message });
-    return z.NEVER;
   });
 }

@@ -1,70 +1,59 @@
 /**
- * The replies that the client reads. The objects are loose: a newer Proxmox VE adds keys, which must not break anything. Perl
- * doesn't keep numbers and strings apart, so both are accepted where either may come.
+ * The replies that the client reads, by the rules of reply.ts. The objects are loose: a newer Proxmox VE adds keys, which must
+ * not break anything.
  */
 import * as z from 'zod';
 import { isVolid } from '../model/volid.ts';
-import {
-  extra,
-  flag,
-  line,
-  listOf,
-  nodeName,
-  number,
-  seconds,
-  storageId,
-  taskId,
-  text,
-  whole,
-} from './scalars.ts';
+import { extra, listOf, omitted, partialListOf } from './reply.ts';
+import { flag, line, nodeName, number, seconds, storageId, taskId, text, whole } from './scalars.ts';
 
 /** Every JSON answer of PVE is an object with `data`. */
 export const Envelope = z.looseObject({ data: z.unknown() }).refine((value) => 'data' in value);
 
 /** The body of an error; `errors` comes with `Parameter verification failed.` */
 export const ErrorBody = z.looseObject({
-  message: z.string().optional(),
-  errors: z.record(z.string(), z.string()).optional(),
+  message: extra(text),
+  errors: extra(z.record(z.string(), text)),
 });
 
 export const VersionReply = z.looseObject({ version: text });
 
-/** A cluster that does not say whether it is quorate is not. */
-const ClusterEntry = z.looseObject({
-  type: z.literal('cluster'),
-  name: text.catch(''),
-  quorate: flag.catch(false),
-});
-const ClusterNodeEntry = z.looseObject({
-  type: z.literal('node'),
-  name: nodeName,
-  online: flag.default(false),
-  local: flag.default(false),
-  ip: z.string().nullish().catch(null),
-});
-/** A node that can't be read is in no view, which proves nothing about it. Without the cluster's entry it would count as alone. */
+const Typed = z.looseObject({ type: z.string() });
+const Other = z.object({ type: z.literal('other') });
+
+/** Rows of several types. Those of a type that is not `known` become `Other`. */
+function byType<T>(row: z.ZodType<T>, known: readonly string[]): z.ZodType<T> {
+  return z.preprocess((given) => {
+    const type = Typed.safeParse(given).data?.type;
+    return type === undefined || known.includes(type) ? given : { type: 'other' };
+  }, row);
+}
+
+/** Without the cluster's row a node would count as stand-alone, and a node must not seem to be offline or missing. */
 export const ClusterStatusReply = listOf(
-  z.union([ClusterEntry, ClusterNodeEntry]),
-  (entry) => !z.looseObject({ type: z.literal('node') }).safeParse(entry).success,
+  z.discriminatedUnion('type', [
+    z.looseObject({ type: z.literal('cluster'), name: text, quorate: flag }),
+    z.looseObject({ type: z.literal('node'), name: nodeName, online: flag, local: flag, ip: extra(text) }),
+  ]),
 );
 
+// All that is `extra` in a resource comes from pvestatd, and is missing while that doesn't report.
 const ResourceNode = z.looseObject({
   type: z.literal('node'),
   node: nodeName,
-  status: z.string().catch('unknown'),
+  status: text,
   maxmem: extra(number),
   mem: extra(number),
   uptime: extra(number),
 });
 const ResourceGuest = z.looseObject({
   type: z.enum(['lxc', 'qemu']),
-  // A guest on an unknown node can't be read, and so is never proven to be stopped.
-  node: nodeName.catch('?'),
+  node: nodeName,
   vmid: whole,
   name: extra(text),
-  status: z.string().catch('unknown'),
-  tags: extra(text),
-  lock: extra(z.string()),
+  status: text.catch('unknown'),
+  tags: omitted(text),
+  lock: omitted(text),
   template: extra(flag),
   maxmem: extra(number),
   mem: extra(number),
@@ -74,23 +63,22 @@ const ResourceStorage = z.looseObject({
   type: z.literal('storage'),
   node: nodeName,
   storage: storageId,
-  status: z.string().catch('unknown'),
-  shared: extra(flag),
-  content: extra(z.string()),
+  status: text,
+  shared: flag,
+  content: text,
   maxdisk: extra(number),
   disk: extra(number),
-  plugintype: extra(z.string()),
+  plugintype: extra(text),
 });
-/** Other types are sdn zones, pools and newer ones. */
-const KNOWN_RESOURCES: readonly unknown[] = ['node', 'lxc', 'qemu', 'storage'];
-const ResourceOther = z
-  .looseObject({ type: z.string() })
-  .refine((entry) => !KNOWN_RESOURCES.includes(entry.type))
-  .transform(() => ({ type: 'other' as const }));
-/** A guest whose vmid can't be read may be a copy of any container, so it must not seem to be missing. */
-export const ResourcesReply = listOf(
-  z.union([ResourceNode, ResourceGuest, ResourceStorage, ResourceOther]),
-  (entry) => z.looseObject({ type: ResourceGuest.shape.type }).safeParse(entry).success,
+/** An unreadable guest may be a copy of any other, so only a storage may be skipped. Other types are sdn zones, pools and more. */
+export const ResourcesReply = partialListOf(
+  byType(z.discriminatedUnion('type', [ResourceNode, ResourceGuest, ResourceStorage, Other]), [
+    'node',
+    'lxc',
+    'qemu',
+    'storage',
+  ]),
+  (row) => Typed.safeParse(row).data?.type === 'storage',
 );
 
 /** `/nodes/N/status`: it only matters that an answer comes. */
@@ -98,125 +86,137 @@ export const NodeStatusReply = z.looseObject({});
 
 /** Another part of the same answer: the processor, from 8.x on. */
 export const NodeMachineReply = z.looseObject({
-  'current-kernel': extra(z.looseObject({ machine: z.string().optional() })),
+  'current-kernel': extra(z.looseObject({ machine: extra(text) })),
 });
 
-/** `/nodes/N/network`. In PVE's own answers `bridge_vlan_aware` is missing if it is off. */
-export const NetworkReply = listOf(
+/** `/nodes/N/network`. */
+export const NetworkReply = partialListOf(
   z.looseObject({
     iface: text,
-    type: z.string().catch('unknown'),
-    bridge_ports: extra(z.string()),
-    bridge_vlan_aware: flag.default(false),
-    bridge_vids: extra(text),
+    type: text,
+    bridge_ports: extra(text),
+    bridge_vlan_aware: omitted(flag, false),
+    bridge_vids: omitted(text),
   }),
 );
 
-/** Evidence: if a vmid is missing, it has no interface there. */
-export const NetstatReply = z.array(z.looseObject({ vmid: whole }));
+/** If a vmid is missing, it has no interface there. */
+export const NetstatReply = listOf(z.looseObject({ vmid: whole }));
 
-/**
- * A container's config. All keys but `lxc` are single values; a key that can't be read counts as missing, except for those
- * whose absence proves something.
- */
+/** A guest's config, which only has the keys that are set. All keys but `lxc` are single values. */
 export const ConfigReply = z.looseObject({
-  lxc: z.array(z.array(z.string())).optional(),
-  onboot: flag.optional(),
-  lock: text.optional(),
+  lxc: omitted(listOf(z.array(text))),
+  onboot: omitted(flag),
+  lock: omitted(text),
 });
 
 export const GuestStatusReply = z.looseObject({
-  status: z.string(),
+  status: text,
   /** For a virtual machine: the state of its QEMU. */
-  qmpstatus: extra(z.string()),
+  qmpstatus: extra(text),
   /** Only if the QEMU answers. */
-  'running-qemu': extra(z.string()),
+  'running-qemu': omitted(text),
   /** In seconds. */
   uptime: extra(number),
   diskread: extra(number),
   diskwrite: extra(number),
 });
 
-/** A right that can't be read counts as missing. */
-export const PermissionsReply = z.record(z.string(), z.record(z.string(), number).catch({}));
+/** Privileges by path; true: it propagates to the paths below. An unknown privilege counts as missing. */
+export const PermissionsReply = z.record(
+  z.string(),
+  extra(z.record(z.string(), extra(flag))).transform((held = {}): Record<string, boolean> =>
+    Object.fromEntries(
+      Object.entries(held).flatMap(([name, propagates]) =>
+        propagates === undefined ? [] : [[name, propagates]],
+      ),
+    ),
+  ),
+);
 
-/** Evidence: HA may start a guest under its control, so an entry with an unreadable state must not be lost. */
-export const HaResourcesReply = z.array(
+/** Entries, groups and rules are sections of config files, which only have the keys that are set. */
+export const HaResourcesReply = listOf(
   z.looseObject({
-    sid: z.string(),
-    state: z.string().catch('started'),
-    group: extra(z.string()),
-    comment: z.string().catch(''),
+    sid: text,
+    state: omitted(text, 'started'),
+    group: omitted(text),
+    comment: omitted(text, ''),
   }),
 );
-/** A group or rule that can't be read guards nothing. */
 export const HaGroupsReply = listOf(
-  z.looseObject({ group: z.string(), nodes: z.string().catch(''), restricted: flag.catch(false) }),
+  z.looseObject({ group: text, nodes: text, restricted: omitted(flag, false) }),
 );
-/** In 9.1's schema only the name and the type are certain; the rest is from PVE's source (unmeasured). */
+/** Only a rule of type `node-affinity` has nodes. */
 export const HaRulesReply = listOf(
   z.looseObject({
-    rule: z.string(),
-    type: z.string().catch(''),
-    nodes: z.string().catch(''),
-    resources: z.string().catch(''),
-    strict: flag.catch(false),
-    disable: flag.default(false),
+    rule: text,
+    type: text,
+    nodes: omitted(text, ''),
+    resources: text,
+    affinity: omitted(text, 'positive'),
+    strict: omitted(flag, false),
+    disable: omitted(flag, false),
   }),
 );
 
-/** `armed-state` and `resource_mode` belong to 9.1's entry of type `fencing`. */
-export const HaStatusReply = z.array(
-  z.looseObject({
-    type: z.string().catch(''),
-    quorate: flag.catch(false),
-    'armed-state': z.string().catch(''),
-    resource_mode: z.string().catch(''),
-  }),
+/** From 9.1 on. `resource_mode` is there while HA is disarmed, or being disarmed. */
+const HaFencing = z
+  .looseObject({ type: z.literal('fencing'), 'armed-state': text, resource_mode: omitted(text) })
+  .refine((row) => row.resource_mode !== undefined || !row['armed-state'].startsWith('disarm'), {
+    path: ['resource_mode'],
+    error: 'is missing',
+  });
+const HaQuorum = z.looseObject({ type: z.literal('quorum'), quorate: flag });
+export const HaStatusReply = listOf(
+  byType(z.discriminatedUnion('type', [HaQuorum, HaFencing, Other]), ['quorum', 'fencing']),
 );
 
 /**
- * `lrm_status` has an entry for each node that the manager knows; one without a state could not be read. Its shape is recorded.
- * From PVE's source (unmeasured): a request for maintenance is in `node_request`, and the state of a node that follows it is
- * `maintenance`.
+ * `manager_status` is empty where HA has never run. `lrm_status` has an entry for each node that the manager knows; one without
+ * a state could not be read. Its shape is recorded. From PVE's source (unmeasured): a request for maintenance is in
+ * `node_request`, and the state of a node that follows it is `maintenance`.
  */
 export const HaManagerReply = z.looseObject({
-  manager_status: z
-    .looseObject({
-      timestamp: seconds.optional(),
-      node_status: z.record(z.string(), z.string().catch('unknown')).default({}),
-      node_request: z
-        .record(z.string(), z.looseObject({ maintenance: flag.catch(false) }).catch({ maintenance: false }))
-        .default({}),
-    })
-    .optional(),
-  lrm_status: z
-    .record(
+  manager_status: z.looseObject({
+    timestamp: extra(seconds),
+    node_status: omitted(z.record(z.string(), text), {}),
+    node_request: omitted(z.record(z.string(), omitted(z.looseObject({ maintenance: omitted(flag) }))), {}),
+  }),
+  lrm_status: omitted(
+    z.record(
       z.string(),
-      z
-        .looseObject({ state: extra(z.string()), mode: extra(z.string()), timestamp: extra(seconds) })
-        .catch({ state: undefined, mode: undefined, timestamp: undefined }),
-    )
-    .optional(),
+      extra(z.looseObject({ state: extra(text), mode: extra(text), timestamp: extra(seconds) })),
+    ),
+    {},
+  ),
 });
 
+const Volume = z.looseObject({
+  volid: text,
+  content: extra(text),
+  subtype: extra(text),
+  vmid: extra(whole),
+  ctime: extra(seconds),
+  size: extra(number),
+  notes: omitted(text, ''),
+  protected: omitted(flag, false),
+  // Proxmox Backup Server only.
+  verification: omitted(z.looseObject({ state: text })),
+  encrypted: omitted(text),
+});
+
+/** A guest's disks on a storage. If one is missing, it does not exist. */
+export const VolumesReply = listOf(Volume.extend({ content: text }));
+
 /**
- * Anybody who can write to a shared storage can put a file of any name there, so impossible volids are left out. Unreadable
- * parts of a backup count as unknown: a backup without a time, or with doubtful protection, is neither used nor removed.
+ * A storage's content, read for its backups. Without its time and size a backup can be neither chosen nor removed. Anybody who
+ * can write to a shared storage can put a file of any name there; one whose name can't be a volid is no backup.
  */
-export const ContentReply = listOf(
-  z.looseObject({
-    volid: z.string(),
-    content: extra(z.string()),
-    subtype: extra(z.string()),
-    vmid: extra(whole),
-    ctime: extra(seconds),
-    size: number.catch(0),
-    notes: extra(text),
-    protected: flag.default(false),
-    // Proxmox Backup Server only, from the schema and PVE's source (unmeasured).
-    verification: z.looseObject({ state: z.string() }).nullish().catch(null),
-    encrypted: text.nullish().catch(null),
+export const ContentReply = partialListOf(
+  Volume.check(({ value, issues }) => {
+    for (const key of ['ctime', 'size'] as const)
+      if (value.volid.includes(':backup/') && value[key] === undefined)
+        issues.push({ code: 'custom', path: [key], message: 'is missing or unreadable', input: value });
   }),
 ).transform((entries) => entries.filter((entry) => isVolid(entry.volid)));
 
@@ -229,21 +229,16 @@ export const ExtractedConfigReply = z.string().max(256 * 1024);
 /** Any other state can't be used. */
 export const TaskStatusReply = z.looseObject({
   status: z.enum(['running', 'stopped']),
-  exitstatus: line.optional(),
+  exitstatus: extra(line),
 });
 
 /** If an object comes instead of lines, the node has no log of that task. */
 const NoLog = z.looseObject({ t: z.string() });
-export const TaskLogReply = z.union([z.array(z.looseObject({ t: line.nullable().catch(null) })), NoLog]);
+export const TaskLogReply = z.union([listOf(z.looseObject({ t: extra(line) })), NoLog]);
 
-/** Evidence: a missing task has not been asked for. The other facts are in the UPID. A task with an unreadable end has ended. */
-export const TasksReply = z.array(
-  z.looseObject({
-    upid: taskId,
-    starttime: extra(seconds),
-    endtime: seconds.optional().catch(0),
-    status: extra(z.string()),
-  }),
+/** A missing task has not been requested. A running one has no `endtime`. The other facts are in the UPID. */
+export const TasksReply = listOf(
+  z.looseObject({ upid: taskId, starttime: extra(seconds), endtime: omitted(seconds), status: extra(text) }),
 );
 
 /** Deleting a volume: null when it was over before the answer. */
@@ -254,7 +249,7 @@ export const UpidReply = taskId;
 
 /** The answer to `POST /access/ticket`. `NeedTFA`: the ticket is only half of one. (unmeasured: from the schema) */
 export const TicketReply = z.object({
-  ticket: z.string().optional(),
-  CSRFPreventionToken: z.string().optional(),
+  ticket: extra(text),
+  CSRFPreventionToken: extra(text),
   NeedTFA: z.unknown().optional(),
 });

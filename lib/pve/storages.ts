@@ -1,10 +1,11 @@
 /** The client's calls about storages: their content, the tasks that write to them now, and deletions. */
 import * as z from 'zod';
+import { isVolid } from '../model/volid.ts';
 import type { PveApi } from './api.ts';
 import { deleteBackupCall, get, noteCall, path, protectCall } from './calls.ts';
 import { backupViews, taskEntries } from './guest.ts';
 import type { Rotation } from './rotation.ts';
-import { ContentReply, DeletedReply, TasksReply } from './schemas.ts';
+import { ContentReply, DeletedReply, TasksReply, VolumesReply } from './schemas.ts';
 
 const RUNNING_MAX = 200;
 
@@ -27,10 +28,11 @@ export function storageMethods(
     async volumes(node, storage, vmid, callOptions) {
       const url = path('nodes', node, 'storage', storage, 'content');
       const call = get(`listing the disks of vmid ${vmid} on ${storage}`, node, url, { vmid });
-      const reply = await read(call, ContentReply, callOptions);
+      const reply = await read(call, VolumesReply, callOptions);
       return reply
-        .filter((entry) => entry.vmid === vmid && ['images', 'rootdir'].includes(entry.content ?? ''))
-        .map(({ volid, size, ctime }) => ({
+        .filter(({ volid }) => isVolid(volid))
+        .filter((entry) => (entry.vmid ?? vmid) === vmid && ['images', 'rootdir'].includes(entry.content))
+        .map(({ volid, size = 0, ctime }) => ({
           node,
           storage,
           volid,

@@ -3,10 +3,12 @@ import * as z from 'zod';
 import type { CallOptions } from './transport.ts';
 import { ctOrVm, type Guest } from '../model/guest-kind.ts';
 import { configCall, get, path } from './calls.ts';
+import { StorageDefinitionsReply } from './inspect-schemas.ts';
 import { configFacts, configFromReply, networksOf, type ConfigFacts, type Network } from './parse.ts';
+import { extra, listOf, omitted, partialListOf } from './reply.ts';
 import type { Rotation } from './rotation.ts';
 import { ClusterStatusReply, ConfigReply } from './schemas.ts';
-import { extra, listOf, text } from './scalars.ts';
+import { text } from './scalars.ts';
 
 export interface ClusterNames {
   /** null: a stand-alone node. */
@@ -46,7 +48,7 @@ export interface Survey {
 }
 
 /** `ssl_fingerprint` needs no privilege (recordings 00, 03 and 06: a token without any gets it, too). */
-export const NodesReply = listOf(z.looseObject({ node: text, ssl_fingerprint: extra(z.string()) }));
+export const NodesReply = partialListOf(z.looseObject({ node: text, ssl_fingerprint: extra(text) }));
 
 /**
  * null for a container that is not running (unmeasured: from PVE's source). Older 8.x versions only have `inet` and `inet6`,
@@ -54,20 +56,15 @@ export const NodesReply = listOf(z.looseObject({ node: text, ssl_fingerprint: ex
  */
 const Interfaces = listOf(
   z.looseObject({
-    name: z.string(),
-    inet: extra(z.string()),
-    inet6: extra(z.string()),
-    'hardware-address': extra(z.string()),
-    'ip-addresses': extra(listOf(z.looseObject({ 'ip-address': extra(z.string()) }))),
+    name: extra(text),
+    inet: extra(text),
+    inet6: extra(text),
+    'hardware-address': extra(text),
+    'ip-addresses': extra(listOf(z.looseObject({ 'ip-address': extra(text) }))),
   }),
 );
-export const InterfacesReply = Interfaces.nullish();
+export const InterfacesReply = omitted(Interfaces, []);
 export const AgentInterfacesReply = z.looseObject({ result: Interfaces });
-
-/** The schema only names `storage`; the other fields come from PVE's source (`server` unmeasured). */
-const StorageServersReply = listOf(
-  z.looseObject({ storage: text, type: z.string().catch(''), server: extra(z.string()) }),
-);
 
 export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
   return {
@@ -112,11 +109,11 @@ export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
                 options,
               )
             ).result.filter(({ 'hardware-address': mac }) => guest.macs.includes(mac?.toUpperCase() ?? ''))
-          : ((await read(
+          : await read(
               get(what, node, path('nodes', node, 'lxc', guest.vmid, 'interfaces')),
               InterfacesReply,
               options,
-            )) ?? []);
+            );
       const all = interfaces
         .filter(({ name }) => name !== 'lo')
         .flatMap(({ inet, inet6, 'ip-addresses': listed }) =>
@@ -128,7 +125,7 @@ export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
 
     async storageServers(options) {
       const call = get('reading the definitions of the storages', null, '/storage');
-      const reply = await read(call, StorageServersReply, options);
+      const reply = await read(call, StorageDefinitionsReply, options);
       return reply.flatMap(({ storage, type, server }) =>
         server === undefined ? [] : [{ storage, type, server }],
       );

@@ -2,20 +2,21 @@
 import * as z from 'zod';
 import type { TagAccess } from '../model/tag-access.ts';
 import { get } from './calls.ts';
+import { listOf, omitted } from './reply.ts';
 import type { Rotation } from './rotation.ts';
-import { extra } from './scalars.ts';
+import { text } from './scalars.ts';
 import { PermissionsReply } from './schemas.ts';
 import type { CallOptions } from './transport.ts';
 
-const tags = z.array(z.string()).catch([]);
+const tags = omitted(listOf(text), []);
 
 /** Recorded on 9.1. Without Sys.Audit on `/` the answer only has the allowed tags. */
 export const OptionsReply = z.looseObject({
   'allowed-tags': tags,
   'registered-tags': tags,
-  'user-tag-access': extra(
+  'user-tag-access': omitted(
     z.looseObject({
-      'user-allow': z.enum(['free', 'existing', 'list', 'none']).catch('free'),
+      'user-allow': omitted(z.enum(['free', 'existing', 'list', 'none']), 'free'),
       'user-allow-list': tags,
     }),
   ),

@@ -10,6 +10,7 @@ import type { Tls } from '../model/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { networkTrouble, neverConnected, RequestError } from './failure.ts';
 import { explainAnswer } from './messages.ts';
+import { readReply } from './reply.ts';
 import { Envelope, ErrorBody } from './schemas.ts';
 import { redact } from '../redact.ts';
 import { formatDuration } from '../units.ts';
@@ -60,6 +61,8 @@ export interface Transport {
    * @throws RequestError, or the error of the dispatcher's set-up (an unreadable CA file: InputError)
    */
   readonly send: <T>(endpoint: string, call: Call, schema: z.ZodType<T>, options?: SendOptions) => Promise<T>;
+  /** The unreadable rows that replies so far were read without, one sentence each. */
+  readonly skipped: () => string[];
   readonly close: () => Promise<void>;
 }
 
@@ -79,6 +82,7 @@ interface RawAnswer {
 export function createTransport(options: TransportOptions): Transport {
   const { cluster, who, tls, runtime } = options;
   const dispatchers = new Map<string, Promise<Dispatcher>>();
+  const skipped = new Set<string>();
 
   function dispatcherOf(endpoint: string): Promise<Dispatcher> {
     const known = dispatchers.get(endpoint);
@@ -210,9 +214,10 @@ export function createTransport(options: TransportOptions): Transport {
     if (parsed === undefined) throw unusable('its JSON is cut or broken');
     const envelope = Envelope.safeParse(parsed);
     if (!envelope.success) throw unusable('it has no "data", so this is not a Proxmox VE API');
-    const data = schema.safeParse(envelope.data.data);
-    if (!data.success) throw unusable(said(`it is not as expected — ${firstIssue(data.error)}`));
-    return data.data;
+    const reply = readReply(schema, envelope.data.data);
+    if (!reply.ok) throw unusable(said(`it is not as expected — ${reply.problem}`));
+    for (const row of reply.skipped) skipped.add(said(`${call.what}: skipped an unreadable row (${row})`));
+    return reply.data;
   }
 
   async function close(): Promise<void> {
@@ -223,7 +228,7 @@ export function createTransport(options: TransportOptions): Transport {
       if (result.status === 'fulfilled') await result.value.destroy();
   }
 
-  return { send, close };
+  return { send, skipped: () => [...skipped], close };
 }
 
 const TLS_HINT =
@@ -280,11 +285,4 @@ function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-function firstIssue(error: z.ZodError): string {
-  const [issue] = error.issues;
-  return issue === undefined
-    ? error.message
-    : `${issue.path.map(String).join('.') || 'data'}: ${issue.message}`;
 }

@@ -283,9 +283,10 @@ test('an older version without a field: what is not said is not made up', async 
   const replies: Record<string, unknown> = {
     '/cluster/status': [{ type: 'node', name: 'pve1', local: 1, online: 1 }],
     '/cluster/resources': [
-      { type: 'node', node: 'pve1' },
+      { type: 'node', node: 'pve1', status: 'unknown' },
       { type: 'lxc', node: 'pve1', vmid: 101, id: 'lxc/101' },
-      { type: 'storage', node: 'pve1', storage: 'nas' },
+      { type: 'storage', node: 'pve1', storage: 'nas', status: 'unknown', shared: 1, content: 'backup' },
+      { type: 'storage', node: 'pve1', storage: 'odd' },
       { type: 'something new', id: 'x' },
     ],
   };
@@ -306,13 +307,17 @@ test('an older version without a field: what is not said is not made up', async 
     // A node that reports no storages says nothing against this one.
     ['unknown', 'unknown', [], true],
   );
-  // A cluster that doesn't say whether it is quorate counts as not quorate.
+  assert.deepEqual(api.skipped(), [
+    'reading the cluster’s resources: skipped an unreadable row (status of odd: is missing or unreadable)',
+  ]);
+  // A node that is not said to be online is not thereby offline.
   replies['/cluster/status'] = [
     { type: 'cluster', name: 'home' },
     { type: 'node', name: 'pve1' },
   ];
   const silent = await api.endpointView(server.endpoint);
-  assert.deepEqual([silent.ok, silent.quorate, silent.online, silent.node], [true, false, [], null]);
+  assert.deepEqual([silent.ok, silent.silent, silent.quorate, silent.nodes], [false, false, false, []]);
+  assert.match(silent.error ?? '', /quorate of home: is missing or unreadable/);
 });
 
 test('`"data":null` where a list belongs is no empty list: an empty netstat would be evidence', async (t) => {

@@ -99,7 +99,9 @@ test('every request of the client is one that PVE’s schema allows', async (t) 
   await user.version().catch(() => undefined);
   await user.close();
   const add = 'add them to DRIVES (drives.ts)';
-  const forgotten = methods.filter((name) => !called.has(name) && !/^(useEndpoint|close)$/.test(name));
+  const forgotten = methods.filter(
+    (name) => !called.has(name) && !/^(useEndpoint|skipped|close)$/.test(name),
+  );
   assert.deepEqual(forgotten, [], `methods of the client that were not called: ${add}`);
   const calls_ = Object.keys(calls).filter((name) => name.endsWith('Call'));
   assert(calls_.length > 5);

@@ -7,9 +7,9 @@ const TOKEN_UPID = 'UPID:pve1:000032D1:00062E73:6B0352A7:vzdump:401:proxwarden@p
 const ACL = { path: '/', role: 'ProxWardenGuard', who: 'proxwarden@pve', propagate: false };
 /** Every method with all combinations of its arguments. If a method is missing here, this doesn't compile. */
 export const DRIVES: {
-  readonly [M in Exclude<keyof PveApi, 'cluster' | 'endpoints' | 'useEndpoint' | 'close'>]: readonly ((
-    api: PveApi,
-  ) => Promise<unknown>)[];
+  readonly [
+    M in Exclude<keyof PveApi, 'cluster' | 'endpoints' | 'useEndpoint' | 'skipped' | 'close'>
+  ]: readonly ((api: PveApi) => Promise<unknown>)[];
 } = {
   endpointView: [(api) => api.endpointView(api.endpoints[0] ?? '')],
   survey: [

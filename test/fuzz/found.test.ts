@@ -76,7 +76,7 @@ test('moments beyond all calendars are not known; vmids that are no whole number
   const task = { upid: UPID, node: 'a', type: 'b', user: 'c', starttime: 1 };
   assert.equal(schemas.TasksReply.parse([{ ...task, starttime: 1e15 }])[0]?.starttime, undefined);
   const [content] = schemas.ContentReply.parse([{ volid: 'a:b', ctime: 1e300, size: 1e300 }]);
-  assert.deepEqual([content?.ctime, content?.size], [undefined, 0]);
+  assert.deepEqual([content?.ctime, content?.size], [undefined, undefined]);
   const wrong = [
     schemas.NetstatReply.safeParse([{ vmid: 101.5 }]),
     schemas.NetstatReply.safeParse([{ vmid: '9'.repeat(400) }]),

@@ -1,4 +1,4 @@
-/** Tests that one odd field or entry in an answer does not spoil the rest, unless its absence would prove something. */
+/** Tests what an odd field or row does to a reply: it is unknown, skipped and reported, or makes the reply unusable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type * as z from 'zod';
@@ -6,8 +6,9 @@ import { endpointViewFrom, resourcesFrom } from '../../lib/pve/cluster.ts';
 import { backupViews, taskEntries } from '../../lib/pve/guest.ts';
 import * as doctor from '../../lib/pve/inspect-schemas.ts';
 import { configFacts, configFromReply } from '../../lib/pve/parse.ts';
+import { readReply } from '../../lib/pve/reply.ts';
 import * as schemas from '../../lib/pve/schemas.ts';
-import { InterfacesReply, NodesReply } from '../../lib/pve/survey.ts';
+import { NodesReply } from '../../lib/pve/survey.ts';
 import { UPID } from './harness.ts';
 
 /** An s3fs mount says that it has 16 EiB. */
@@ -15,49 +16,70 @@ const EIB = 18_446_744_073_692_774_400;
 const ODD: readonly unknown[] = [EIB, null, {}, [], [null], '\u0000', true, -1, 0.5];
 
 type Entry = Readonly<Record<string, unknown>>;
-const lists: Readonly<Record<string, readonly [z.ZodType<readonly unknown[] | null | undefined>, Entry]>> = {
-  nodes: [
-    schemas.ClusterStatusReply,
-    { type: 'node', name: 'pve1', online: 1, local: 1, ip: '10.0.0.11', level: '' },
-  ],
+type Lists = Readonly<Record<string, readonly [z.ZodType<readonly unknown[]>, Entry]>>;
+
+function read<T>(schema: z.ZodType<T>, given: unknown): { data: T; skipped: readonly string[] } {
+  const reply = readReply(schema, given);
+  assert.ok(reply.ok, JSON.stringify(reply));
+  return reply;
+}
+
+/** The row with each odd value in each field but its type. */
+function spoiled(row: Entry): Entry[] {
+  return Object.keys(row).flatMap((key) =>
+    key === 'type' ? [] : ODD.map((odd) => ({ ...row, [key]: odd })),
+  );
+}
+
+const choices: Lists = {
   bridges: [
     schemas.NetworkReply,
     { iface: 'vmbr0', type: 'bridge', bridge_ports: 'eno1', bridge_vlan_aware: 1, bridge_vids: '2-4094' },
   ],
-  groups: [schemas.HaGroupsReply, { group: 'a', nodes: 'pve1', restricted: 1 }],
-  rules: [
-    schemas.HaRulesReply,
-    { rule: 'a', type: 'x', nodes: 'pve1', resources: 'ct:1', strict: 1, disable: 0 },
-  ],
-  backups: [
-    schemas.ContentReply,
-    { volid: 'nas:backup/a', subtype: 'lxc', vmid: 101, ctime: 9, size: 1, notes: '', protected: 1 },
-  ],
-  jobs: [
-    doctor.BackupJobsReply,
-    { id: 'a', enabled: 1, storage: 'nas', vmid: '1', 'prune-backups': 'keep-all=1' },
-  ],
-  storages: [doctor.StorageDefinitionsReply, { storage: 'nas', type: 'nfs', shared: 1, disable: 0 }],
-  replication: [doctor.ReplicationReply, { guest: 101, disable: 0 }],
   certificates: [NodesReply, { node: 'pve1', ssl_fingerprint: 'AB' }],
-  interfaces: [
-    InterfacesReply,
-    { name: 'eth0', inet: '10.0.0.1/24', 'ip-addresses': [{ 'ip-address': 'x' }] },
-  ],
 };
 
-for (const [what, [schema, entry]] of Object.entries(lists))
-  test(`one odd field of one entry leaves the other ${what} as they are`, () => {
-    const [plain] = schema.parse([entry]) ?? [];
-    assert.ok(plain !== undefined);
-    for (const key of Object.keys(entry).filter((each) => each !== 'type'))
-      for (const odd of ODD) {
-        const read = schema.parse([{ ...entry, [key]: odd }, entry]) ?? [];
-        assert.deepEqual(read.at(-1), plain, `${key}: ${JSON.stringify(odd)}`);
-      }
-    assert.deepEqual(schema.parse([{ type: entry['type'] }, entry]), [plain]);
-    assert.throws(() => schema.parse([{ x: 1 }]), 'not one can be read: it is another list');
+for (const [what, [schema, row]] of Object.entries(choices))
+  test(`an odd row leaves the other ${what} as they are, and is either read or reported`, () => {
+    const [plain] = read(schema, [row]).data;
+    for (const odd of spoiled(row)) {
+      const { data, skipped } = read(schema, [odd, row]);
+      assert.deepEqual([data.at(-1), data.length + skipped.length], [plain, 2], JSON.stringify(odd));
+    }
+    assert.equal(readReply(schema, [{ x: 1 }]).ok, false, 'no row is readable: it is another list');
   });
+
+const evidence: Lists = {
+  nodes: [schemas.ClusterStatusReply, { type: 'node', name: 'pve1', online: 1, local: 1, ip: '10.0.0.11' }],
+  groups: [schemas.HaGroupsReply, { group: 'a', nodes: 'pve1', restricted: 1 }],
+  rules: [schemas.HaRulesReply, { rule: 'a', type: 'x', nodes: 'pve1', resources: 'ct:1', disable: 0 }],
+  disks: [schemas.VolumesReply, { volid: 'local:vm-101-disk-0', content: 'images', vmid: 101, size: 1 }],
+  jobs: [doctor.BackupJobsReply, { id: 'a', enabled: 1, vmid: '1', 'prune-backups': 'keep-all=1' }],
+  storages: [doctor.StorageDefinitionsReply, { storage: 'nas', type: 'nfs', shared: 1, disable: 0 }],
+  'replication jobs': [doctor.ReplicationReply, { guest: 101, disable: 0 }],
+  users: [doctor.UsersReply, { userid: 'a@pve', tokens: [{ tokenid: 'cli', expire: 0, privsep: 0 }] }],
+};
+
+for (const [what, [schema, row]] of Object.entries(evidence))
+  test(`a list of ${what} is complete, or unusable`, () => {
+    assert.equal(read(schema, [row, row]).data.length, 2);
+    for (const odd of [...spoiled(row), {}]) {
+      const reply = readReply(schema, [odd, row]);
+      assert.ok(!reply.ok || reply.data.length === 2, JSON.stringify(odd));
+    }
+  });
+
+test('an unusable reply names the row and the field', () => {
+  const jobs = [{ id: 'daily' }, { id: 'weekly', enabled: 'maybe' }];
+  assert.deepEqual(readReply(doctor.BackupJobsReply, jobs), {
+    ok: false,
+    problem: 'enabled of weekly: is neither 0 nor 1',
+  });
+  assert.deepEqual(readReply(schemas.NetstatReply, [{ vmid: '101' }, {}]), {
+    ok: false,
+    problem: 'vmid of row 2: is missing or unreadable',
+  });
+});
 
 const NODE = { type: 'node', node: 'pve1', status: 'online', maxmem: 8, mem: 1, uptime: 5 };
 const GUEST = {
@@ -70,10 +92,19 @@ const GUEST = {
   mem: 1,
   disk: 1,
 };
-const STORE = { type: 'storage', node: 'pve1', storage: 'local', status: 'available', maxdisk: 9, disk: 1 };
+const STORE = {
+  type: 'storage',
+  node: 'pve1',
+  storage: 'local',
+  status: 'available',
+  shared: 0,
+  content: 'images',
+  maxdisk: 9,
+  disk: 1,
+};
 
 function resources(...entries: readonly unknown[]) {
-  return resourcesFrom(schemas.ResourcesReply.parse(entries));
+  return resourcesFrom(read(schemas.ResourcesReply, entries).data);
 }
 
 test('a storage of 16 EiB has no known size, and the rest of the cluster counts', () => {
@@ -93,29 +124,22 @@ test('a storage of 16 EiB has no known size, and the rest of the cluster counts'
   );
 });
 
-test('whatever is odd in one resource, the others stay', () => {
-  for (const entry of [NODE, GUEST, STORE])
-    for (const key of Object.keys(entry).filter((each) => each !== 'type' && each !== 'vmid'))
-      for (const odd of ODD) {
-        const read = resources(NODE, GUEST, STORE, { ...entry, [key]: odd });
-        const plain = resources(NODE, GUEST, STORE);
-        assert.deepEqual(
-          [read.nodes[0], read.guests[0], read.storages[0]],
-          [plain.nodes[0], plain.guests[0], plain.storages[0]],
-          `${key}: ${JSON.stringify(odd)}`,
-        );
-      }
+test('an odd storage leaves the other resources as they are, and is either read or reported', () => {
+  const plain = read(schemas.ResourcesReply, [NODE, GUEST, STORE]).data;
+  for (const odd of spoiled(STORE)) {
+    const { data, skipped } = read(schemas.ResourcesReply, [NODE, GUEST, STORE, odd]);
+    assert.deepEqual([data.slice(0, 3), data.length + skipped.length], [plain, 4], JSON.stringify(odd));
+  }
 });
 
-test('a guest that can’t be read is not absent: without a node it is nowhere, without a vmid nothing holds', () => {
-  assert.deepEqual(
-    resources(GUEST, { ...GUEST, vmid: 1_000_101, node: null }).guests.map((g) => [g.vmid, g.node]),
-    [
-      [101, 'pve1'],
-      [1_000_101, '?'],
-    ],
-  );
-  assert.throws(() => resources(NODE, GUEST, { ...GUEST, vmid: null }));
+test('a guest or a node that can’t be read does not seem to be absent', () => {
+  for (const odd of [
+    { ...GUEST, vmid: null },
+    { ...GUEST, node: null },
+    { ...GUEST, type: null },
+    { ...NODE, node: null },
+  ])
+    assert.equal(readReply(schemas.ResourcesReply, [NODE, GUEST, odd]).ok, false, JSON.stringify(odd));
 });
 
 test('what a node does not tell of its storages is not known: only beside others is one inactive', () => {
@@ -131,26 +155,26 @@ test('what a node does not tell of its storages is not known: only beside others
 test('a cluster that can’t say that it is one is no lone node', () => {
   const node = { type: 'node', name: 'pve1', online: 1, local: 1 };
   const view = (cluster: unknown) => endpointViewFrom('x', schemas.ClusterStatusReply.parse([cluster, node]));
-  const odd = view({ type: 'cluster', name: null, quorate: {} });
-  assert.deepEqual([odd.standalone, odd.quorate], [false, false]);
+  assert.equal(view({ type: 'cluster', name: 'home', quorate: '1' }).standalone, false);
+  assert.throws(() => view({ type: 'cluster', name: 'home', quorate: {} }));
   assert.throws(() => view({ name: 'home', quorate: 1 }));
 });
 
 test('tasks: an odd field is read from the UPID, an odd UPID leaves open what was asked for', () => {
-  const read = (task: Entry) => taskEntries(schemas.TasksReply.parse([task]), 'root@pam')[0];
+  const entry = (task: Entry) => taskEntries(schemas.TasksReply.parse([task]), 'root@pam')[0];
   const plain = { upid: UPID, starttime: 1_795_162_109, endtime: 1_795_162_120, status: 'OK' };
-  const { startedAt } = read({ upid: UPID }) ?? {};
+  const { startedAt } = entry({ upid: UPID }) ?? {};
   assert.ok(startedAt !== undefined);
-  for (const odd of ODD.filter((each) => typeof each !== 'number')) {
-    assert.equal(read({ ...plain, starttime: odd })?.startedAt, startedAt);
-    assert.notEqual(read({ ...plain, endtime: odd })?.endedAt, null, 'it has ended');
-  }
+  for (const odd of ODD.filter((each) => typeof each !== 'number'))
+    assert.equal(entry({ ...plain, starttime: odd })?.startedAt, startedAt);
+  assert.equal(entry({ ...plain, endtime: null })?.exitstatus, 'OK', 'it has ended');
+  assert.equal(entry({ ...plain, endtime: null, status: 'RUNNING' })?.endedAt, null, 'it still runs');
   assert.throws(() => schemas.TasksReply.parse([plain, { ...plain, upid: 'UPID:' }]));
 });
 
-test('HA: an entry whose state can’t be read may start its container', () => {
-  const [entry] = schemas.HaResourcesReply.parse([{ sid: 'ct:101', state: {}, group: [], comment: 1 }]);
-  assert.deepEqual([entry?.state, entry?.group], ['started', undefined]);
+test('HA: an entry without a state may start its guest', () => {
+  const [entry] = schemas.HaResourcesReply.parse([{ sid: 'ct:101', state: null, comment: 1 }]);
+  assert.deepEqual([entry?.state, entry?.group, entry?.comment], ['started', undefined, '1']);
   assert.throws(() => schemas.HaResourcesReply.parse([{ sid: null }]));
 });
 
@@ -159,11 +183,16 @@ test('a config whose onboot can’t be read is not one without onboot', () => {
   assert.ok(configFacts(configFromReply(schemas.ConfigReply.parse({ onboot: 'yes', new: {} }))).onboot);
 });
 
-test('a backup without a readable time, or in doubt of its protection, is not used', () => {
-  const backup = { volid: 'nas:backup/vzdump-lxc-101-x.tar', subtype: 'lxc', vmid: 101, ctime: 9, size: EIB };
-  const views = (entry: Entry) =>
-    backupViews({ cluster: 'home', storage: 'nas' }, schemas.ContentReply.parse([backup, entry]));
-  assert.equal(views({ ...backup, notes: {} }).length, 2);
-  assert.equal(views({ ...backup, ctime: {} }).length, 1);
-  assert.equal(views({ ...backup, protected: {} }).length, 1);
+test('a backup with an unreadable time, size, protection or verification is skipped and reported', () => {
+  const backup = { volid: 'nas:backup/vzdump-lxc-101-x.tar', subtype: 'lxc', vmid: 101, ctime: 9, size: 5 };
+  for (const [key, odd] of Object.entries({
+    ctime: -1,
+    size: EIB,
+    protected: {},
+    verification: { state: null },
+  })) {
+    const { data, skipped } = read(schemas.ContentReply, [backup, { ...backup, [key]: odd }]);
+    assert.equal(backupViews({ cluster: 'home', storage: 'nas' }, data).length, 1, key);
+    assert.match(skipped.join(), new RegExp(`^${key}\\S* of ${backup.volid}: `));
+  }
 });

@@ -18,7 +18,7 @@ test('a backup whose name can be no volid is passed over, and hides none of the 
     'x',
     `nas:${'x'.repeat(2000)}`,
   ];
-  const read = schemas.ContentReply.parse([...bad, good].map((volid) => ({ volid })));
+  const read = schemas.ContentReply.parse([...bad, good].map((volid) => ({ volid, ctime: 1, size: 1 })));
   assert.deepEqual(
     read.map(({ volid }) => volid),
     [good],
@@ -26,9 +26,10 @@ test('a backup whose name can be no volid is passed over, and hides none of the 
 });
 
 test('names that lead elsewhere, and UPIDs that are none, make an answer unusable', () => {
+  const node = { type: 'node', online: 1, local: 1 };
   for (const name of ['..', '.', '', 'a/b', 'a\nb', 'constructor', 'toString', '-x'])
-    assert.equal(schemas.ClusterStatusReply.safeParse([{ type: 'node', name }]).success, false, name);
-  assert.equal(schemas.ClusterStatusReply.safeParse([{ type: 'node', name: 'pve1' }]).success, true);
+    assert.equal(schemas.ClusterStatusReply.safeParse([{ ...node, name }]).success, false, name);
+  assert.equal(schemas.ClusterStatusReply.safeParse([{ ...node, name: 'pve1' }]).success, true);
   for (const upid of [
     'UPID:',
     'UPID:../x:1',

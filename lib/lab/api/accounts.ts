@@ -180,8 +180,8 @@ function removeRole(call: Call): unknown {
 function listUsers({ world, caller, params }: Call): unknown {
   if (!caller.mayAny('/access/groups', ['User.Modify', 'Sys.Audit'])) return [];
   const { users, tokens } = world.auth.accounts;
-  const tokensOf = (user: string): unknown[] =>
-    [...tokens.values()]
+  const tokensOf = (user: string): unknown[] | null => {
+    const own = [...tokens.values()]
       .filter(({ id }) => ownerOf(id) === user)
       .map(({ id, expire = 0, privsep = true, comment }) => ({
         tokenid: id.split('!')[1],
@@ -189,12 +189,15 @@ function listUsers({ world, caller, params }: Call): unknown {
         privsep: privsep ? 1 : 0,
         ...(comment === undefined ? {} : { comment }),
       }));
+    return own.length === 0 ? null : own;
+  };
   return [...users].map(([userid, comment]) => ({
     userid,
     enable: 1,
     expire: 0,
+    'realm-type': userid.split('@').at(-1),
     ...(comment === '' ? {} : { comment }),
-    ...(params.flag('full') ? { tokens: tokensOf(userid) } : {}),
+    ...(params.flag('full') ? { groups: '', tokens: tokensOf(userid) } : {}),
   }));
 }
 

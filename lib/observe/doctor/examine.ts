@@ -92,7 +92,14 @@ export async function examine(input: ExamineInput): Promise<Facts> {
     drilling: input.drilling,
     standbys: input.standbys,
     journals: input.journals,
-    clusters: Object.fromEntries(clusters.flat()),
+    clusters: Object.fromEntries(
+      clusters
+        .flat()
+        .map(([name, facts]) => [
+          name,
+          { ...facts, unread: [...facts.unread, ...(apis.get(name)?.skipped() ?? [])] },
+        ]),
+    ),
   };
 }
 
