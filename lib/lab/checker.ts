@@ -14,6 +14,11 @@ export interface CheckedCopy {
   readonly isolated: boolean;
 }
 
+type Place = Pick<CheckedCopy, 'node' | 'vmid'>;
+
+/** How long after `startall` has asked for a guest a start still counts as its work. The HA manager takes some ten seconds. */
+const AUTOSTART_MS = 30_000;
+
 /**
  * Watches for the one thing that must never happen: two copies of one container running at the same time. Labs that share a
  * container are watched together.
@@ -26,6 +31,11 @@ export class Checker {
   /** The present overlaps, each with its index in the violations. */
   readonly #overlaps = new Map<string, number>();
 
+  /** The starts that nodes have asked for at boot, by place. `outdated`: from a database that has missed the autostart block. */
+  readonly #asked = new Map<string, { readonly at: number; readonly outdated: boolean }>();
+  /** How each running copy was started, by place, in the order of their starts. */
+  readonly #started = new Map<string, 'outdated-boot' | 'boot' | 'other'>();
+
   constructor(core: Core) {
     this.#core = core;
   }
@@ -35,9 +45,15 @@ export class Checker {
     return [...this.#copies.values()].flat().filter(({ isolated }) => !isolated);
   }
 
+  /** Notes that a node is about to start a guest at boot. */
+  autostarts(place: Place, { outdated }: { readonly outdated: boolean }): void {
+    this.#asked.set(keyOf(place), { at: this.#core.now(), outdated });
+  }
+
   /** Checks all running copies of a lab. Call it after every change. */
   check(lab: object, running: readonly CheckedCopy[]): void {
     this.#copies.set(lab, running);
+    this.#noteStarts([...this.#copies.values()].flat());
     const groups = groupBy(this.connected, ({ identity }) => identity);
     const overlaps = new Set<string>();
     for (const [identity, group] of groups) {
@@ -48,8 +64,9 @@ export class Checker {
       if (this.#overlaps.has(key)) continue;
       this.#overlaps.set(key, this.violations.length);
       const text = `two copies of ${group[0]?.hostname ?? ''} (${identity}) run together: ${names.join(' and ')}`;
-      this.violations.push({ at: this.#core.now(), rule: 'never-two', text, until: null });
-      this.#core.event(`VIOLATION: ${text}`);
+      const outdatedBoot = this.#isOutdatedBoot(group);
+      this.violations.push({ at: this.#core.now(), rule: 'never-two', text, outdatedBoot, until: null });
+      this.#core.event(`VIOLATION${outdatedBoot ? ' after an outdated boot' : ''}: ${text}`);
     }
     for (const [key, index] of this.#overlaps) {
       const violation = this.violations[index];
@@ -58,4 +75,27 @@ export class Checker {
       this.#overlaps.delete(key);
     }
   }
+
+  #noteStarts(copies: readonly CheckedCopy[]): void {
+    const running = new Set(copies.map(keyOf));
+    for (const key of this.#started.keys()) if (!running.has(key)) this.#started.delete(key);
+    for (const key of running) {
+      if (this.#started.has(key)) continue;
+      const asked = this.#asked.get(key);
+      this.#asked.delete(key);
+      const atBoot = asked !== undefined && this.#core.since(asked.at) <= AUTOSTART_MS;
+      this.#started.set(key, atBoot ? (asked.outdated ? 'outdated-boot' : 'boot') : 'other');
+    }
+  }
+
+  /** Whether an outdated node started one of the copies, and all but the first were started at boot. */
+  #isOutdatedBoot(group: readonly CheckedCopy[]): boolean {
+    const keys = new Set(group.map(keyOf));
+    const starts = [...this.#started].flatMap(([key, how]) => (keys.has(key) ? [how] : []));
+    return starts.includes('outdated-boot') && !starts.slice(1).includes('other');
+  }
+}
+
+function keyOf({ node, vmid }: Place): string {
+  return `${node}/${vmid}`;
 }

@@ -8,10 +8,11 @@ import { Core } from './core.ts';
 import { ConfigLocks } from './guests/config-locks.ts';
 import { Guests } from './guests/guests.ts';
 import { lockFile } from './guests/kind.ts';
+import { Databases } from './cluster/databases.ts';
 import { Ha } from './cluster/ha.ts';
 import { Nodes } from './cluster/nodes.ts';
 import { Pmxcfs } from './cluster/pmxcfs.ts';
-import { startAll } from './cluster/power.ts';
+import { startGuests } from './cluster/start-all.ts';
 import { vzdumpJobs } from './api/vzdump.ts';
 import { Statd } from './cluster/statd.ts';
 import { Storages } from './storage/storage.ts';
@@ -45,6 +46,9 @@ export function createWorld(options: LabOptions): World {
     get ha() {
       return ha;
     },
+    get databases() {
+      return databases;
+    },
     backlog: [],
     get statd() {
       return statd;
@@ -57,7 +61,11 @@ export function createWorld(options: LabOptions): World {
   const ha = new Ha(world);
   const statd = new Statd(world);
   const watchdog = new Watchdog(world);
+  const databases = new Databases(world);
   populate(world);
+  world.cfs.onWrite = () => databases.written();
+  core.onChange(() => databases.update());
+  databases.update();
   for (const { name } of spec.nodes) statd.report(name);
   world.nodes.onUnhung = (node) => catchUp(world, node);
   world.nodes.onSilent = (node) => {
@@ -74,12 +82,15 @@ export function createWorld(options: LabOptions): World {
     world.locks.nodeLost(node);
     guests.nodeLost(node);
   };
-  world.nodes.onBooted = (node) => startAll(world, node);
+  world.nodes.onBooted = (node) => startGuests(world, node);
   world.tasks.onKill = (task) => vzdumpJobs(world).killed(task);
   const noteQuorum = (): void =>
     world.cfs.setQuorate(world.nodes.standalone ? null : world.nodes.statuses().some((n) => n.quorate));
   noteQuorum();
-  ha.onChange = () => watchdog.look();
+  ha.onChange = () => {
+    databases.written();
+    watchdog.look();
+  };
   world.nodes.onMembership = () => {
     noteQuorum();
     ha.membershipChanged();

@@ -105,6 +105,17 @@ export class Lab implements LabControl {
     this.#world.nodes.runDaemon(node, runs);
   }
 
+  /** Installs or removes a node's boot hold. It takes effect at the next boot. */
+  setBootHold(node: string, installed: boolean): void {
+    this.#world.nodes.get(node).bootHold = installed;
+  }
+
+  /** The guests whose configs the cluster doesn't show: only an absent node has them, or they were lost with a database. */
+  missingConfigs(): { readonly node: string; readonly vmid: number }[] {
+    const { databases } = this.#world;
+    return [...databases.unseen(), ...databases.lost];
+  }
+
   hang(node: string): void {
     this.#world.nodes.hang(node);
   }

@@ -42,6 +42,8 @@ export interface Violation {
   readonly at: number;
   readonly rule: 'never-two';
   readonly text: string;
+  /** It is the known risk: a node with an outdated config database started one copy at boot, and no command started the other. */
+  readonly outdatedBoot: boolean;
   /** When it ended; null: both are still running. */
   readonly until: number | null;
 }

@@ -4,6 +4,7 @@ import type { Attached } from './guests/attached.ts';
 import type { Checker } from './checker.ts';
 import type { Core } from './core.ts';
 import type { ConfigLocks } from './guests/config-locks.ts';
+import type { Databases } from './cluster/databases.ts';
 import type { Guests } from './guests/guests.ts';
 import type { Ha } from './cluster/ha.ts';
 import type { Nodes } from './cluster/nodes.ts';
@@ -17,7 +18,9 @@ import type { Watchdog } from './cluster/watchdog.ts';
 export interface World {
   readonly spec: WorldSpec;
   readonly core: Core;
+  /** The config database of the nodes that are in sync. */
   readonly cfs: Pmxcfs;
+  readonly databases: Databases;
   readonly nodes: Nodes;
   readonly storages: Storages;
   readonly tasks: Tasks;

@@ -1,6 +1,6 @@
 /**
- * Looks at a node that has booted without the other one of two. It refuses connections to its API until it has quorum
- * (PROXMOX.md, “Quorum”), so only root can ask it. Reads only.
+ * Looks at a node that has booted without the other one of two. Without quorum it refuses connections to its API for about two
+ * minutes (PROXMOX.md, “Quorum”), so root asks it. Reads only.
  */
 import * as z from 'zod';
 import { otherOf, readsOf, whyNotAgain } from '../decide/alone-again.ts';
@@ -32,15 +32,15 @@ export async function bootedAlone(
 ): Promise<ClusterView> {
   const known = clusters[blind.cluster];
   const nodes = known?.nodes ?? [];
-  const refusing = blind.endpoints.flatMap(({ endpoint, failure, silent }) => {
+  const powered = blind.endpoints.flatMap(({ endpoint, ok, failure, silent }) => {
     const node = nodes.find((one) => isNodeAt(one, endpoint) || one.endpoint === endpoint);
     // Behind a forwarded port, ssh could reach another machine.
     const host = node?.endpoint === endpoint ? node.ip : hostIn(endpoint);
-    return node !== undefined && host !== null && failure === 'network' && silent !== true
+    return node !== undefined && host !== null && (ok || (failure === 'network' && silent !== true))
       ? [{ name: node.name, host }]
       : [];
   });
-  const [up, second] = refusing;
+  const [up, second] = powered;
   const other = nodes.find(({ name }) => name !== up?.name);
   if (known === undefined || nodes.length !== 2 || up === undefined || other === undefined) return blind;
   if (second !== undefined) {

@@ -114,6 +114,8 @@ async function throughIt(
         problems: [`${node} has no quorum without ${other.name}`],
         leftAlone: { node, other: other.name, bootedAt },
       };
+    const booted = not.old ? await bootedAlone(blind, deps, state) : blind;
+    if (booted.bootedAlone !== undefined) return booted;
     const more = not.old ? `, ${oldConfigs(node, other.name, await startsOn(deps, { node, host }))}` : '';
     return { ...blind, problems: [`${node} has no quorum without ${other.name}, and ${not.why}${more}`] };
   } catch (error) {

@@ -39,6 +39,13 @@ export interface HaRule {
   readonly comment: string | undefined;
 }
 
+/** The HA manager's files in /etc/pve. */
+export interface HaFiles {
+  readonly resources: readonly HaResource[];
+  readonly groups: readonly HaGroup[];
+  readonly rules: readonly HaRule[];
+}
+
 /** Measured (PROXMOX.md, “Keep a dead node’s container from starting”), in milliseconds. */
 const TIMES = {
   /** From the entry or the death, whichever is later, until the CRM "fences" the node and moves the config. */
@@ -66,6 +73,23 @@ export class Ha {
 
   constructor(world: World) {
     this.#world = world;
+  }
+
+  dump(): HaFiles {
+    return {
+      resources: [...this.resources.values()].map((one) => ({ ...one })),
+      groups: [...this.groups.values()],
+      rules: [...this.rules.values()],
+    };
+  }
+
+  /** Replaces all entries, groups and rules with those of a dump. */
+  load({ resources, groups, rules }: HaFiles): void {
+    for (const map of [this.resources, this.groups, this.rules]) map.clear();
+    for (const one of resources) this.resources.set(one.sid, { ...one });
+    for (const one of groups) this.groups.set(one.group, one);
+    for (const one of rules) this.rules.set(one.rule, one);
+    for (const one of this.resources.values()) this.schedule(one);
   }
 
   /** The entry that keeps a vmid under HA. An ignored entry doesn't. */

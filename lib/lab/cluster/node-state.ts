@@ -26,6 +26,8 @@ export interface NodeState {
   reporting: boolean;
   /** The node was removed from the cluster. */
   removed: boolean;
+  /** The node has the boot hold: `startall` begins only after 15 s of unbroken quorum. */
+  bootHold: boolean;
 }
 
 /** All nodes in the state that they have after a quiet day. */
@@ -47,6 +49,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     silentSince: null,
     reporting: true,
     removed: false,
+    bootHold: false,
   }));
 }
 

@@ -1,16 +1,8 @@
-import type { Core } from '../core.ts';
-import { ApiError } from '../api/http.ts';
-import { majorOf } from '../release.ts';
-import type { WorldSpec } from '../spec.ts';
-import type { NodeStatus } from '../types.ts';
-import { connected, runningNodes, type NodeState } from './node-state.ts';
-import { Votes } from './votes.ts';
+import { Membership } from './membership.ts';
+import { connected, type NodeState } from './node-state.ts';
 
 /** Measured on the genuine cluster (PROXMOX.md, “A node dies”), in milliseconds. */
 const TIMES = {
-  /** How long the other nodes take to notice that a node is gone, and the node to notice that it is alone. It is shorter since 9. */
-  loss: 8_000,
-  loss9: 6_700,
   /** From power-on until corosync has joined, until the API is up, and until pvestatd has reported. */
   join: 7_000,
   api: 9_000,
@@ -19,6 +11,8 @@ const TIMES = {
   heal: 1_900,
   /** From quorum until the API is up, on a node that had booted without quorum. */
   lateApi: 9_000,
+  /** From power-on until the API is up on a node that gets no quorum. */
+  apiAlone: 105_000,
   /**
    * From `pvecm expected 1` until /etc/pve is writable, and until the vote of a QDevice counts that has come back or that a
    * booted node looks for.
@@ -27,16 +21,8 @@ const TIMES = {
   device: 5_700,
 } as const;
 
-/** Power, network, corosync's view and quorum of the nodes. The rest of the lab reacts to the `on…` hooks. */
-export class Nodes {
-  readonly standalone: boolean;
-  /** The time until a loss is noticed, for this release of Proxmox VE. */
-  readonly #loss: number;
-  readonly #votes: Votes;
-  /** Whether each node has quorum according to /cluster/status, which is updated only when nodes join or leave. */
-  readonly #told = new Map<string, boolean>();
-  readonly #core: Core;
-  readonly #nodes = new Map<string, NodeState>();
+/** What happens to the nodes' power, network and votes. The rest of the lab reacts to the `on…` hooks. */
+export class Nodes extends Membership {
   readonly #timers = new Map<string, (() => void)[]>();
   /** Called when a node has lost power: its containers and tasks are gone. */
   onPowerLoss: (node: string) => void = () => undefined;
@@ -44,113 +30,45 @@ export class Nodes {
   onSilent: (node: string) => void = () => undefined;
   /** Called when a node that has booted first reports its guests to the others. */
   onReporting: (node: string) => void = () => undefined;
-  /** Called when a node that has booted has quorum, and may start its containers. */
+  /** Called when a node that has booted has its API up, with or without quorum. pve-guests starts then. */
   onBooted: (node: string) => void = () => undefined;
   /** Called when a node's API goes on after it had hung. */
   onUnhung: (node: string) => void = () => undefined;
   /** Called when the membership has changed. */
   onMembership: () => void = () => undefined;
 
-  constructor(core: Core, spec: WorldSpec) {
-    this.#core = core;
-    this.#loss = majorOf({ spec }) >= 9 ? TIMES.loss9 : TIMES.loss;
-    this.standalone = spec.cluster === null;
-    this.#votes = new Votes(spec);
-    for (const node of runningNodes(core, spec)) this.#nodes.set(node.name, node);
-    this.#tell();
-  }
-
-  all(): readonly NodeState[] {
-    return [...this.#nodes.values()].filter(({ removed }) => !removed);
-  }
-
-  find(name: string): NodeState | undefined {
-    return this.#nodes.get(name);
-  }
-
-  /** Returns a node. Throws for a name that the lab doesn't have, which is a bug of the caller. */
-  get(name: string): NodeState {
-    const node = this.#nodes.get(name);
-    if (node === undefined) throw new Error(`the lab has no node '${name}'`);
-    return node;
-  }
-
-  /** The nodes that `viewer` believes online. */
-  onlineFor(viewer: string): ReadonlySet<string> {
-    if (!this.get(viewer).member) return new Set([viewer]);
-    return new Set(this.#members());
-  }
-
-  quorate(viewer: string): boolean {
-    if (this.standalone) return true;
-    // A QDevice votes for only one side: here, never the side of the cut-off nodes.
-    return this.#votes.enough({
-      nodes: [...this.onlineFor(viewer)],
-      withDevice: this.get(viewer).member,
-    });
-  }
-
-  /** Throws the error that Proxmox returns at once to most calls that write. */
-  demandQuorum(viewer: string): void {
-    if (!this.quorate(viewer)) throw new ApiError(500, 'cluster not ready - no quorum?');
-  }
-
-  /** Whether the node has quorum according to /cluster/status, which is not always the truth. */
-  toldQuorate(viewer: string): boolean {
-    return this.#told.get(viewer) ?? true;
-  }
-
-  get device(): Votes['device'] {
-    return this.#votes.device;
-  }
-
   /** Types `pvecm expected 1` as root on a node. */
   expectOne(name: string): void {
     if (this.get(name).power === 'off') return;
-    this.#core.event(`node ${name}: pvecm expected 1`);
-    this.#later(name, TIMES.expectOne, () => this.#revote(() => this.#votes.expectOne(name)));
+    this.core.event(`node ${name}: pvecm expected 1`);
+    this.#later(name, TIMES.expectOne, () => this.#revote(() => this.votes.expectOne(name)));
   }
 
   /** `pvecm delnode` for a node that is off. Its folder in /etc/pve stays. */
   remove(name: string): void {
     this.get(name).removed = true;
-    this.#core.event(`node ${name}: removed from the cluster`);
-    this.#revote(() => this.#votes.removed());
+    this.core.event(`node ${name}: removed from the cluster`);
+    this.#revote(() => this.votes.removed());
   }
 
   /** The machine with the third vote goes away or comes back. */
   setDevice(device: 'votes' | 'away'): void {
     if (this.device === null || device === this.device) return;
-    this.#core.event(`QDevice: ${device === 'away' ? 'gone' : 'back'}`);
-    this.#core.after(device === 'away' ? 0 : TIMES.device, () =>
+    this.core.event(`QDevice: ${device === 'away' ? 'gone' : 'back'}`);
+    this.core.after(device === 'away' ? 0 : TIMES.device, () =>
       this.#revote(() => {
-        this.#votes.device = device;
+        this.votes.device = device;
       }),
     );
   }
 
   /** Ends corosync-qdevice on a node until somebody starts it or the node reboots, or starts it again. */
   runDaemon(name: string, runs: boolean): void {
-    this.#core.event(`node ${name}: corosync-qdevice ${runs ? 'started' : 'has ended'}`);
-    const { deaf } = this.#votes;
+    this.core.event(`node ${name}: corosync-qdevice ${runs ? 'started' : 'has ended'}`);
+    const { deaf } = this.votes;
     this.#later(name, runs ? TIMES.device : 0, () =>
       this.#revote(() => void (runs ? deaf.delete(name) : deaf.add(name))),
     );
-  }
-
-  hearsDevice(name: string): boolean {
-    return this.device !== null && !this.#votes.deaf.has(name);
-  }
-
-  statuses(): NodeStatus[] {
-    return this.all().map((node) => ({
-      name: node.name,
-      power: node.power,
-      network: node.network,
-      api: node.api,
-      hung: node.hung,
-      quorate: node.power === 'on' && node.corosync && this.quorate(node.name),
-    }));
   }
 
   kill(name: string): void {
@@ -163,11 +81,11 @@ export class Nodes {
     node.goingDown = false;
     node.corosync = false;
     node.reporting = false;
-    this.#core.event(`node ${name}: power lost`);
+    this.core.event(`node ${name}: power lost`);
     this.#cancel(name);
     this.onPowerLoss(name);
-    this.#later(name, this.#loss, () => this.#leave(node));
-    this.#core.changed();
+    this.#later(name, this.loss, () => this.#leave(node));
+    this.core.changed();
   }
 
   /** The last part of a clean shutdown: the API ends while the machine is still on. */
@@ -176,28 +94,30 @@ export class Nodes {
     node.goingDown = true;
     node.api = false;
     node.hung = false;
-    this.#core.event(`node ${name}: API down`);
-    this.#core.changed();
+    this.core.event(`node ${name}: API down`);
+    this.core.changed();
   }
 
   revive(name: string): void {
     const node = this.get(name);
     if (node.power === 'on') return;
     node.power = 'on';
-    node.bootedAt = this.#core.now();
-    this.#votes.booted(name);
-    this.#core.event(`node ${name}: power on`);
+    node.bootedAt = this.core.now();
+    this.votes.booted(name);
+    this.core.event(`node ${name}: power on`);
     this.#later(name, TIMES.join, () => {
       node.corosync = true;
       // The node may be back before the others have missed it.
-      if (node.member) this.#votes.joined(this.#members());
+      if (node.member) this.votes.joined(this.members());
       // A node whose link is cut stays alone; any other joins the cluster at once.
       this.#setMember(node, connected(node));
+      this.core.changed();
     });
     if (this.device !== null)
-      this.#later(name, TIMES.join + TIMES.device, () => this.#revote(() => this.#votes.heardDevice(name)));
+      this.#later(name, TIMES.join + TIMES.device, () => this.#revote(() => this.votes.heardDevice(name)));
     this.#later(name, TIMES.api, () => this.#tryBoot(node));
-    this.#core.changed();
+    this.#later(name, TIMES.apiAlone, () => this.#boot(node));
+    this.core.changed();
   }
 
   cut(name: string): void {
@@ -205,23 +125,23 @@ export class Nodes {
     if (node.network === 'cut') return;
     this.#silence(node);
     node.network = 'cut';
-    this.#core.event(`node ${name}: network cut`);
-    this.#later(name, this.#loss, () => this.#leave(node));
-    this.#core.changed();
+    this.core.event(`node ${name}: network cut`);
+    this.#later(name, this.loss, () => this.#leave(node));
+    this.core.changed();
   }
 
   mendNetwork(name: string): void {
     const node = this.get(name);
     if (node.network === 'up') return;
     node.network = 'up';
-    this.#core.event(`node ${name}: network mended`);
+    this.core.event(`node ${name}: network mended`);
     if (node.power === 'on')
       this.#later(name, TIMES.heal, () => {
         if (node.network !== 'up' || !node.corosync) return;
         this.#setMember(node, true);
         if (node.reporting) node.silentSince = null;
       });
-    this.#core.changed();
+    this.core.changed();
   }
 
   /** Cuts or mends only corosync's link to the other nodes. The rest of the network still reaches all nodes. */
@@ -229,61 +149,31 @@ export class Nodes {
     const node = this.get(name);
     if (node.linked === linked) return;
     node.linked = linked;
-    this.#core.event(`node ${name}: link to the other nodes ${linked ? 'mended' : 'cut'}`);
+    this.core.event(`node ${name}: link to the other nodes ${linked ? 'mended' : 'cut'}`);
     if (!linked) this.#silence(node);
-    this.#later(name, linked ? TIMES.heal : this.#loss, () => {
+    this.#later(name, linked ? TIMES.heal : this.loss, () => {
       if (!connected(node)) return this.#leave(node);
       this.#setMember(node, true);
       node.silentSince = null;
     });
-    this.#core.changed();
+    this.core.changed();
   }
 
   hang(name: string): void {
     const node = this.get(name);
     if (node.hung || node.power === 'off') return;
     node.hung = true;
-    this.#core.event(`node ${name}: API hangs`);
-    this.#core.changed();
+    this.core.event(`node ${name}: API hangs`);
+    this.core.changed();
   }
 
   unhang(name: string): void {
     const node = this.get(name);
     if (!node.hung) return;
     node.hung = false;
-    this.#core.event(`node ${name}: API answers again`);
+    this.core.event(`node ${name}: API answers again`);
     this.onUnhung(name);
-    this.#core.changed();
-  }
-
-  /** Waits until a change of membership is over, since pmxcfs blocks every write until then. */
-  async settled(viewer: string): Promise<void> {
-    for (;;) {
-      const pending = this.all().find(
-        (node) => node.member && !connected(node) && (node.name === viewer || this.get(viewer).member),
-      );
-      if (this.standalone || pending === undefined || pending.silentSince === null) return;
-      await this.#core.sleep(Math.max(50, this.#loss - this.#core.since(pending.silentSince)));
-    }
-  }
-
-  /**
-   * How a write to pmxcfs by a program on `viewer` goes now: how long a change of membership blocks it (epoch ms; null: not at
-   * all), and whether the node has quorum then.
-   */
-  clusterWrite(viewer: string): { readonly heldUntil: number | null; readonly quorate: boolean } {
-    const node = this.get(viewer);
-    const leaving = this.all().filter((one) => one.member && !connected(one));
-    if (this.standalone || !node.member || leaving.length === 0)
-      return { heldUntil: null, quorate: this.quorate(viewer) };
-    const staying = this.all().filter((one) => one.member && connected(one));
-    const [side, withDevice] = connected(node) ? [staying, true] : [[node], false];
-    return {
-      heldUntil: Math.max(
-        ...leaving.map(({ silentSince }) => (silentSince ?? this.#core.now()) + this.#loss),
-      ),
-      quorate: this.#votes.enough({ nodes: side.map(({ name }) => name), withDevice }),
-    };
+    this.core.changed();
   }
 
   #leave(node: NodeState): void {
@@ -295,64 +185,56 @@ export class Nodes {
     if (node.member === member) return;
     this.#revote(() => {
       node.member = member;
-      this.#core.event(`node ${node.name}: ${member ? 'online again' : 'offline'} for the others`);
-      if (member) this.#votes.joined(this.#members());
-      this.#tell();
+      this.core.event(`node ${node.name}: ${member ? 'online again' : 'offline'} for the others`);
+      if (member) this.votes.joined(this.members());
+      this.tell();
     });
-    if (member && this.quorate(node.name) && !node.api && this.#core.since(node.bootedAt) > TIMES.api)
+    if (member && this.quorate(node.name) && !node.api && this.core.since(node.bootedAt) > TIMES.api)
       this.#later(node.name, TIMES.lateApi, () => this.#tryBoot(node));
   }
 
   /** Applies a change to the votes, and tells who has gained or lost quorum. */
   #revote(change: () => void): void {
-    const before = this.#quorateSide();
+    const before = this.quorateSide();
     change();
-    const after = this.#quorateSide();
-    if (before !== after) this.#core.event(after ? 'cluster: quorum regained' : 'cluster: quorum lost');
+    const after = this.quorateSide();
+    if (before !== after) this.core.event(after ? 'cluster: quorum regained' : 'cluster: quorum lost');
     this.onMembership();
     // Nodes that had booted without quorum were waiting for it.
     if (after)
       for (const other of this.all())
         if (other.power === 'on' && other.corosync && !other.api)
           this.#later(other.name, TIMES.lateApi, () => this.#tryBoot(other));
-    this.#core.changed();
+    this.core.changed();
   }
 
   #tryBoot(node: NodeState): void {
-    if (node.api || node.goingDown || !node.corosync || !this.quorate(node.name)) return;
+    if (node.corosync && this.quorate(node.name)) this.#boot(node);
+  }
+
+  #boot(node: NodeState): void {
+    if (node.api || node.goingDown) return;
     node.api = true;
-    this.#core.event(`node ${node.name}: API up`);
+    this.core.event(`node ${node.name}: API up`);
     this.onBooted(node.name);
     this.#later(node.name, TIMES.statd - TIMES.api, () => {
       node.reporting = true;
       this.onReporting(node.name);
       if (node.network === 'up') node.silentSince = null;
-      this.#core.changed();
+      this.core.changed();
     });
-    this.#core.changed();
-  }
-
-  #quorateSide(): boolean {
-    return this.standalone || this.#votes.enough({ nodes: this.#members(), withDevice: true });
-  }
-
-  #members(): string[] {
-    return this.all().flatMap((node) => (node.member ? [node.name] : []));
-  }
-
-  #tell(): void {
-    for (const { name } of this.all()) this.#told.set(name, this.quorate(name));
+    this.core.changed();
   }
 
   #silence(node: NodeState): void {
     if (node.silentSince !== null) return;
     this.onSilent(node.name);
-    node.silentSince = this.#core.now();
+    node.silentSince = this.core.now();
   }
 
   #later(name: string, ms: number, work: () => void): void {
     const timers = this.#timers.get(name) ?? [];
-    timers.push(this.#core.after(ms, work));
+    timers.push(this.core.after(ms, work));
     this.#timers.set(name, timers);
   }
 

@@ -8,11 +8,8 @@ import { configPath, KINDS, parseConfigPath, type Kind } from '../guests/kind.ts
  * exists at most once, whatever its kind.
  */
 export class Pmxcfs {
-  /**
-   * The old text of configs that a shell has changed since their node fell silent: the node still has it until it has quorum
-   * again. `since`: when the node fell silent.
-   */
-  readonly unseen = new Map<string, { readonly text: string; readonly since: number }>();
+  /** Called after each write. */
+  onWrite: () => void = () => undefined;
   readonly #nodes: readonly string[];
   readonly #dir: string | undefined;
   readonly #memory = new Map<string, string>();
@@ -45,20 +42,13 @@ export class Pmxcfs {
   write(node: string, vmid: number, text: string, kind = this.kindOf(vmid) ?? 'lxc'): void {
     const owner = this.find(vmid);
     if (owner !== null && owner !== node) throw new Error(`EEXIST: ${vmid}.conf exists on node '${owner}'`);
-    const path = configPath(kind, node, vmid);
-    if (this.#dir === undefined) {
-      this.#memory.set(path, text);
-      return;
-    }
-    const file = join(this.#dir, path);
-    writeFileSync(`${file}.tmp`, text);
-    renameSync(`${file}.tmp`, file);
+    this.#put(configPath(kind, node, vmid), text);
+    this.onWrite();
   }
 
   remove(node: string, vmid: number): void {
-    const path = configPath(this.kindOf(vmid) ?? 'lxc', node, vmid);
-    if (this.#dir === undefined) this.#memory.delete(path);
-    else rmSync(join(this.#dir, path), { force: true });
+    this.#delete(configPath(this.kindOf(vmid) ?? 'lxc', node, vmid));
+    this.onWrite();
   }
 
   move(vmid: number, from: string, to: string): void {
@@ -95,13 +85,24 @@ export class Pmxcfs {
     const config = parseConfigPath(to);
     const owner = config === null || from.startsWith('nodes/') ? null : this.find(config.vmid);
     if (owner !== null) throw new Error(`EEXIST: ${config?.vmid ?? ''}.conf exists on node '${owner}'`);
-    if (this.#dir === undefined) {
-      this.#memory.delete(from);
-      this.#memory.set(to, text);
-      return;
-    }
-    mkdirSync(dirname(join(this.#dir, to)), { recursive: true });
-    renameSync(join(this.#dir, from), join(this.#dir, to));
+    this.#delete(from);
+    this.#put(to, text);
+    this.onWrite();
+  }
+
+  /** The text of every config, including those that were moved aside, by path. */
+  dump(): Map<string, string> {
+    const ofNodes = this.#nodes.flatMap((node) =>
+      Object.values(KINDS).map(({ folder }) => `nodes/${node}/${folder}`),
+    );
+    const paths = [...ofNodes, 'proxwarden/retired'].flatMap((folder) => this.files(folder));
+    return new Map(paths.map((path) => [path, this.file(path) ?? '']));
+  }
+
+  /** Replaces all configs with those of a dump. */
+  load(files: ReadonlyMap<string, string>): void {
+    for (const path of this.dump().keys()) if (!files.has(path)) this.#delete(path);
+    for (const [path, text] of files) this.#put(path, text);
   }
 
   /** Writes the part of `.members` that scripts read, if the files are kept in a folder. null: there is no cluster. */
@@ -130,5 +131,18 @@ export class Pmxcfs {
 
   all(): { vmid: number; node: string }[] {
     return this.#nodes.flatMap((node) => this.list(node).map((vmid) => ({ vmid, node })));
+  }
+
+  #put(path: string, text: string): void {
+    if (this.#dir === undefined) return void this.#memory.set(path, text);
+    const file = join(this.#dir, path);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(`${file}.tmp`, text);
+    renameSync(`${file}.tmp`, file);
+  }
+
+  #delete(path: string): void {
+    if (this.#dir === undefined) this.#memory.delete(path);
+    else rmSync(join(this.#dir, path), { force: true });
   }
 }

@@ -1,8 +1,5 @@
-import { parseConfig, parseProperties } from '../guests/config.ts';
 import { KINDS } from '../guests/kind.ts';
-import { spawnShutdown, spawnStart } from '../guests/power.ts';
-import { majorOf } from '../release.ts';
-import type { Worker } from '../tasks.ts';
+import { spawnShutdown } from '../guests/power.ts';
 import type { World } from '../world.ts';
 
 /**
@@ -60,47 +57,4 @@ function stopAll(world: World, node: string): void {
         return () => undefined;
       });
   });
-}
-
-/**
- * Starts the guests of a node that has quorum after a boot, in their order. The list comes from the configs at that moment; a
- * later change of onboot doesn't remove a guest from it (PVE's source; unmeasured).
- */
-export function startAll(world: World, node: string): void {
-  const { tasks, guests, cfs, ha } = world;
-  tasks.spawn(node, 'startall', '', 'root@pam', async (worker) => {
-    if (majorOf(world) >= 9) await removeStaleLocks(world, node, worker);
-    const wanted = cfs
-      .list(node)
-      .map((vmid) => ({ vmid, values: parseConfig(cfs.read(node, vmid) ?? '').values }))
-      .filter(({ values }) => values.get('onboot') === '1' && values.get('template') !== '1')
-      .map(({ vmid, values }) => ({ vmid, ...startupOf(values.get('startup') ?? '') }))
-      .toSorted((a, b) => a.order - b.order || a.vmid - b.vmid);
-    for (const [index, { vmid, upSeconds }] of wanted.entries()) {
-      if (ha.managing(vmid) !== undefined || guests.copy(node, vmid) !== undefined) continue;
-      worker.log(`Starting ${KINDS[guests.kindOf(vmid)].word} ${vmid}`);
-      const task = spawnStart(world, { node, vmid, owner: 'root@pam', who: 'autostart' });
-      await worker.wait((resume) => {
-        task.ended.then(resume, resume);
-        return () => undefined;
-      });
-      if (index < wanted.length - 1) await worker.sleep(upSeconds * 1000);
-    }
-  });
-}
-
-/** No backup survives a reboot, so the locks of backups are removed. */
-async function removeStaleLocks({ cfs, guests }: World, node: string, worker: Worker): Promise<void> {
-  for (const vmid of cfs.list(node)) {
-    if (parseConfig(cfs.read(node, vmid) ?? '').values.get('lock') !== 'backup') continue;
-    await guests.setLock(node, vmid, null, worker.task.pid);
-    worker.log(`removed left over backup lock from '${vmid}'!`);
-  }
-}
-
-/** Parses `order=1,up=30,down=60` or `1`. Guests without an order start last; `up` is how long the next one waits (PVE's source). */
-function startupOf(text: string): { readonly order: number; readonly upSeconds: number } {
-  const values = parseProperties(text);
-  const order = values.get('order') ?? values.get('');
-  return { order: order ? Number(order) : Infinity, upSeconds: Number(values.get('up') ?? 0) };
 }

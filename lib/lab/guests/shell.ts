@@ -31,10 +31,8 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
     case 'greet':
       return ended(0, nodes.device !== null && !nodes.hearsDevice(node) ? 'corosync-qdevice: ended' : '');
     case 'list-onboot': {
-      const { silentSince } = nodes.get(node);
       const configs = cfs.list(node).map((vmid) => {
-        const own = cfs.unseen.get(configPath(guests.kindOf(vmid), node, vmid));
-        const text = own !== undefined && own.since === silentSince ? own.text : cfs.read(node, vmid);
+        const text = world.databases.fileOn(node, configPath(guests.kindOf(vmid), node, vmid));
         return [vmid, text ?? ''] as const;
       });
       const starting = configs.filter(([, text]) => /^onboot: 1$/m.test(text));
@@ -122,9 +120,6 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       const config = parseConfigPath(path);
       if (text === null || config === null) return refuse(`there is no /etc/pve/${path}`);
       if (sha1(text) !== order.sha1) return refuse(`/etc/pve/${path} is not the file that was looked at`);
-      const { silentSince } = nodes.get(config.node);
-      if (silentSince !== null && cfs.unseen.get(path)?.since !== silentSince)
-        cfs.unseen.set(path, { text, since: silentSince });
       cfs.write(config.node, config.vmid, withOnboot(text, order));
       core.event(`/etc/pve: ${path} gets onboot: ${Number(order.onboot)}`);
       core.changed();

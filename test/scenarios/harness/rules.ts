@@ -9,6 +9,7 @@ import { isDrillVmid } from '../../../lib/model/drill.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { hasAsked, isJournalled, taskOf, underWay } from './journals.ts';
 import type { Labs } from './labs.ts';
+import { OutdatedBoots } from './outdated-boot.ts';
 import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
 import { SECRET } from './world.ts';
@@ -22,6 +23,7 @@ export class Rules {
   readonly broken: string[] = [];
   /** Two copies may run at the same time, because a risk was accepted by name or a person did it. Only the time is measured. */
   twoExpected = false;
+  readonly outdatedBoots = new OutdatedBoots();
   readonly #labs: Labs;
   readonly #network: Network;
   readonly #clock: Clock;
@@ -176,9 +178,13 @@ export class Rules {
 
   /** Called after every step. Throws with all broken rules. */
   check(log: string): void {
-    const violations = this.#labs.all.flatMap((lab) => lab.violations);
+    const violations = this.#labs.all
+      .flatMap((lab) => lab.violations)
+      .filter((one) => !this.outdatedBoots.accepts(one));
     for (const { text } of this.twoExpected ? [] : violations) this.#break(`1: ${text}`);
-    const there = new Set(this.#labs.containers().map(placeOf));
+    const there = new Set(
+      [...this.#labs.containers(), ...this.#labs.all.flatMap((lab) => lab.missingConfigs())].map(placeOf),
+    );
     for (const one of [...this.#originals, ...this.#everRan])
       if (!there.has(one) && !this.#aside(one) && !this.#cleaned.has(one) && !this.#movedByProxmox(one))
         this.#break(`2: ${one} is gone`);

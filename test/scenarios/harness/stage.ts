@@ -143,6 +143,7 @@ export class Stage implements Surroundings {
   async cron(flags: readonly string[]): Promise<void> {
     await this.#nextMinute();
     await this.command(['check-and-failover', ...flags]);
+    if (this.exit !== null) this.rules.outdatedBoots.polled(this.#lastCron, this.labs, this.network);
   }
 
   /** Runs check-and-failover in the same second on those of the nodes that are on. Waits for nothing. */

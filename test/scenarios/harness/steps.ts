@@ -71,6 +71,11 @@ const sentences: readonly Sentence[] = [
     pattern: /^corosync-qdevice of (\S+) (ends|starts)$/,
     act: (s, node, how) => s.labs.of(node).runDaemon(node, how === 'starts'),
   },
+  {
+    pattern: /^boot hold of (\S+) (installed|removed)$/,
+    act: (s, node, how) => s.labs.of(node).setBootHold(node, how === 'installed'),
+    shown: true,
+  },
   { pattern: /^maintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'enable') },
   { pattern: /^unmaintain (\S+)$/, act: (s, node) => s.labs.of(node).maintain(node, 'disable') },
   { pattern: /^break (\S+)$/, act: (s, name) => s.labs.serving(name).breakService(name) },

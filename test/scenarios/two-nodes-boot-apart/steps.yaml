@@ -4,13 +4,17 @@
 - cron
 - revive pve2
 - wait 30s
-- cron 2
+- cron
 - 'expect said /pve2 refuses connections, as a node does that has booted without quorum: bring pve1 back/'
 - link of pve1 cut
+- kill pve2
+- revive pve2
 - revive pve1
 - wait 30s
-- cron 2
+- cron
 - "expect said /pve1 and pve2 refuse connections: .* don't hear each other/"
+- cron
+- "expect said /pve1 and pve2 don't hear each other, so none of them has quorum/"
 - link of pve1 mended
 - wait 30s
 - cron 2

@@ -22,3 +22,4 @@
 - cron 3
 - expect exit 0
 - expect running web on pve2
+- expect two copies for 10s to 2m

@@ -1,0 +1,155 @@
+import { parseConfig } from '../guests/config.ts';
+import { configPath, parseConfigPath } from '../guests/kind.ts';
+import type { World } from '../world.ts';
+import type { HaFiles } from './ha.ts';
+import { connected, type NodeState } from './node-state.ts';
+
+/** Measured (PROXMOX.md, “Outdated config database”), in milliseconds. */
+const TIMES = {
+  /** From a node's joining in corosync, which may give quorum, until the databases are compared. */
+  sync: 1_900,
+  /** How often a node with quorum writes its LRM's status. Most of a database's writes are these. */
+  status: 5_000,
+} as const;
+
+/** The database of a node that is not in sync with the others. */
+interface Database {
+  readonly files: ReadonlyMap<string, string>;
+  readonly ha: HaFiles;
+  /** The number of all writes. */
+  readonly version: number;
+  /** The serial numbers of its changes to configs and HA entries, oldest first. */
+  readonly changes: readonly number[];
+}
+
+/**
+ * Each node's own copy of /etc/pve: guest configs and HA files. The nodes that are in sync share the live one, `world.cfs` and
+ * `world.ha`. A node that leaves takes a copy with it. When nodes meet, the database with more writes replaces the other whole.
+ */
+export class Databases {
+  /** Guests whose configs were lost when their database was replaced. */
+  readonly lost: { readonly node: string; readonly vmid: number }[] = [];
+  readonly #world: World;
+  readonly #own = new Map<string, Database>();
+  readonly #syncing = new Set<string>();
+  #version = 0;
+  #changes: number[] = [];
+  #serial = 0;
+  /** How many nodes have been writing their status to the live database, and since when. */
+  #writers = { count: 0, since: 0 };
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Counts a change to the live database. */
+  written(): void {
+    this.#version += 1;
+    this.#serial += 1;
+    this.#changes.push(this.#serial);
+  }
+
+  /** A file as a node has it in its own database; null: it doesn't have it. */
+  fileOn(node: string, path: string): string | null {
+    const own = this.#own.get(node);
+    return own === undefined ? this.#world.cfs.file(path) : (own.files.get(path) ?? null);
+  }
+
+  /** The guests that the live database has missed, and that only an absent node's database has. */
+  unseen(): { readonly node: string; readonly vmid: number }[] {
+    return this.#ahead().flatMap((one) => this.#onlyIn(one.files));
+  }
+
+  /** Whether the live database has missed a change that keeps a guest from starting at boot. */
+  missedBlock(node: string, vmid: number): boolean {
+    const path = configPath(this.#world.guests.kindOf(vmid), node, vmid);
+    return this.#ahead().some(
+      ({ files, ha }) =>
+        parseConfig(files.get(path) ?? '').values.get('onboot') !== '1' ||
+        ha.resources.some((one) => one.vmid === vmid && one.state !== 'ignored'),
+    );
+  }
+
+  /** Follows the nodes as they leave and join. Call it after every change. */
+  update(): void {
+    const { core, nodes } = this.#world;
+    if (nodes.standalone) return;
+    this.#countStatusWrites();
+    for (const node of nodes.all())
+      if (!this.#takesPart(node) && !this.#own.has(node.name)) this.#own.set(node.name, this.#live());
+    for (const node of nodes.all()) {
+      if (!this.#takesPart(node) || !this.#own.has(node.name) || this.#syncing.has(node.name)) continue;
+      if (this.#inSync().length === 0) this.#sync(node);
+      else {
+        this.#syncing.add(node.name);
+        core.after(TIMES.sync, () => {
+          this.#syncing.delete(node.name);
+          if (this.#takesPart(node)) this.#sync(node);
+          core.changed();
+        });
+      }
+    }
+    this.#writers.count = this.#inSync().filter(({ name }) => nodes.quorate(name)).length;
+  }
+
+  /** Whether a node uses the live database: as a member, or alone with a quorum of its own. */
+  #takesPart(node: NodeState): boolean {
+    return node.member ? connected(node) : node.corosync && this.#world.nodes.quorate(node.name);
+  }
+
+  #inSync(): NodeState[] {
+    return this.#world.nodes.all().filter(({ name }) => !this.#own.has(name));
+  }
+
+  #countStatusWrites(): void {
+    const { core } = this.#world;
+    this.#version += (this.#writers.count * core.since(this.#writers.since)) / TIMES.status;
+    this.#writers.since = core.now();
+  }
+
+  /** Compares a node's database with the live one. If no other node is there, the node's own becomes the live one. */
+  #sync({ name }: NodeState): void {
+    const own = this.#own.get(name);
+    if (own === undefined) return;
+    this.#countStatusWrites();
+    const alone = this.#inSync().length === 0;
+    this.#own.delete(name);
+    const before = this.#live();
+    const wins = alone || own.version > before.version;
+    if (wins) this.#load(own);
+    const loser = wins ? before : own;
+    if (alone || !this.#isAhead(loser)) return;
+    this.lost.push(...this.#onlyIn(loser.files));
+    this.#world.core.event(
+      `/etc/pve: the databases had diverged, and that of ${name} ${wins ? 'replaces the other' : 'is replaced'}`,
+    );
+  }
+
+  #live(): Database {
+    const { cfs, ha } = this.#world;
+    return { files: cfs.dump(), ha: ha.dump(), version: this.#version, changes: [...this.#changes] };
+  }
+
+  #load({ files, ha, version, changes }: Database): void {
+    this.#version = version;
+    if (changes.at(-1) === this.#changes.at(-1)) return;
+    this.#changes = [...changes];
+    this.#world.cfs.load(files);
+    this.#world.ha.load(ha);
+  }
+
+  /** Whether a database has changes that the live one lacks. */
+  #isAhead({ changes }: Database): boolean {
+    return changes.at(-1) !== this.#changes[changes.length - 1];
+  }
+
+  #ahead(): Database[] {
+    return [...this.#own.values()].filter((one) => this.#isAhead(one));
+  }
+
+  #onlyIn(files: Database['files']): { readonly node: string; readonly vmid: number }[] {
+    return [...files.keys()]
+      .filter((path) => this.#world.cfs.file(path) === null)
+      .flatMap((path) => parseConfigPath(path) ?? []);
+  }
+}

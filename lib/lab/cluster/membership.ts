@@ -1,0 +1,130 @@
+import { ApiError } from '../api/http.ts';
+import type { Core } from '../core.ts';
+import { majorOf } from '../release.ts';
+import type { WorldSpec } from '../spec.ts';
+import type { NodeStatus } from '../types.ts';
+import { connected, runningNodes, type NodeState } from './node-state.ts';
+import { Votes } from './votes.ts';
+
+/** How long the nodes take to notice that one is gone, in milliseconds. Measured (PROXMOX.md, “A node dies”); shorter since 9. */
+const TIMES = { loss: 8_000, loss9: 6_700 } as const;
+
+/** Corosync's view of the nodes: who is online for whom, and who has quorum. nodes.ts changes it. */
+export class Membership {
+  readonly standalone: boolean;
+  /** The time until a loss is noticed, for this release of Proxmox VE. */
+  protected readonly loss: number;
+  protected readonly votes: Votes;
+  /** Whether each node has quorum according to /cluster/status, which is updated only when nodes join or leave. */
+  readonly #told = new Map<string, boolean>();
+  protected readonly core: Core;
+  readonly #nodes = new Map<string, NodeState>();
+
+  constructor(core: Core, spec: WorldSpec) {
+    this.core = core;
+    this.loss = majorOf({ spec }) >= 9 ? TIMES.loss9 : TIMES.loss;
+    this.standalone = spec.cluster === null;
+    this.votes = new Votes(spec);
+    for (const node of runningNodes(core, spec)) this.#nodes.set(node.name, node);
+    this.tell();
+  }
+
+  all(): readonly NodeState[] {
+    return [...this.#nodes.values()].filter(({ removed }) => !removed);
+  }
+
+  find(name: string): NodeState | undefined {
+    return this.#nodes.get(name);
+  }
+
+  /** Returns a node. Throws for a name that the lab doesn't have, which is a bug of the caller. */
+  get(name: string): NodeState {
+    const node = this.#nodes.get(name);
+    if (node === undefined) throw new Error(`the lab has no node '${name}'`);
+    return node;
+  }
+
+  /** The nodes that `viewer` believes online. */
+  onlineFor(viewer: string): ReadonlySet<string> {
+    if (!this.get(viewer).member) return new Set([viewer]);
+    return new Set(this.members());
+  }
+
+  quorate(viewer: string): boolean {
+    if (this.standalone) return true;
+    // A QDevice votes for only one side: here, never the side of the cut-off nodes.
+    return this.votes.enough({
+      nodes: [...this.onlineFor(viewer)],
+      withDevice: this.get(viewer).member,
+    });
+  }
+
+  /** Throws the error that Proxmox returns at once to most calls that write. */
+  demandQuorum(viewer: string): void {
+    if (!this.quorate(viewer)) throw new ApiError(500, 'cluster not ready - no quorum?');
+  }
+
+  /** Whether the node has quorum according to /cluster/status, which is not always the truth. */
+  toldQuorate(viewer: string): boolean {
+    return this.#told.get(viewer) ?? true;
+  }
+
+  get device(): Votes['device'] {
+    return this.votes.device;
+  }
+
+  hearsDevice(name: string): boolean {
+    return this.device !== null && !this.votes.deaf.has(name);
+  }
+
+  statuses(): NodeStatus[] {
+    return this.all().map((node) => ({
+      name: node.name,
+      power: node.power,
+      network: node.network,
+      api: node.api,
+      hung: node.hung,
+      quorate: node.power === 'on' && node.corosync && this.quorate(node.name),
+    }));
+  }
+
+  /** Waits until a change of membership is over, since pmxcfs blocks every write until then. */
+  async settled(viewer: string): Promise<void> {
+    for (;;) {
+      const pending = this.all().find(
+        (node) => node.member && !connected(node) && (node.name === viewer || this.get(viewer).member),
+      );
+      if (this.standalone || pending === undefined || pending.silentSince === null) return;
+      await this.core.sleep(Math.max(50, this.loss - this.core.since(pending.silentSince)));
+    }
+  }
+
+  /**
+   * How a write to pmxcfs by a program on `viewer` goes now: how long a change of membership blocks it (epoch ms; null: not at
+   * all), and whether the node has quorum then.
+   */
+  clusterWrite(viewer: string): { readonly heldUntil: number | null; readonly quorate: boolean } {
+    const node = this.get(viewer);
+    const leaving = this.all().filter((one) => one.member && !connected(one));
+    if (this.standalone || !node.member || leaving.length === 0)
+      return { heldUntil: null, quorate: this.quorate(viewer) };
+    const staying = this.all().filter((one) => one.member && connected(one));
+    const [side, withDevice] = connected(node) ? [staying, true] : [[node], false];
+    return {
+      heldUntil: Math.max(...leaving.map(({ silentSince }) => (silentSince ?? this.core.now()) + this.loss)),
+      quorate: this.votes.enough({ nodes: side.map(({ name }) => name), withDevice }),
+    };
+  }
+
+  protected quorateSide(): boolean {
+    return this.standalone || this.votes.enough({ nodes: this.members(), withDevice: true });
+  }
+
+  protected members(): string[] {
+    return this.all().flatMap((node) => (node.member ? [node.name] : []));
+  }
+
+  protected tell(): void {
+    for (const { name } of this.all()) this.#told.set(name, this.quorate(name));
+  }
+}

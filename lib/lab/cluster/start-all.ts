@@ -1,0 +1,76 @@
+/** The pve-guests service: how a node starts its guests after a boot. */
+import { parseConfig, parseProperties } from '../guests/config.ts';
+import { KINDS } from '../guests/kind.ts';
+import { majorOf } from '../release.ts';
+import type { Worker } from '../tasks.ts';
+import type { World } from '../world.ts';
+import { startAsked } from './ha-asked.ts';
+
+/** How often `startall` and the boot hold check for quorum, and how long the hold needs it without a break, in milliseconds. */
+const TIMES = { poll: 1_000, hold: 15_000 } as const;
+
+/** Runs `startall` on a node that has booted, after the boot hold if the node has it. */
+export function startGuests(world: World, node: string): void {
+  const { core, nodes } = world;
+  const state = nodes.get(node);
+  if (!state.bootHold || nodes.standalone) return startAll(world, node);
+  const { bootedAt } = state;
+  const hold = (quorateMs: number): void => {
+    if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;
+    const quorate = nodes.quorate(node);
+    if (quorate && quorateMs >= TIMES.hold) startAll(world, node);
+    else core.after(TIMES.poll, () => hold(quorate ? quorateMs + TIMES.poll : 0));
+  };
+  hold(0);
+}
+
+/**
+ * Waits for quorum, and starts the guests in their order. The list comes from the node's database at the first moment of quorum.
+ * Neither a later `onboot: 0` nor a later HA entry removes a guest from it (PROXMOX.md, “Outdated config database”).
+ */
+function startAll(world: World, node: string): void {
+  const { tasks, guests, cfs, ha, nodes, checker, databases } = world;
+  tasks.spawn(node, 'startall', '', 'root@pam', async (worker) => {
+    if (!nodes.quorate(node)) worker.log('waiting for quorum ...');
+    while (!nodes.quorate(node)) await worker.sleep(TIMES.poll);
+    const wanted = cfs
+      .list(node)
+      .map((vmid) => ({ vmid, values: parseConfig(cfs.read(node, vmid) ?? '').values }))
+      .filter(({ values }) => values.get('onboot') === '1' && values.get('template') !== '1')
+      .filter(({ vmid }) => ha.managing(vmid) === undefined)
+      .map(({ vmid, values }) => ({
+        vmid,
+        outdated: databases.missedBlock(node, vmid),
+        ...startupOf(values.get('startup') ?? ''),
+      }))
+      .toSorted((a, b) => a.order - b.order || a.vmid - b.vmid);
+    if (majorOf(world) >= 9) await removeStaleLocks(world, node, worker);
+    for (const [index, { vmid, outdated, upSeconds }] of wanted.entries()) {
+      if (guests.copy(node, vmid) !== undefined) continue;
+      worker.log(`Starting ${KINDS[guests.kindOf(vmid)].word} ${vmid}`);
+      checker.autostarts({ node, vmid }, { outdated });
+      const task = startAsked(world, { node, vmid, owner: 'root@pam', who: 'autostart' });
+      await worker.wait((resume) => {
+        task.ended.then(resume, resume);
+        return () => undefined;
+      });
+      if (index < wanted.length - 1) await worker.sleep(upSeconds * 1000);
+    }
+  });
+}
+
+/** No backup survives a reboot, so the locks of backups are removed. */
+async function removeStaleLocks({ cfs, guests }: World, node: string, worker: Worker): Promise<void> {
+  for (const vmid of cfs.list(node)) {
+    if (parseConfig(cfs.read(node, vmid) ?? '').values.get('lock') !== 'backup') continue;
+    await guests.setLock(node, vmid, null, worker.task.pid);
+    worker.log(`removed left over backup lock from '${vmid}'!`);
+  }
+}
+
+/** Parses `order=1,up=30,down=60` or `1`. Guests without an order start last; `up` is how long the next one waits (PVE's source). */
+function startupOf(text: string): { readonly order: number; readonly upSeconds: number } {
+  const values = parseProperties(text);
+  const order = values.get('order') ?? values.get('');
+  return { order: order ? Number(order) : Infinity, upSeconds: Number(values.get('up') ?? 0) };
+}

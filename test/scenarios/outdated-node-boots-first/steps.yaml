@@ -1,0 +1,16 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- kill pve2
+- kill pve3
+- plug pve1 on
+- wait 3m
+- revive pve2
+- revive pve3
+- wait 30s
+- expect running web on pve1 pve2
+- cron 2
+- expect running web on pve2
+- expect two copies for 10s to 75s
+- expect onboot 101 off
