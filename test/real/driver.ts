@@ -18,6 +18,8 @@ export interface Site {
     readonly local: string;
     readonly backup: string;
     readonly shared?: string | undefined;
+    /** The servers of network storages. */
+    readonly servers?: readonly string[];
   };
   readonly template: string;
   readonly diskGiB: number;

@@ -143,9 +143,14 @@ export class ProxWarden {
       };
       return [`nodes.${name}.fence`, [{ http }, 'manual']];
     });
+    // `init` orders the targets by free memory, which varies on real nodes.
+    const targets = (await this.#cluster.guests()).map(({ name, node: home }): [string, unknown] => [
+      `containers.${name}.nodes`,
+      [...site.nodes.map((node) => node.name).filter((node) => node !== home), home],
+    ]);
     const hasShell = this.#access === 'shell';
     return {
-      ...Object.fromEntries(fences),
+      ...Object.fromEntries([...fences, ...targets]),
       canaries: [`tcp:${new URL(devicesUrl).host}`],
       notify: { to: [{ webhook: `${devicesUrl}/notify` }] },
       'defaults.failover.auto': true,

@@ -1,0 +1,148 @@
+/** Runs a sequence against real nodes, with the installed package as separate processes. */
+import { once } from 'node:events';
+import { appendFileSync, mkdtempSync, readFileSync } from 'node:fs';
+import { createServer, get } from 'node:http';
+import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
+import { Agent } from 'undici';
+import { systemClock } from '../../lib/clock.ts';
+import { messageOf } from '../../lib/errors.ts';
+import { quoted, sh } from '../../lib/system/sh.ts';
+import type { Config } from './config.ts';
+import { Devices } from './devices.ts';
+import type { Answers, Driver, Process } from './driver.ts';
+import { Observer, type Copy } from './observer.ts';
+import { killProcessesOf, startProcess } from './processes.ts';
+import { MARK } from './reset.ts';
+import { Ssh } from './ssh.ts';
+import { until } from './wait.ts';
+import { watch } from './watch.ts';
+
+const COMMAND_MS = 180_000;
+const PAGE_MS = 2_000;
+
+export class RealDriver implements Driver {
+  readonly isReal = true;
+  readonly clock = systemClock;
+  readonly observer = new Observer();
+  readonly devices = new Devices((node, state) => this.#power(node, state));
+  readonly site: Config;
+  readonly directory: string;
+  readonly transcript: string;
+  devicesUrl = '';
+  dispatcher = new Agent();
+  readonly #program: string;
+  readonly #ssh: Ssh;
+  readonly #watches = new Map<string, AbortController>();
+  readonly #server = createServer((incoming, response) => {
+    readText(incoming)
+      .then((body) => this.devices.handle(incoming.url ?? '', body))
+      .then(
+        (body) => response.end(body),
+        (error: unknown) => response.writeHead(500).end(messageOf(error)),
+      );
+  });
+
+  /** `program`: the installed command. The driver's directory starts with `prefix`. */
+  constructor(config: Config, program: string, prefix: string) {
+    this.site = config;
+    this.#program = program;
+    this.directory = mkdtempSync(prefix);
+    this.transcript = `${this.directory}.log`;
+    this.#ssh = new Ssh(config, this.directory);
+  }
+
+  /** Serves the devices, powers all nodes on, and fetches the authority that signed their certificates. */
+  async open(): Promise<void> {
+    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+    const address = this.#server.address();
+    this.devicesUrl = `http://127.0.0.1:${typeof address === 'object' ? address?.port : ''}`;
+    await Promise.all(
+      this.site.nodes.map(({ name }) => this.network(name, 'connect').then(() => this.#power(name, 'on'))),
+    );
+    const first = this.site.nodes[0]?.name ?? '';
+    const ca = await until(this, `${first} accepts ssh`, () =>
+      this.root(first, 'cat /etc/pve/pve-root-ca.pem'),
+    );
+    // Without pipelining each request has its own connection, so none outlives a power cut.
+    this.dispatcher = new Agent({ connect: { ca }, pipelining: 0 });
+  }
+
+  close(): void {
+    killProcessesOf(this.directory);
+    for (const watching of this.#watches.values()) watching.abort();
+    this.#server.close().closeAllConnections();
+  }
+
+  network(node: string, state: 'connect' | 'disconnect'): Promise<void> {
+    return this.#command(state, node);
+  }
+
+  root(node: string, command: string): Promise<string> {
+    return this.#ssh.run(node, command);
+  }
+
+  async grantShell(): Promise<object> {
+    const key = join(this.directory, 'id_ed25519');
+    const $ = sh({ env: { PATH: process.env['PATH'] ?? '' }, timeoutMs: COMMAND_MS });
+    const { failure } = await $`test -e ${key} || ssh-keygen -q -t ed25519 -N '' -C ${MARK} -f ${key}`;
+    if (failure !== null) throw new Error(`ssh-keygen: ${failure}`);
+    const line = quoted(readFileSync(`${key}.pub`, 'utf8').trim());
+    // The nodes of a cluster share this file.
+    await this.root(this.site.nodes[0]?.name ?? '', `echo ${line} >>/etc/pve/priv/authorized_keys`);
+    return { ssh: { key: `file:${key}`, knownHosts: this.#ssh.knownHosts } };
+  }
+
+  start(args: readonly string[], answers?: Answers): Process {
+    const log = (text: string): void => this.log(text.replaceAll(/^/gm, '  '));
+    return startProcess([this.#program, ...args], { directory: this.directory, answers, log });
+  }
+
+  async writePage({ node, vmid }: Copy, _address: string, text: string): Promise<void> {
+    const file = quoted(`${this.site.webRoot}/marker.txt`);
+    const script = `printf %s ${quoted(text)} >${file} && chmod 644 ${file} && sync ${file}`;
+    // Unlike `pct exec`, this also reaches a copy whose config is lost.
+    await this.root(node, `lxc-attach -n ${vmid} -- /bin/sh -c ${quoted(script)}`);
+  }
+
+  readPage(address: string): Promise<string | null> {
+    // undici would ignore the signal while it connects.
+    const options = { agent: false, signal: AbortSignal.timeout(PAGE_MS) };
+    return new Promise((resolve) => {
+      get(`http://${address}/marker.txt`, options, (response) => {
+        readText(response).then(
+          (text) => resolve(response.statusCode === 200 ? text : null),
+          () => resolve(null),
+        );
+      }).on('error', () => resolve(null));
+    });
+  }
+
+  log(text: string): void {
+    appendFileSync(this.transcript, `${new Date().toISOString().slice(11, 21)}  ${text}\n`);
+  }
+
+  async #power(node: string, state: 'on' | 'off'): Promise<void> {
+    await this.#command(state, node);
+    if (state === 'off') {
+      this.#watches.get(node)?.abort();
+      this.#watches.delete(node);
+      this.observer.report(node, []);
+    } else if (!this.#watches.has(node)) {
+      const watching = new AbortController();
+      this.#watches.set(node, watching);
+      // An unhandled rejection ends the run, which must not continue unobserved.
+      void watch(node, this.#ssh, this.observer, watching.signal);
+    }
+  }
+
+  async #command(name: keyof Config['commands'], node: string): Promise<void> {
+    const { commands, home, nodes } = this.site;
+    if (!nodes.some((one) => one.name === node)) throw new Error(`the config has no node ${node}`);
+    this.log(`${node}: ${name}`);
+    const env = Object.fromEntries(Object.entries(process.env).map(([key, value]) => [key, value ?? '']));
+    const $ = sh({ env: { ...env, NODE: node }, timeoutMs: COMMAND_MS });
+    const { failure } = await $`cd ${home} && sh -c ${commands[name]}`;
+    if (failure !== null) throw new Error(`the command "${name}" failed for ${node}: ${failure}`);
+  }
+}
