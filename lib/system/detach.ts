@@ -1,6 +1,9 @@
 /** Gives an operation a process of its own. */
 import { spawn } from 'node:child_process';
+import { fstatSync } from 'node:fs';
 import type { Runtime } from '../model/runtime.ts';
+
+const STDERR = 2;
 
 /**
  * Starts this very program anew, in a process that outlives the present one. It has its own session, so it survives when the
@@ -8,10 +11,11 @@ import type { Runtime } from '../model/runtime.ts';
  * so the unit has to say KillMode=process.
  */
 export function detachProcess(words: readonly string[], env: Runtime['env']): Promise<void> {
+  const log = isLog(STDERR, env) ? STDERR : 'ignore';
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [...process.execArgv, process.argv[1] ?? '', ...words], {
       detached: true,
-      stdio: 'ignore',
+      stdio: ['ignore', log, log],
       // A GitHub runner finds the processes to end after a job by this variable (actions/runner#598).
       env: { ...env, RUNNER_TRACKING_ID: '' },
     });
@@ -21,4 +25,13 @@ export function detachProcess(words: readonly string[], env: Runtime['env']): Pr
       resolve();
     });
   });
+}
+
+/**
+ * Whether the descriptor is systemd's journal or a file, to which the new process can keep writing. A pipe is not passed on:
+ * its reader (cron, a CI job) would wait for the whole operation.
+ */
+function isLog(descriptor: number, env: Runtime['env']): boolean {
+  const stat = fstatSync(descriptor, { bigint: true });
+  return stat.isFile() || env['JOURNAL_STREAM'] === `${stat.dev}:${stat.ino}`;
 }
