@@ -155,6 +155,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry>> = {
   init: {
     group: 'setup',
     usage: 'init',
+    takesPassword: true,
     describe: 'set it up on a cluster: its user, the inventory, a test restore, the service',
     load: async () => (await import('./init.ts')).init,
   },
@@ -173,6 +174,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry>> = {
   uninstall: {
     group: 'setup',
     usage: 'uninstall',
+    takesPassword: true,
     describe: 'remove what `install` wrote, or with --cluster what `init` has made there',
     load: async () => (await import('./uninstall.ts')).uninstall,
   },

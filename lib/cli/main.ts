@@ -22,6 +22,8 @@ const VERSION = typeof PROXWARDEN_VERSION === 'string' ? PROXWARDEN_VERSION : 'f
 /** An entry in the list of commands. The command is loaded when it runs. */
 export interface CommandEntry extends CommandWords {
   readonly group: CommandGroup;
+  /** The command needs root's password, so a stray argument may be that password. */
+  readonly takesPassword?: true;
   readonly load: () => Promise<Registered>;
 }
 
@@ -103,7 +105,7 @@ async function parse(
   invocation: Invocation,
 ): Promise<{ readonly code: ExitCode; readonly printed: string }> {
   let code: ExitCode = EXIT.ok;
-  const usage = wanted === undefined ? '<command>' : (commands[wanted]?.usage ?? wanted);
+  const { usage = '<command>', takesPassword = false } = commands[wanted ?? ''] ?? {};
   // Commands without flags don't need yargs, so it is loaded late.
   const { default: yargs } = await import('yargs');
   let cli = yargs([...words])
@@ -123,7 +125,7 @@ async function parse(
     .fail((message, error) => {
       // A YError is yargs' own, about a flag; any other error comes from the command.
       if (error instanceof Error && error.name !== 'YError') throw error;
-      throw rephrase(message, words, usage);
+      throw rephrase(message, words, { usage, takesPassword });
     });
   for (const [name, entry] of Object.entries(commands)) {
     if (name === wanted) cli = (await entry.load()).register(cli, entry, invocation, (c) => (code = c));

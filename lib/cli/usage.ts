@@ -54,9 +54,25 @@ const REPHRASED: readonly Rephrase[] = [
   ],
 ];
 
+const STRAY_PASSWORD =
+  'unexpected argument, not shown because it may be a password. Use --password-file FILE, or the prompt';
+
+/** yargs reports `--no-such` both as `no-such` and as `noSuch`. */
+function isLongFlag(name: string, argv: readonly string[]): boolean {
+  const letters = (text: string): string => text.replaceAll('-', '').toLowerCase();
+  return argv.some((word) => /^--[a-z]/.test(word) && letters(word.replace(/=.*$/s, '')) === letters(name));
+}
+
 /** The error to throw. `usage`: the command's, for example `failover <name>`. */
-export function rephrase(message: string, argv: readonly string[], usage: string): UsageError {
+export function rephrase(
+  message: string,
+  argv: readonly string[],
+  { usage, takesPassword }: { readonly usage: string; readonly takesPassword: boolean },
+): UsageError {
   const line = message.replaceAll(/\s+/g, ' ').trim();
+  const [, unknown] = /^Unknown arguments?: (.+)$/.exec(line) ?? [];
+  if (takesPassword && unknown?.split(', ').some((name) => !isLongFlag(name, argv)) === true)
+    return new UsageError(STRAY_PASSWORD);
   for (const [pattern, say] of REPHRASED) {
     const found = pattern.exec(line);
     if (found === null) continue;

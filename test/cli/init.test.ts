@@ -149,9 +149,9 @@ test('the file of the token is found where it was typed, and a slip is asked aga
   const home = tempFolder(t);
   writeFileSync(join(home, 'token'), TOKEN, { mode: 0o600 });
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'], token: undefined };
-  const somebody = person('file:tokem', 'file:token');
+  const somebody = person('file:tokem', '', 'file:token');
   const { result, told } = await run(join(home, 'inventory'), flags, somebody, {}, home);
-  assert.match(told, /tokem does not exist/);
+  assert.match(told, /file with the token does not exist/);
   assert.ok(result.text.includes(`  token: file:${join(home, 'token')}\n`));
   // The path alone, as the lab shows it.
   const pasted = await run(join(home, 'other'), flags, person(join(home, 'token')), {}, home);

@@ -117,11 +117,16 @@ async function givenEndpoints(
 ): Promise<string[]> {
   // Also accepts the URL that a browser shows: with a path, or without the s.
   const parse = (text: string): string | undefined =>
-    parseEndpoint(`https://${text.replace(/^https?:\/\//i, '').replace(/[/?#].*$/, '')}`);
-  const given = flags.endpoint.map((text) => {
+    text.includes('@')
+      ? undefined
+      : parseEndpoint(`https://${text.replace(/^https?:\/\//i, '').replace(/[/?#].*$/, '')}`);
+  const given = flags.endpoint.map((text, index) => {
     const url = parse(text);
+    // The text is not repeated: it may be root's password, or contain it.
     if (url === undefined)
-      throw new InputError(`--endpoint ${plainText(text)} is not an API endpoint: write https://HOST:8006`);
+      throw new InputError(`value ${index + 1} of --endpoint is not an API endpoint`, {
+        hint: 'write https://HOST:8006, without a user or a password',
+      });
     return url;
   });
   if (given.length > 0 || asker === null) return [...new Set(given)];

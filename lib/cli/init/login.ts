@@ -12,8 +12,13 @@ export interface Login {
   readonly token: Token | null;
 }
 
-function asRoot(password: string): Login {
+function asRoot(password: string, { flags }: InitContext): Login {
   registerSecret(password);
+  // --endpoint takes every word that follows it. As a host name, the password would be sent to a name server.
+  if (flags.endpoint.includes(password))
+    throw new InputError("root's password is on the command line, after --endpoint", {
+      hint: 'leave it out, and change it if your shell keeps a history',
+    });
   return { credentials: { kind: 'password', user: ROOT, password }, token: null };
 }
 
@@ -26,14 +31,14 @@ export async function obtainLogin(context: InitContext): Promise<Login> {
   const { flags, asker, tell } = context;
   if (flags.token !== undefined) return withToken(referred(flags.token, context));
   if (flags.passwordFile !== undefined)
-    return asRoot(await passwordIn(flags.passwordFile, context.invocation));
+    return asRoot(await passwordIn(flags.passwordFile, context.invocation), context);
   if (asker === null) throw new InputError('--token or --password-file is missing');
   for (;;) {
     const given = await asker.secret(`Password of ${ROOT}, or a token (it is not shown):`);
     if (given === '') continue;
     try {
       const token = await typedToken(given, asker, context);
-      return token === null ? asRoot(given) : withToken(token);
+      return token === null ? asRoot(given, context) : withToken(token);
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
       tell(`${error.message}${error.hint === undefined ? '' : `; ${error.hint}`}`);

@@ -8,7 +8,7 @@ import { placeInside } from '../../inventory/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
 import { isToken } from '../../pve/login.ts';
 import { registerSecret } from '../../redact.ts';
-import type { Asker } from '../ask.ts';
+import { agreed, type Asker } from '../ask.ts';
 import { freeFile, holds, placeForToken, type TokenFile } from './token-file.ts';
 import type { InitContext } from './types.ts';
 
@@ -25,7 +25,12 @@ const USUAL_ID = 'proxwarden@pve!cli';
 
 /** Reads a person's input: a token, its secret alone, or a reference to it. null: it is none of these, and may be root's password. */
 export async function typedToken(given: string, asker: Asker, context: InitContext): Promise<Token | null> {
-  if (/^(file|env):/.test(given)) return referred(given, context);
+  if (/^(file|env):/.test(given)) {
+    if (exists(given, context)) return referred(given, context);
+    // A password may start like a reference, so the input is not repeated.
+    if (await agreed(asker, "That names no variable or file. Is it root's password?", false)) return null;
+    throw new InputError('the variable or file with the token does not exist');
+  }
   // The lab, for example, shows where its token is; no password is the path of a file.
   if (isAbsolute(given) && existsSync(given)) return referred(`file:${given}`, context);
   const value = SECRET.test(given)
@@ -47,12 +52,21 @@ function register(value: string): void {
  * @throws InputError when the text is a token itself, or names one that can't be read
  */
 export function referred(written: string, context: InitContext): Token {
-  const { dir, invocation } = context;
+  const ref = located(written, context);
+  return { ref, value: readRef(ref, context) };
+}
+
+function located(written: string, { dir, invocation }: InitContext): string {
   const path = /^file:(?!\/)(.+)$/.exec(written)?.[1];
   const here = path === undefined ? '' : resolve(invocation.cwd, path.replace(/^~(?=\/)/, homedir()));
   const isHere = path !== undefined && !existsSync(resolve(dir, path)) && existsSync(here);
-  const ref = isHere ? `file:${here}` : written;
-  return { ref, value: readRef(ref, context) };
+  return isHere ? `file:${here}` : written;
+}
+
+function exists(written: string, context: InitContext): boolean {
+  const { data: ref } = secretRef.safeParse(located(written, context));
+  if (ref?.kind === 'env') return context.invocation.runtime.env[ref.name] !== undefined;
+  return ref !== undefined && existsSync(resolve(context.dir, ref.path));
 }
 
 function readRef(written: string, { dir, invocation }: InitContext): string {
