@@ -2,8 +2,8 @@
  * The lineage line: one machine-readable line in the description of every copy, set in the very restore call. The
  * cluster, not the state file, is the truth about incarnations, and these lines are where it is written.
  *
- * A description travels with an archive, so a line says for which cluster, node and vmid it was written. A line found
- * anywhere else belongs to somebody's restore of our copy, which is not ours.
+ * A description travels with an archive, so a line says for which cluster and vmid it was written. A line found anywhere
+ * else belongs to somebody's restore of our copy, which is not ours. The node is only where the copy was last seen.
  */
 import * as z from 'zod';
 import { hasPrefix, readLine, replaceLine, writeLine } from './notes-line.ts';
@@ -164,7 +164,11 @@ export function composeDescription(parts: {
   return rest === '' ? head : `${head}\n\n${rest}`.slice(0, DESCRIPTION_MAX);
 }
 
-/** Whether a line found on `node`/`vmid` of `cluster` was written for that very place. */
+/**
+ * Whether a line was written for the guest in whose notes it was found. A copy stays the same copy when it is migrated.
+ * The exception is a copy that still waits for its start: only the task list of its first node can show that it is unused.
+ */
 export function isAtHome(line: Lineage, place: { cluster: string; node: string; vmid: number }): boolean {
-  return line.cluster === place.cluster && line.node === place.node && line.vmid === place.vmid;
+  const waits = line.phase === 'restored' && line.epoch > 0;
+  return line.cluster === place.cluster && line.vmid === place.vmid && (line.node === place.node || !waits);
 }

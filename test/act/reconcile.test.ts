@@ -261,7 +261,7 @@ test('a copy that a person has migrated is followed: its line says where it is',
   const bench = await migrated(t);
   assert.match(
     (await look(bench)).map((f) => f.text).join(),
-    /was restored on pve2 and is on pve3 now: its line/,
+    /was migrated from pve2 to pve3: its lineage is updated/,
   );
   assert.deepEqual(await settle(bench), []);
   assert.deepEqual(bench.pve.writes, ['config pve3/1000101 description']);
@@ -279,7 +279,7 @@ test('its config was moved away from a node that is cut off: the copy may run on
   const bench = await migrated(t);
   bench.pve.cut('pve2');
   const left = await settle(bench);
-  assert.match(left.join(), /is on pve3 now, and is not followed there: pve2 does not answer/);
+  assert.match(left.join(), /may still run on pve2, which does not respond/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
@@ -288,19 +288,20 @@ test('the node that it came from still shows an interface of it: not followed', 
   const { api } = bench;
   const plain = { ...api };
   api.netstat = async (node) => (node === 'pve2' ? [1_000_101] : plain.netstat(node));
-  assert.match((await settle(bench)).join(), /the netstat of pve2 still shows an interface of it/);
+  assert.match((await settle(bench)).join(), /pve2 still shows its network interface/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
 test('a copy that was never started, elsewhere: not followed, and not destroyed', async (t) => {
   const bench = await migrated(t, { phase: 'restored' });
-  assert.match((await settle(bench)).join(), /not followed there: it has never been started/);
+  assert.match((await settle(bench)).join(), /before its first start/);
   assert.deepEqual(bench.pve.writes, []);
 });
 
-test('a restore of an older copy under its own vmid is not followed: there is a later one', async (t) => {
+test('an older copy that was migrated is stopped on its new node, and is no problem', async (t) => {
   const bench = await migrated(t);
   await addCopy(bench, { epoch: 2, vmid: 2_000_101, node: 'pve2', supersedes: 'pve2/1000101@1' }, false);
-  assert.match((await settle(bench)).join(), /there is a later copy/);
-  assert.deepEqual(bench.pve.writes, []);
+  assert.deepEqual(await settle(bench), []);
+  assert.ok(!bench.pve.copies().includes('pve3/1000101'));
+  assert.deepEqual(await look(bench), []);
 });

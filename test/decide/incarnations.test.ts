@@ -137,12 +137,12 @@ test('a line of another cluster is not ours', () => {
   assert.deepEqual(of(w), ONLY_ORIGINAL);
 });
 
-test('a copy that was migrated by hand is drift: its line names another node', () => {
+test('a migrated copy is the current copy on its new node, before its line says so', () => {
   const w = world().but((x) => {
     x.runs('pve3', 1_000_101, { tags: [TAG] });
     x.view.lineages.push({ node: 'pve3', vmid: 1_000_101, line: lineOf() });
   });
-  assert.match(of(w).problems.join(), /restored on pve2 and is on pve3 now/);
+  assert.deepEqual([of(w).current, of(w).problems], ['pve3/1000101@1', []]);
 });
 
 test('two copies of one epoch are a problem', () => {

@@ -119,10 +119,11 @@ const broken: readonly (readonly [string, string])[] = [
 for (const [what, text] of broken)
   test(`${what} is no lineage line`, () => assert.equal(parseLineage(text), null));
 
-test('a line is at home only on the very cluster, node and vmid that it names', () => {
+test('a line is valid only for the cluster and vmid that it names, and before the first start only on its node', () => {
   const place = { cluster: 'home', node: 'pve2', vmid: 1_000_101 };
   assert.equal(isAtHome(lineOf(), place), true);
   assert.equal(isAtHome(lineOf(), { ...place, cluster: 'office' }), false);
-  assert.equal(isAtHome(lineOf(), { ...place, node: 'pve3' }), false);
+  assert.equal(isAtHome(lineOf(), { ...place, node: 'pve3' }), true);
+  assert.equal(isAtHome(lineOf({ phase: 'restored' }), { ...place, node: 'pve3' }), false);
   assert.equal(isAtHome(lineOf(), { ...place, vmid: 555 }), false);
 });

@@ -10,24 +10,19 @@ import { assess } from '../../decide/decide.ts';
 import { currentStatus, followedOf, isCertain, type Followed } from '../../decide/copies/left-inventory.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { Gate, Incarnation } from '../../model/decision.ts';
-import { composeDescription, parseLineage } from '../../model/lineage.ts';
-import { driftOf, migratedCopies, type Migrated } from '../../decide/copies/migrated.ts';
 import { orphansOf, withoutConfig } from '../../decide/copies/orphans.ts';
-import { BlockedError, FailedError, LockedError, messageOf } from '../../errors.ts';
+import { BlockedError, LockedError, messageOf } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
 import type { ActContext } from '../operation/context.ts';
-import { quorateApi } from '../operation/steps.ts';
-import { journalled } from '../operation/small.ts';
 import { lockLeft } from '../original/backup-lock.ts';
 import { onbootOwed } from '../original/onboot.ts';
 import { countingCopies, keptDown } from '../original/half-copy.ts';
 import { keptCopy } from '../original/kept-copy.ts';
 import { configLeft, guardLeft, markedInVain, startsByItself, unfinished } from '../original/leftovers.ts';
-import { setConfig } from '../operation/read-back.ts';
+import { migrations } from '../original/migrated.ts';
 import { orphanFinding } from '../original/orphans.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
 import { returned } from '../original/returned.ts';
 import type { Finding } from '../original/finding.ts';
 
@@ -88,16 +83,9 @@ export function findings(
     if (onboot !== null) found.push(onboot);
     const owed = onbootOwed(state.containers[container.name], container, incarnations, observation);
     if (owed !== null) found.push(owed);
-    const migrated = migratedCopies(container, observation).filter((m) => m.hindrance === null);
-    for (const one of migrated)
-      found.push({
-        container: container.name,
-        text: `${driftOf(one)}: its line is brought up to date`,
-        act: (c) => follow(c, container, one),
-      });
-    const followed = new Set(migrated.map(driftOf));
+    found.push(...migrations(container, observation));
     for (const problem of incarnations.problems)
-      if (!followed.has(problem)) found.push({ container: container.name, text: problem, act: null });
+      found.push({ container: container.name, text: problem, act: null });
   }
   found.push(...unnamed(context, observation, busy));
   for (const view of Object.values(observation.clusters)) found.push(...orphans(context, observation, view));
@@ -171,39 +159,6 @@ function unnamedHindrance(
   return claimed.has(`${old.cluster}/${old.vmid}`) && status !== 'running'
     ? `the inventory gives ${ctOrVm(old)} to another name, and ${current} is not seen to run`
     : null;
-}
-
-/**
- * Writes the new place of a migrated copy into its line, so that it counts as ours there. The facts behind this are read again
- * first. The line's phase is `live`, so nothing of ours ever destroys the copy.
- */
-function follow(context: ActContext, container: Container, moved: Migrated): Promise<boolean> {
-  const { to: node } = moved;
-  const key = copyName({ ...moved, node }, container.cluster);
-  return journalled(context, container, `follow ${key}, which was migrated from ${moved.from}`, () => [
-    {
-      name: 'bring its line up to date',
-      run: async (c) => {
-        const observation = await observeClosely(c, container);
-        const now = migratedCopies(container, observation).find(
-          (m) => m.cluster === moved.cluster && m.vmid === moved.vmid,
-        );
-        if (now === undefined || now.to !== moved.to || now.hindrance !== null)
-          throw new FailedError(now === undefined ? `${ctOrVm(moved)} is where its line says` : driftOf(now));
-        const api = await quorateApi(c, moved.cluster);
-        const detail = await api.guestDetail(moved.to, moved.vmid, { signal: c.signal });
-        if (JSON.stringify(parseLineage(detail.description)) !== JSON.stringify(now.line))
-          throw new FailedError(`the line of ${ctOrVm(moved)} on ${moved.to} has changed`);
-        const description = composeDescription({
-          sentence: `copy of ${container.name}, made by ${now.line.operation} on ${moved.from}, migrated to ${moved.to} since.`,
-          line: { ...now.line, node: moved.to },
-          previous: detail.description,
-        });
-        await setConfig(c, api, { node: moved.to, vmid: moved.vmid }, { description });
-        return `${ctOrVm(moved)} belongs to ${moved.to} now`;
-      },
-    },
-  ]);
 }
 
 /** Finds our vmids in a node's netstat without a config on that node: such copies run, and no list shows them (facts, 10). */

@@ -27,10 +27,11 @@ export function homeOf(
       return before === null ? [] : [{ ...before, cluster: before.cluster ?? cluster }];
     }),
   ].filter((i) => i.cluster === container.cluster);
-  // With `same-vmid` every copy has the original's vmid.
+  // With `same-vmid` every copy has the original's vmid. Otherwise the guest that has it is at home, also after a migration.
   const there =
-    known.find((i) => i.epoch === 0) ??
-    (container.failover.identity === 'same-vmid' ? undefined : known.find((i) => i.vmid === container.vmid));
+    (container.failover.identity === 'same-vmid'
+      ? undefined
+      : known.find((i) => i.vmid === container.vmid)) ?? known.find((i) => i.epoch === 0);
   if (there !== undefined) return { cluster: there.cluster, node: there.node };
   const noted = lines.find((line) => line.home !== undefined)?.home;
   return noted === undefined ? null : { cluster: container.cluster, node: noted };

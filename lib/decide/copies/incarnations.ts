@@ -5,7 +5,7 @@ import type { ContainerState } from '../../model/state.ts';
 import { detailOfCopy, guestsAt } from '../../model/lookup.ts';
 import { ownGuest } from './kind.ts';
 import { claimsOf, macsOfCopies } from './trusted-lines.ts';
-import { driftOf, migratedCopies } from './migrated.ts';
+import { migratedCopies, whereItIsNow } from './migrated.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { Lineage } from '../../model/lineage.ts';
@@ -68,7 +68,9 @@ export function incarnationsOf(
 ): Incarnations {
   const { believed, doubts } = claimsOf(container, observation, cached, { all: onlyLines });
   const macs = macsOfCopies(container, observation, cached);
-  const problems = [...migratedCopies(container, observation).map(driftOf), ...doubts];
+  const { known, problem: unseenMove } = whereItIsNow(container, observation, cached?.current ?? null);
+  const moves = [...migratedCopies(container, observation).map(({ problem }) => problem), unseenMove];
+  const problems = [...moves.filter((problem) => problem !== null), ...doubts];
   const found: Incarnation[] = believed.map(({ cluster, node, vmid, type, line }) => ({
     cluster,
     node,
@@ -87,7 +89,6 @@ export function incarnationsOf(
   const drift = driftProblems(container, observation, found);
   problems.push(...drift);
   const taken = found.some((i) => i.cluster === container.cluster && i.vmid === container.vmid);
-  const known = cached?.current ?? null;
   const { guest: original, doubt } = ownGuest(container, home, { copy: found[0], known });
   if (doubt !== null) problems.push(doubt);
   const type = (found[0] ?? original ?? known)?.type ?? 'lxc';

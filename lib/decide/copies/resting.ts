@@ -36,6 +36,8 @@ function isUnchanged(known: Resting, guest: GuestView, { nodes, ha }: Lists, now
     age < (LEAST_MINUTES + (guest.vmid % LEAST_MINUTES)) * MINUTE_MS &&
     guest.type === (known.type ?? 'lxc') &&
     guest.lock === null &&
+    // The line of a migrated copy is about to be updated.
+    (known.line === null || known.line.node === guest.node) &&
     guest.tags.toSorted().join() === known.tags.toSorted().join() &&
     node?.apiAnswers === true &&
     // A node that has booted since may be about to start the copy.

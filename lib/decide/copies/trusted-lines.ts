@@ -9,7 +9,7 @@ import type { Container } from '../../model/inventory.ts';
 import type { ContainerState } from '../../model/state.ts';
 import { isAtHome, type Lineage } from '../../model/lineage.ts';
 import type { Observation } from '../../model/observation.ts';
-import { mayHaveVmid, samePlace } from './clusters-and-vmids.ts';
+import { mayHaveVmid } from './clusters-and-vmids.ts';
 
 export interface Claim {
   readonly cluster: string;
@@ -57,7 +57,8 @@ function doubtOf(
   const { cluster, vmid, line } = claim;
   // ProxWarden made this copy, or it has taken over; a person may have changed its interfaces since.
   const remembered = [cached?.current, cached?.attempt].some(
-    (known) => known != null && known.epoch === line.epoch && samePlace(known, claim),
+    (known) =>
+      known != null && known.epoch === line.epoch && known.cluster === cluster && known.vmid === vmid,
   );
   if (remembered) return null;
   const macs = detailOfCopy(observation, claim)?.macs;

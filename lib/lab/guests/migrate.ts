@@ -4,6 +4,7 @@
  */
 import { TaskFailure, type Worker } from '../tasks.ts';
 import type { Disk } from '../storage/storage.ts';
+import { throughput } from '../storage/vzdump-write.ts';
 import type { World } from '../world.ts';
 import type { Copy } from './copy.ts';
 import { KINDS, type Kind } from './kind.ts';
@@ -13,7 +14,7 @@ import { containers } from './run-ct.ts';
 import { drivesOf, volumeIn } from './vm-disks.ts';
 
 /** In milliseconds. */
-const TIMES = { disks: 10_000, memory: 10_000, cleanup: 3_000, incomingStart: 2_000 } as const;
+const TIMES = { transfer: 10_000, cleanup: 3_000, incomingStart: 2_000 } as const;
 const ROOT = 'root@pam';
 
 export interface Migration {
@@ -67,10 +68,12 @@ async function migrate(world: World, worker: Worker, migration: Migration): Prom
   await guests.setLock(from, vmid, 'migrate', worker.task.pid);
   const disks = localDisks(world, migration);
   const live = kind === 'qemu' ? running : undefined;
+  const usedMiB = disks.reduce((sum, { content }) => sum + content.usedMiB, 0);
+  const copyMs = TIMES.transfer + (1000 * usedMiB) / throughput(world.spec.throughputMiB, 0);
   try {
     for (const { volid } of disks) worker.log(`found local volume '${volid}' (in current VM config)`);
-    if (live !== undefined) await startIncoming(world, worker, live, to);
-    await worker.sleep((disks.length > 0 ? TIMES.disks : 0) + (live === undefined ? 0 : TIMES.memory));
+    if (live !== undefined) await startIncoming(world, worker, live, { to, copyMs });
+    await worker.sleep(copyMs);
     demandTarget(world, migration);
     if (live !== undefined && guests.copy(from, vmid)?.pid !== live.pid)
       throw new TaskFailure(`VM ${vmid} not running`);
@@ -98,14 +101,19 @@ async function migrate(world: World, worker: Worker, migration: Migration): Prom
 }
 
 /** The target's QEMU runs, with its network interfaces and without a config, until the guest's memory has arrived. */
-async function startIncoming(world: World, worker: Worker, source: Copy, to: string): Promise<void> {
+async function startIncoming(
+  world: World,
+  worker: Worker,
+  source: Copy,
+  { to, copyMs }: { to: string; copyMs: number },
+): Promise<void> {
   const { guests, tasks, core } = world;
   const { node: from, vmid } = source;
   worker.log(`starting VM ${vmid} on remote node '${to}'`);
   const { pid } = tasks.spawn(to, 'qmstart', String(vmid), ROOT, (start) => start.sleep(TIMES.incomingStart));
   guests.put({ ...source, node: to, pid, startedAt: core.now(), state: 'prelaunch' });
   // Such a QEMU exits when its source is gone.
-  core.after(TIMES.incomingStart + TIMES.disks + TIMES.memory + TIMES.cleanup, () => {
+  core.after(TIMES.incomingStart + copyMs + TIMES.cleanup, () => {
     if (guests.copy(to, vmid)?.pid === pid && world.cfs.find(vmid) === from) guests.ended(to, vmid, '');
   });
   await worker.sleep(TIMES.incomingStart);

@@ -1,0 +1,24 @@
+- cron 2
+- run failover web --planned --to pve2
+- cron
+- run failback web
+- expect vmid 101 on pve1
+- cron 2
+- migrate 101 to pve3
+- cron 5
+- expect exit 0
+- expect running web on pve3
+- expect onboot 101 on
+- expect 2 calls of /status.(stop|shutdown)/
+- run failback web
+- expect exit 0
+- expect running web on pve3
+- kill pve3
+- cron 4
+- expect running web on pve2
+- expect answers web
+- revive pve3
+- wait 40s
+- cron 2
+- expect running web on pve2
+- expect onboot 101 off

@@ -1,0 +1,16 @@
+- cron 2
+- run failover web --planned --to pve2
+- cron
+- run failback web
+- cron
+- migrate 1000101 to pve3
+- cron 2
+- expect exit 0
+- two copies may run
+- start 1000101 by hand
+- cron
+- expect running web on pve1
+- kill pve1
+- cron 4
+- expect running web on pve2
+- expect answers web

@@ -1,0 +1,16 @@
+- cron 2
+- run failover web --planned --to pve2
+- cron
+- run failback web
+- cron 2
+- migrate 101 to pve3
+- shutdown pve1
+- wait 2m
+- cron 3
+- expect running web on pve3
+- expect onboot 101 on
+- revive pve1
+- wait 1m
+- cron 2
+- expect exit 0
+- expect running web on pve3

@@ -1,0 +1,17 @@
+- cron 2
+- run failover web --planned --to pve2
+- cron
+- run failback web
+- cron 2
+- migrate 101 to pve3
+- kill pve3
+- cron 4
+- expect running web on pve2
+- expect answers web
+- expect vmid 3000101 on pve2
+- revive pve3
+- wait 40s
+- cron 3
+- expect exit 0
+- expect running web on pve2
+- expect onboot 101 off

@@ -1,0 +1,15 @@
+- cron 2
+- run failover app --planned --to pve2
+- cron
+- run failback app
+- expect vmid 201 on pve1
+- cron 2
+- wait 50s
+- 'migrate 201 to pve3 &'
+- cron
+- expect exit 0
+- cron 3
+- expect exit 0
+- expect running app on pve3
+- expect onboot 201 on
+- expect 2 calls of /status.(stop|shutdown)/
