@@ -47,7 +47,8 @@ export const failover = defineCommand({
       .option('plan', {
         type: 'string',
         requiresArg: true,
-        describe: 'execute exactly this plan (of `decide`, or of a --dry-run), or refuse',
+        describe:
+          'execute exactly this plan (of `decide`, or of a --dry-run), or refuse; with --planned, only a planned move',
       })
       .option('resume', {
         type: 'string',
@@ -69,7 +70,7 @@ export const failover = defineCommand({
         default: false,
         describe: 'do it although ProxWarden is paused',
       })
-      .conflicts('plan', ['to', 'planned', 'resume', 'backup'])
+      .conflicts('plan', ['to', 'resume', 'backup'])
       .conflicts('resume', ['to', 'planned', 'backup'])
       .conflicts('node', ['planned', 'plan', ...FOR_ONE])
       .example('$0 failover dns --dry-run', 'show every gate, do nothing; prints the id of a plan')
@@ -108,7 +109,7 @@ export const failover = defineCommand({
       }
       refuseBusy(session, container);
       if (args.plan !== undefined) {
-        const [decision] = await fromPlan(session, args.plan, [container]);
+        const [decision] = await fromPlan(session, args.plan, [container], args);
         if (decision === undefined) throw new Error('bug: a plan says nothing of its container');
         return await move(session, { container, decision }, args);
       }
@@ -138,7 +139,7 @@ async function several(
       : await findDownOn(session, nodeAt(place));
   if (containers.length > 0) {
     if (args.plan !== undefined)
-      return moveSeveral(session, { decisions: await fromPlan(session, args.plan, containers) }, args);
+      return moveSeveral(session, { decisions: await fromPlan(session, args.plan, containers, args) }, args);
     const wishes = containers.map((container) => [container, requestOf(args, container)] as const);
     const decisions = await decideRequests(session, wishes);
     const requests = wishes.map(([, request]) => request);

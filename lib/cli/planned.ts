@@ -32,10 +32,15 @@ export async function fromPlan(
   session: Session,
   id: string,
   containers: readonly Container[],
+  flags: { readonly planned?: boolean | undefined },
 ): Promise<Decision[]> {
   const { inventory, state, runtime } = session;
   const plan = loadPlan(state.local, id, runtime.clock.now());
   const again = { hint: planAgain(plan) };
+  if (flags.planned === true && !isPlannedMove(plan))
+    throw new InputError(`plan ${id} is not a planned move and may lose data; nothing was done`, {
+      hint: `proxwarden failover ${containers.map(({ name }) => name).join(' ')} --planned --dry-run`,
+    });
   if (plan.inventory !== inventory.digest)
     throw new BlockedError(`plan ${id} was made from another inventory`, again);
   const planned = containers.map(({ name }) => {
@@ -55,6 +60,10 @@ export async function fromPlan(
       );
     return now;
   });
+}
+
+function isPlannedMove({ request, requests = request === undefined ? [] : [request] }: Plan): boolean {
+  return requests.length > 0 && requests.every(({ mode }) => mode === 'planned');
 }
 
 async function decideAgain(session: Session, { request, requests }: Plan): Promise<Decision[]> {

@@ -15,9 +15,12 @@ if [ -n "$PLAN" ]; then
   [ "$MODE" != plan ] || refuse 'mode "plan" only shows: to execute one, dispatch with the mode that it was made for'
   [[ $PLAN =~ ^[0-9a-f]+$ ]] || refuse 'that is not the id of a plan'
   [ "$CONFIRM" = "$CONTAINER" ] || refuse "nothing was done: to confirm, type the guest's name ($CONTAINER)"
+  flags=("--plan=$PLAN")
+  # "Nothing is lost" must not execute the plan of an emergency.
+  [ "$MODE" != planned ] || flags+=(--planned)
   said=$(mktemp)
   code=0
-  proxwarden failover "$CONTAINER" --plan="$PLAN" 2>&1 | tee "$said" || code=$?
+  proxwarden failover "$CONTAINER" "${flags[@]}" 2>&1 | tee "$said" || code=$?
   grep -v '^::' "$said" | block | summary
   rm -f "$said"
   exit "$code"
@@ -25,15 +28,17 @@ fi
 
 flags=()
 [ -z "$TARGET" ] || flags+=("--to=$TARGET")
-[ -z "$BACKUP" ] || flags+=("--backup=$BACKUP")
-[ -z "$ACCEPT_DATA_LOSS" ] || flags+=("--accept-data-loss=$ACCEPT_DATA_LOSS")
+emergency=()
+[ -z "$BACKUP" ] || emergency+=("--backup=$BACKUP")
+[ -z "$ACCEPT_DATA_LOSS" ] || emergency+=("--accept-data-loss=$ACCEPT_DATA_LOSS")
+[ "$MODE" != planned ] || [ ${#emergency[@]} = 0 ] || refuse 'a planned move uses a new backup: leave backup and accept-data-loss empty'
 case $MODE in plan) modes=(planned emergency) ;; *) modes=("$MODE") ;; esac
 made=0
 code=0
 for mode in "${modes[@]}"; do
   more=(--dry-run)
   # A planned move is made from a fresh backup.
-  if [ "$mode" = planned ]; then more+=(--planned); fi
+  if [ "$mode" = planned ]; then more+=(--planned); else more+=("${emergency[@]}"); fi
   one=0
   said=$(plain failover "$CONTAINER" "${flags[@]}" "${more[@]}" 2>&1) || one=$?
   guarded printf '%s: exit %s\n%s\n' "$mode" "$one" "$said"

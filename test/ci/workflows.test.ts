@@ -239,13 +239,19 @@ test('an inventory in a repository of its own, with the tool from its package', 
       const shown = await dispatch({ container: 'db', mode: 'plan', target: 'pve3' });
       assert.equal(shown.code, 0, says(shown));
       const id = /^planned=([0-9a-f]{12})$/m.exec(shown.outputs)?.[1];
-      assert.ok(id !== undefined, says(shown));
+      stage.lab.breakService('db');
+      const other = await dispatch({ container: 'db', mode: 'emergency' });
+      stage.lab.mendService('db');
+      const emergency = /^emergency=([0-9a-f]{12})$/m.exec(other.outputs)?.[1];
+      assert.ok(id !== undefined && emergency !== undefined, says(shown) + says(other));
       assert.match(shown.summary, /reason: a new disk/);
       assert.match(shown.summary, /restore it on pve3 as CT 1000103/);
       assert.ok(shown.summary.includes(`mode \`planned\`, plan \`${id}\`, confirm \`db\``));
       for (const [wrong, why] of [
         [{ confirm: 'dns' }, /type the guest's name/],
         [{ mode: 'plan', confirm: 'db' }, /only shows/],
+        [{ plan: '', backup: 'nas:backup/older.tar.zst' }, /a planned move uses a new backup/],
+        [{ plan: emergency, confirm: 'db' }, /is not a planned move/],
         [{ plan: '--resume', confirm: 'db' }, /not the id of a plan/],
         [{ container: '--help', confirm: '--help' }, /not the name of a guest/],
       ] as const) {
