@@ -4,6 +4,7 @@ import { KINDS, type Kind } from './guests/kind.ts';
 import { isCdrom, isDrive, volumeIn } from './guests/vm-disks.ts';
 import type { DiskContent } from './storage/storage.ts';
 import { guestsOf, type BackupSpec, type GuestSpec } from './spec.ts';
+import { isPbs } from './storage/types.ts';
 import { archivedConfig } from './storage/archived.ts';
 import type { World } from './world.ts';
 
@@ -20,8 +21,11 @@ function addGuest(world: World, spec: GuestSpec): void {
   const storage = storages.demand(spec.storage ?? 'local', spec.node);
   // The specification's config lines may name the boot disk.
   const named = volumeIn(spec.config?.['scsi0'] ?? '');
-  const volid = named === '' ? storages.nextVolid(storage, spec.node, spec.vmid) : named;
   const size = spec.diskMiB ?? DISK_MIB;
+  const volid =
+    named === ''
+      ? storages.nextVolid(storage, spec.node, spec.vmid, { kind: spec.kind, sizeMiB: size })
+      : named;
   storages.addDisk({
     volid,
     storage: storage.id,
@@ -129,7 +133,7 @@ function contentOf(spec: GuestSpec): DiskContent {
   return {
     identity: `${KINDS[spec.kind].ha}-${spec.hostname}`,
     services: spec.services ?? [],
-    usedMiB: spec.diskMiB ?? DISK_MIB,
+    usedMiB: spec.usedMiB ?? spec.diskMiB ?? DISK_MIB,
     ...(spec.kind === 'lxc' ? {} : { system: { bootSeconds, agent, ignoresPowerButton, address } }),
   };
 }
@@ -149,13 +153,21 @@ function addBackup(world: World, backup: BackupSpec): void {
   const text =
     own ??
     `arch: amd64\nhostname: CT${backup.vmid}\nostype: alpine\nrootfs: local:${backup.vmid}/vm-${backup.vmid}-disk-0.raw,size=${DISK_MIB}M\nunprivileged: 1\n`;
+  // A backup server lists the uncompressed size, which for a VM is that of its disks.
+  const uncompressedMiB = kind === 'qemu' ? (guest?.diskMiB ?? DISK_MIB) : content.usedMiB;
+  const listedMiB =
+    (backup.truncated ?? false) !== false
+      ? content.usedMiB * 0.1
+      : isPbs(storage)
+        ? uncompressedMiB
+        : content.usedMiB * 0.6;
   storages.addArchive({
     volid: archiveVolid(storage, { kind, vmid: backup.vmid }, at, kind === 'lxc' ? 'tar.zst' : 'vma.zst'),
     storage: storage.id,
     node: storages.placeOf(storage, node),
     vmid: backup.vmid,
     at,
-    size: Math.round(content.usedMiB * 1_048_576 * ((backup.truncated ?? false) === false ? 0.6 : 0.1)),
+    size: Math.round(listedMiB * 1_048_576),
     notes: backup.notes ?? '',
     protected: backup.protected ?? false,
     verification: backup.verification ?? null,

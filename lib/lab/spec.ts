@@ -19,7 +19,10 @@ export interface ContainerSpec {
   readonly onboot?: boolean;
   readonly running?: boolean;
   readonly memoryMiB?: number;
+  /** The size of its root disk; 0: a subvolume without a limit. */
   readonly diskMiB?: number;
+  /** The data on its root disk. Default: the disk is full. */
+  readonly usedMiB?: number | undefined;
   /** Storage of its root disk. Default `local`. */
   readonly storage?: string;
   readonly mac?: string;
@@ -76,6 +79,8 @@ export interface StorageSpec {
   readonly shared?: boolean;
   readonly nodes?: readonly string[];
   readonly sizeMiB?: number;
+  /** For a zfspool: a VM's disk takes only the space that it uses. Default: its whole size is reserved. */
+  readonly sparse?: boolean | undefined;
   /** `keep-last=3`. Default `keep-all=1`. */
   readonly pruneBackups?: string;
   /** Labs with the same shelves see the same archives on storages with the same export. */

@@ -2,6 +2,7 @@
  * The cluster's settings: clocks, votes, replication. Unmeasured except for the stand-alone answer of
  * config/nodes: the rest follows the API schema or, where that says nothing (qdevice, replication), Proxmox's source.
  */
+import { digestOf, parseConfig } from '../guests/config.ts';
 import { tagOptions } from '../guests/tags.ts';
 import { ApiError } from './http.ts';
 import type { Call, Route } from './route.ts';
@@ -30,11 +31,22 @@ function time({ world, node }: Call): unknown {
   return { timezone: world.spec.zone ?? 'UTC', time: now, localtime: now };
 }
 
-/** The snapshots in a guest's config, and the present state as the last entry (schema; unmeasured). */
+/** The snapshots in a guest's config, and the present state as the last entry (`snapstate` is from Proxmox's source). */
 function snapshots({ world, node, params }: Call): unknown {
-  const config = world.cfs.read(node, params.vmid()) ?? '';
-  const names = [...config.matchAll(/^\[([\w-]+)\]$/gm)].map(([, name]) => ({ name, description: '' }));
-  return [...names, { name: 'current', description: 'You are here!' }];
+  const text = world.cfs.read(node, params.vmid()) ?? '';
+  const config = parseConfig(text);
+  const taken = [...(config.snapshots ?? [])].map(([name, { description, values }]) => ({
+    name,
+    description,
+    snaptime: Number(values.get('snaptime') ?? 0),
+    snapstate: values.get('snapstate'),
+  }));
+  const running = world.guests.copy(node, params.vmid()) === undefined ? 0 : 1;
+  const parent = config.values.get('parent');
+  return [
+    ...taken,
+    { name: 'current', description: 'You are here!', digest: digestOf(text), running, parent },
+  ];
 }
 
 /** The defaults of vzdump from /etc/vzdump.conf and the storage. Other values are only those that every recorded answer has (9.1). */

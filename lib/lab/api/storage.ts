@@ -36,6 +36,7 @@ function definition(storage: StorageSpec): Record<string, unknown> {
     type,
     ...(isDirectory(storage) ? { path: storage.path } : {}),
     ...(isPbs(storage) ? pbs : {}),
+    ...(storage.sparse === true ? { sparse: 1 } : {}),
     ...(storage.server === undefined ? {} : { server: storage.server }),
     ...(storage.namespace === undefined ? {} : { namespace: storage.namespace }),
     ...(storage.encryptionKey === undefined ? {} : { 'encryption-key': storage.encryptionKey }),

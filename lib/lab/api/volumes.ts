@@ -1,12 +1,12 @@
 /** What the lab's storages hold: backups, disks and templates. */
-import { isPbs, isShared } from '../storage/types.ts';
+import { isPbs, isShared, isSubvolume } from '../storage/types.ts';
 import { archiveOwner, archiveVmid, badVolume } from '../storage/names.ts';
 import type { Caller } from './auth.ts';
 import { KINDS } from '../guests/kind.ts';
 import { ApiError } from './http.ts';
 import type { Call, Route } from './route.ts';
 import { TEMPLATE } from '../storage/storage.ts';
-import type { Archive } from '../storage/storage.ts';
+import type { Archive, Disk } from '../storage/storage.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { StorageSpec } from '../spec.ts';
 import type { World } from '../world.ts';
@@ -53,12 +53,10 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
     entries.push({
       volid: disk.volid,
       content: kind,
-      format: 'raw',
+      format: formatOf(disk),
       vmid: disk.vmid,
       size: Math.floor(disk.sizeMiB * 1_048_576),
-      used: Math.round(disk.content.usedMiB * 1_048_576),
-      ctime: disk.ctime,
-      parent: null,
+      ...diskFields(storage, disk),
     });
   }
   if (wanted('vztmpl') && vmid === undefined)
@@ -70,6 +68,17 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
       ctime: 1_795_378_456,
     });
   return entries.filter((one) => vmid === undefined || one['vmid'] === vmid);
+}
+
+function formatOf({ volid }: Disk): string {
+  return isSubvolume(volid) ? 'subvol' : 'raw';
+}
+
+/** The fields of a disk's entry that depend on the type of its storage. */
+function diskFields({ id, type }: StorageSpec, disk: Disk): Record<string, unknown> {
+  if (type === 'lvmthin' || type === 'lvm') return { ctime: String(disk.ctime) };
+  if (type === 'zfspool') return { name: disk.volid.slice(id.length + 1), parent: null };
+  return { used: Math.round(disk.content.usedMiB * 1_048_576), ctime: disk.ctime, parent: null };
 }
 
 function archiveEntry(archive: Archive, zone?: string): Record<string, unknown> {
@@ -153,6 +162,20 @@ async function archiveOf(call: Call): Promise<{ archive: Archive; spec: StorageS
 }
 
 async function attributes(call: Call): Promise<unknown> {
+  const { storages } = call.world;
+  const disk = storages.disk(volumeOf(call).volid, call.node);
+  if (disk !== undefined) {
+    if (!call.caller.may(`/storage/${disk.storage}`, 'Datastore.Allocate'))
+      call.caller.demand(`/vms/${disk.vmid}`, 'VM.Config.Disk');
+    // LVM does not report how much of a volume is in use.
+    const isLvm = storages.find(disk.storage)?.type?.startsWith('lvm') === true;
+    return {
+      path: storages.pathOf(disk.volid),
+      format: formatOf(disk),
+      size: Math.floor(disk.sizeMiB * 1_048_576),
+      used: isLvm ? 0 : Math.round(disk.content.usedMiB * 1_048_576),
+    };
+  }
   const { archive, spec } = await archiveOf(call);
   return {
     path: call.world.storages.pathOf(archive.volid),

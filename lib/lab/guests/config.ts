@@ -8,6 +8,8 @@ export interface GuestConfig {
   readonly values: ReadonlyMap<string, string>;
   /** Changes that a running VM applies at its next start; null: the key is removed. */
   readonly pending?: ReadonlyMap<string, string | null>;
+  /** The snapshot sections, by name. */
+  readonly snapshots?: ReadonlyMap<string, GuestConfig>;
 }
 
 const INTEGERS: Readonly<Record<Kind, ReadonlySet<string>>> = {
@@ -24,13 +26,24 @@ const ENVIRONMENT = 'lxc.environment.runtime';
 
 const PENDING = '[PENDING]';
 
-/** Parses the text of a config without its snapshot sections. */
+/** Parses the text of a config. */
 export function parseConfig(text: string): GuestConfig {
+  const [own = '', ...sections] = text.split(/^(?=\[)/m);
+  const snapshots = new Map<string, GuestConfig>();
+  let config = parseSection(own);
+  for (const section of sections) {
+    const [head = ''] = section.split('\n', 1);
+    const body = section.slice(head.length);
+    if (head === PENDING) config = { ...config, pending: parsePending(body) };
+    else snapshots.set(head.slice(1, -1), parseSection(body));
+  }
+  return snapshots.size === 0 ? config : { ...config, snapshots };
+}
+
+function parseSection(text: string): GuestConfig {
   const values = new Map<string, string>();
   let description = '';
-  const [own = '', later] = text.split(`\n${PENDING}\n`, 2);
-  for (const line of own.split('\n')) {
-    if (line.startsWith('[')) break;
+  for (const line of text.split('\n')) {
     if (line.startsWith('#')) description += `${decodeText(line.slice(1))}\n`;
     else {
       const match = /^([a-z][\w.-]*):\s*(.*?)\s*$/i.exec(line);
@@ -40,7 +53,7 @@ export function parseConfig(text: string): GuestConfig {
       else values.set('env', [...(values.get('env')?.split('\0') ?? []), value].join('\0'));
     }
   }
-  return { description, values, ...(later === undefined ? {} : { pending: parsePending(later) }) };
+  return { description, values };
 }
 
 function parsePending(text: string): Map<string, string | null> {
@@ -74,6 +87,7 @@ export function formatConfig(config: GuestConfig): string {
     ...keys.map((key) => `${key}: ${config.values.get(key) ?? ''}`),
     ...environment.map((value) => `${ENVIRONMENT}: ${value}`),
     ...(config.pending === undefined || config.pending.size === 0 ? [] : formatPending(config.pending)),
+    ...[...(config.snapshots ?? [])].flatMap(([name, one]) => ['', `[${name}]`, formatConfig(one).trimEnd()]),
     '',
   ].join('\n');
 }
@@ -161,6 +175,7 @@ export function sizeMiB(text: string | undefined): number {
 }
 
 export function formatSize(mib: number): string {
+  if (mib === 0) return '0T';
   return mib >= 1024 && mib % 1024 === 0 ? `${mib / 1024}G` : `${Math.floor(mib)}M`;
 }
 

@@ -1,6 +1,8 @@
 import { isSnapshot } from '../storage/names.ts';
 import { chunkError, extractError, restoreCommand } from '../storage/pbs.ts';
-import type { Archive } from '../storage/storage.ts';
+import { Filling, NO_SPACE, withErrno } from '../storage/filling.ts';
+import type { Archive, Disk } from '../storage/storage.ts';
+import { isSubvolume } from '../storage/types.ts';
 import type { StorageSpec } from '../spec.ts';
 import { amount } from '../storage/vzdump-write.ts';
 import { TaskAborted } from '../tasks.ts';
@@ -13,7 +15,7 @@ const UNWRITTEN_MIB = 1024;
 
 interface Extraction {
   readonly archive: Archive;
-  readonly full: boolean;
+  readonly disks: readonly Disk[];
   readonly failed: (reason: string) => TaskFailure;
 }
 
@@ -25,29 +27,37 @@ export async function extract(
   world: World,
   worker: Worker,
   request: CreateRequest,
-  extraction: Extraction,
+  { archive, disks, failed }: Extraction,
 ): Promise<void> {
-  const { archive, failed } = extraction;
   const { usedMiB } = archive.content;
   const throughput = world.spec.throughputMiB ?? 100;
   const seconds = Math.max(0.5, usedMiB / throughput);
   const server = isSnapshot(archive) ? world.storages.demand(archive.storage, request.node) : null;
   const snapshot = server !== null;
   const command = server === null ? tarCommand(request.vmid) : restoreCommand(server, archive, request.vmid);
-  try {
-    if (!snapshot) worker.log(`extracting archive '${world.storages.pathOf(archive.volid)}'`);
-    await worker.sleep(seconds * 500);
-    const problems =
-      server === null
-        ? tarProblems(extraction, world.storages.misreads(request.node))
-        : ((await connectionLost(world, worker, server, request.node)) ??
-          snapshotProblems(world, request, archive));
+  const filling = new Filling(world, worker, disks, seconds);
+  const failWith = (problems: readonly string[]): void => {
     for (const line of problems) worker.log(line);
     if (problems.length > 0) throw failed(`command '${command}' failed: exit code ${snapshot ? 255 : 2}`);
-    await worker.sleep(seconds * 500);
+  };
+  // A subvolume on ZFS compresses its data, and one without a size has no limit.
+  const isTooSmall = disks.some(
+    ({ volid, sizeMiB, content }) => !isSubvolume(volid) && content.usedMiB > sizeMiB,
+  );
+  try {
+    if (!snapshot) worker.log(`extracting archive '${world.storages.pathOf(archive.volid)}'`);
+    const writeError = await filling.writeHalf();
+    failWith(
+      server === null
+        ? tarProblems(archive, world.storages.misreads(request.node))
+        : ((await connectionLost(world, worker, server, request.node)) ??
+            snapshotProblems(world, request, archive)),
+    );
+    const error = writeError ?? (isTooSmall ? NO_SPACE : await filling.writeHalf());
+    if (error !== null) failWith(writeProblems(error, snapshot));
   } catch (error) {
     if (!(error instanceof TaskAborted)) throw error;
-    await worker.tidyUp((Math.min(usedMiB / 2, UNWRITTEN_MIB) / throughput) * 1000);
+    await filling.flush((Math.min(usedMiB / 2, UNWRITTEN_MIB) / throughput) * 1000);
     throw failed(`command '${command}' failed: received interrupt`);
   }
   if (snapshot) return;
@@ -78,15 +88,23 @@ export async function connectionLost(
 }
 
 /** Errors of a snapshot for this restore. On a node that reads wrongly, the checksum differs. */
-function snapshotProblems({ storages }: World, { storage, node }: CreateRequest, archive: Archive): string[] {
+function snapshotProblems({ storages }: World, { node }: CreateRequest, archive: Archive): string[] {
   const trouble =
     archive.chunk ?? (archive.truncated !== false ? 'missing' : storages.misreads(node) ? 'corrupt' : null);
-  if (trouble !== null) return [chunkError(trouble)];
-  return storages.isFull(storage, node) ? [extractError('No space left on device (os error 28)')] : [];
+  return trouble === null ? [] : [chunkError(trouble)];
 }
 
-function tarProblems({ archive, full }: Extraction, misread: boolean): readonly string[] {
-  return archive.truncated !== false || misread ? TRUNCATED : full ? NO_SPACE : [];
+function tarProblems(archive: Archive, misread: boolean): readonly string[] {
+  return archive.truncated !== false || misread ? TRUNCATED : [];
+}
+
+function writeProblems(error: string, snapshot: boolean): readonly string[] {
+  if (snapshot) return [extractError(withErrno(error))];
+  return [
+    `tar: ./usr/lib/libcrypto.so.3: Cannot write: ${error}`,
+    `tar: ./usr/lib/libssl.so.3: Cannot write: ${error}`,
+    'tar: Exiting with failure status due to previous errors',
+  ];
 }
 
 const TRUNCATED = [
@@ -94,11 +112,6 @@ const TRUNCATED = [
   'tar: Unexpected EOF in archive',
   'tar: Unexpected EOF in archive',
   'tar: Error is not recoverable: exiting now',
-];
-const NO_SPACE = [
-  'tar: ./usr/lib/libcrypto.so.3: Cannot write: No space left on device',
-  'tar: ./usr/lib/libssl.so.3: Cannot write: No space left on device',
-  'tar: Exiting with failure status due to previous errors',
 ];
 
 function tarCommand(vmid: number): string {

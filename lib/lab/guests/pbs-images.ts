@@ -1,5 +1,6 @@
 /** Reads a VM's disks from a backup server. The client's messages are from Proxmox's source; unmeasured. */
 import { repository } from '../storage/backup-server.ts';
+import { Filling, withErrno } from '../storage/filling.ts';
 import { chunkProblem, pbsTrouble } from '../storage/pbs.ts';
 import type { Archive } from '../storage/storage.ts';
 import type { StorageSpec } from '../spec.ts';
@@ -33,15 +34,16 @@ export function readSnapshot(
       const refused = (await servers.readProblem(server, archive.vmid, cut)) ?? pbsTrouble(server, archive);
       if (refused !== null) throw broken(refused);
     },
-    async read(full) {
+    async read(disks) {
+      const filling = new Filling(world, worker, disks, seconds);
       worker.log(`restore proxmox backup image: ${command}`);
-      await interruptible(worker.sleep(seconds * 500), failed);
+      const writeError = await interruptible(filling.writeHalf(), failed);
       const lost = await connectionLost(world, worker, server, node);
       if (lost !== null) throw broken('connection closed because of a broken pipe');
       const trouble = archive.chunk ?? (world.storages.misreads(node) ? 'corrupt' : null);
       if (trouble !== null) throw broken(chunkProblem(trouble));
-      if (full) throw broken('No space left on device (os error 28)');
-      await interruptible(worker.sleep(seconds * 500), failed);
+      const error = writeError ?? (await interruptible(filling.writeHalf(), failed));
+      if (error !== null) throw broken(withErrno(error));
       const bytes = Math.round(archive.content.usedMiB * 1_048_576);
       worker.log(`restore image complete (bytes=${bytes}, duration=${seconds.toFixed(2)}s)`);
     },

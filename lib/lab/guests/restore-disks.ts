@@ -93,9 +93,9 @@ export function planMounts(caller: Caller, request: CreateRequest, archive: stri
       paths.set(key, value);
       continue;
     }
-    const size = sizeMiB(parseProperties(value).get('size'));
-    if (size === 0) throw failed(`unable to detect disk size - please specify ${key} (size)`);
-    volumes.push({ key, storage: request.storage, sizeMiB: size, options: split(value).options });
+    const size = parseProperties(value).get('size');
+    if (size === undefined) throw failed(`unable to detect disk size - please specify ${key} (size)`);
+    volumes.push({ key, storage: request.storage, sizeMiB: sizeMiB(size), options: split(value).options });
   }
   return { volumes, paths };
 }

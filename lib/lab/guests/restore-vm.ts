@@ -3,9 +3,9 @@
  * included. Measured on 9.2.
  */
 import { isSaved } from '../storage/archived.ts';
-import { isPbs } from '../storage/types.ts';
+import { isDirectory, isPbs, isThick } from '../storage/types.ts';
 import type { Caller } from '../api/auth.ts';
-import type { Archive, Disk } from '../storage/storage.ts';
+import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../storage/storage.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
@@ -85,7 +85,7 @@ async function restore(
   await guests.write(node, vmid, isPbs(from) ? LOCKED : BARE, pid, 'qemu');
   const { made, drives } = makeDrives(world, worker, request, { archive, archived, targets });
   try {
-    await source.read(made.some(({ storage }) => storages.isFull(storage, node)));
+    await source.read(made);
   } catch (error) {
     for (const { volid } of made) {
       storages.removeDisk(volid, node);
@@ -202,9 +202,16 @@ function makeDisk(
   const volid = isCdrom(value)
     ? `${id}:${vmid}/vm-${vmid}-cloudinit.qcow2`
     : storages.nextVolid(storage, node, vmid);
-  worker.log(
-    `Formatting '${storages.pathOf(volid)}', fmt=raw size=${Math.floor(mib * 1_048_576)} preallocation=off`,
-  );
+  if (isThick(storage, volid) && mib * 1_048_576 > storages.usage(storage, node).avail)
+    throw new TaskFailure(
+      storage.type === 'lvm'
+        ? `Volume group "${VOLUME_GROUP}" has insufficient free space`
+        : `zfs error: cannot create '${DATASET}/${volid.slice(id.length + 1)}': out of space`,
+    );
+  if (isDirectory(storage))
+    worker.log(
+      `Formatting '${storages.pathOf(volid)}', fmt=raw size=${Math.floor(mib * 1_048_576)} preallocation=off`,
+    );
   worker.log(`new volume ID is '${volid}'`);
   const disk: Disk = {
     volid,

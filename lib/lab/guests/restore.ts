@@ -1,4 +1,4 @@
-import { isPbs } from '../storage/types.ts';
+import { isDirectory, isPbs, isSubvolume } from '../storage/types.ts';
 import type { Caller } from '../api/auth.ts';
 import { changedConfig, formatSize, parseConfig, parseProperties } from './config.ts';
 import type { GuestConfig } from './config.ts';
@@ -7,7 +7,7 @@ import type { CreateRequest } from './create.ts';
 import { extract } from './extract.ts';
 import { spawnStart } from './power.ts';
 import { mountsOf, planMounts } from './restore-disks.ts';
-import type { Disk, DiskContent } from '../storage/storage.ts';
+import { VOLUME_GROUP, type Disk, type DiskContent } from '../storage/storage.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import { configCommand, pbsTrouble } from '../storage/pbs.ts';
@@ -74,9 +74,10 @@ export async function runRestore(
       // This is all that is left of the old config, according to Proxmox's source.
       await guests.write(node, vmid, changedConfig(EMPTY, new Map([['lock', 'create']])), pid);
     }
+    if ([...mounts.values()].some((value) => isSubvolume(value) && value.includes(',quota=1')))
+      worker.log('cannot enable quota control for bind mounted subvolumes');
     worker.log(`restoring '${request.archive}' now..`);
-    const full = disks.some((disk) => storages.isFull(disk.storage, node));
-    await extract(world, worker, request, { archive, full, failed });
+    await extract(world, worker, request, { archive, disks, failed });
     worker.log('merging backed-up and given configuration..');
     if (caller.id !== 'root@pam') skipRawLines(worker, archived);
     const config = restoredConfig(archived, request, { mounts, asRoot: caller.id === 'root@pam' }, () =>
@@ -156,28 +157,45 @@ function makeDisk(
   const { node, vmid } = request;
   const storage = storages.demand(request.storage, node);
   const kib = Math.floor(mib * 1024);
-  const small = mib < 512;
-  const blocks = small ? kib : Math.floor(kib / 4);
-  const volid = storages.nextVolid(storage, node, vmid);
-  const sizeInMiB = Math.floor(mib * 1024) / 1024;
-  worker.log(`Formatting '${storages.pathOf(volid)}', fmt=raw size=${kib * 1024} preallocation=off`);
-  worker.log(
-    `Creating filesystem with ${blocks} ${small ? '1k' : '4k'} blocks and ${inodes(blocks, small)} inodes`,
-  );
-  worker.log(`Filesystem UUID: ${core.newUuid()}`);
-  worker.log('Superblock backups stored on blocks: ');
-  worker.log(`\t${superblocks(blocks, small).join(', ')}`);
+  const volid = storages.nextVolid(storage, node, vmid, { kind: 'lxc', sizeMiB: mib });
+  const name = volid.slice(storage.id.length + 1);
+  if (storage.type === 'lvm' || storage.type === 'lvmthin') {
+    if (mib === 0) {
+      worker.log('  --virtualsize may not be zero.');
+      throw new TaskFailure(
+        `unable to restore CT ${vmid} - lvcreate '${VOLUME_GROUP}/vm-${vmid}-disk-0' error:   Run \`lvcreate --help' for more information.`,
+      );
+    }
+    worker.log(`  Logical volume "${name}" created.`);
+    worker.log(`  Logical volume ${VOLUME_GROUP}/${name} changed.`);
+  }
+  if (!isSubvolume(volid)) {
+    if (isDirectory(storage))
+      worker.log(`Formatting '${storages.pathOf(volid)}', fmt=raw size=${kib * 1024} preallocation=off`);
+    for (const line of mkfsLines(kib, core.newUuid())) worker.log(line);
+  }
   const disk: Disk = {
     volid,
     storage: storage.id,
     node: storages.placeOf(storage, node),
     vmid,
-    sizeMiB: sizeInMiB,
+    sizeMiB: kib / 1024,
     ctime: core.seconds(),
     content,
   };
   storages.addDisk(disk);
   return disk;
+}
+
+function mkfsLines(kib: number, uuid: string): string[] {
+  const small = kib < 512 * 1024;
+  const blocks = small ? kib : Math.floor(kib / 4);
+  return [
+    `Creating filesystem with ${blocks} ${small ? '1k' : '4k'} blocks and ${inodes(blocks, small)} inodes`,
+    `Filesystem UUID: ${uuid}`,
+    'Superblock backups stored on blocks: ',
+    `\t${superblocks(blocks, small).join(', ')}`,
+  ];
 }
 
 /** The number of inodes: one for every four blocks, spread evenly over the groups in multiples of eight. */

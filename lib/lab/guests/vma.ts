@@ -1,5 +1,6 @@
 /** Reads a VM's archive from a file, with the tools' messages and the errors that break it off. */
-import type { Archive } from '../storage/storage.ts';
+import { Filling } from '../storage/filling.ts';
+import type { Archive, Disk } from '../storage/storage.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
@@ -16,8 +17,8 @@ export function headerProblem(path: string): string {
 export interface Source {
   /** Reads the header: the config, and the drives with their sizes in MiB. Until then nothing of an old VM is touched. */
   open(drives: readonly (readonly [key: string, mib: number])[]): Promise<void>;
-  /** Reads the data. `full`: the target storage has no space. */
-  read(full: boolean): Promise<void>;
+  /** Writes the data to the new disks. */
+  read(disks: readonly Disk[]): Promise<void>;
   /** The error of the whole command. */
   failed(why: string): TaskFailure;
 }
@@ -29,9 +30,9 @@ export function copySeconds({ spec }: World, { bwlimit }: RestoreVmRequest, { co
 }
 
 /** If the command is stopped in the middle, fails with the command's own error. */
-export async function interruptible(work: Promise<void>, failed: Source['failed']): Promise<void> {
+export async function interruptible<T>(work: Promise<T>, failed: Source['failed']): Promise<T> {
   try {
-    await work;
+    return await work;
   } catch (error) {
     throw error instanceof TaskAborted ? failed('interrupted by signal') : error;
   }
@@ -61,16 +62,20 @@ export function readFile(world: World, worker: Worker, request: RestoreVmRequest
         worker.log(`DEV: dev_id=${index + 1} size: ${Math.floor(mib * 1_048_576)} devname: drive-${key}`);
       worker.log(`CTIME: ${new Date(archive.at).toUTCString()}`);
     },
-    async read(full) {
-      await sleep(seconds * 500);
+    async read(disks) {
+      const filling = new Filling(world, worker, disks, seconds);
+      const writeError = await interruptible(filling.writeHalf(), failed);
       const cut = archive.truncated !== false || world.storages.misreads(request.node);
       if (cut) {
         worker.log(`${path} : Read error (39) : premature end `);
         worker.log('vma: restore failed - short vma extent (2265313 < 3277312)');
+        throw failed('exit code 133');
       }
-      if (full) worker.log('vma: restore failed - vma blk_flush drive-scsi0 failed: No space left on device');
-      if (cut || full) throw failed('exit code 133');
-      await sleep(seconds * 500);
+      const error = writeError ?? (await interruptible(filling.writeHalf(), failed));
+      if (error !== null) {
+        worker.log(`vma: restore failed - vma blk_flush drive-scsi0 failed: ${error}`);
+        throw failed('exit code 133');
+      }
       const bytes = Math.round(archive.content.usedMiB * 1_048_576);
       worker.log(`progress 100% (read ${bytes} bytes, duration ${Math.floor(seconds)} sec)`);
       worker.log(`total bytes read ${bytes}, sparse bytes 0 (0%)`);

@@ -3,13 +3,13 @@ import type { Kind } from '../guests/kind.ts';
 import { disksOf, volumeIn } from '../guests/vm-disks.ts';
 
 /**
- * A guest's config as its archive has it: without the lock and, for a VM, without unused disks and pending changes, but with a
+ * A guest's config as its archive has it: without the lock and snapshots and, for a VM, without unused disks and pending changes, but with a
  * map of the archived drives. A cloud-init password stays in it in plain text.
  */
 export function archivedConfig(kind: Kind, text: string): string {
-  const unlocked = text.replace(/^lock: .*\n/m, '');
+  const unlocked = text.replace(/\n\[[\s\S]*$/, '').replaceAll(/^(lock|parent): .*\n/gm, '');
   if (kind === 'lxc') return unlocked;
-  const now = unlocked.replace(/\n\[[\s\S]*$/, '').replaceAll(/^unused\d+: .*\n/gm, '');
+  const now = unlocked.replaceAll(/^unused\d+: .*\n/gm, '');
   const drives = disksOf(parseConfig(text)).filter(([, value]) => isSaved(value));
   const map = drives.map(([key, value]) => {
     const [storage = ''] = volumeIn(value).split(':', 1);

@@ -1,9 +1,10 @@
-import { isDirectory, isPbs, isShared } from './types.ts';
+import { isDirectory, isPbs, isShared, isSubvolume, isThick } from './types.ts';
 import { isSnapshot } from './names.ts';
 import type { Core } from '../core.ts';
 import { InputError } from '../../errors.ts';
 import { ApiError } from '../api/http.ts';
 import { BackupServers, repository } from './backup-server.ts';
+import type { Kind } from '../guests/kind.ts';
 import { type ChunkTrouble } from './pbs.ts';
 import { asSeen, type Shelves } from './shelf.ts';
 import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
@@ -54,6 +55,9 @@ export interface Archive {
 }
 
 const MIB = 1_048_576;
+/** The names that Proxmox's installer chooses. */
+export const VOLUME_GROUP = 'pve';
+export const DATASET = 'rpool/data';
 export const TEMPLATE = 'alpine-3.19-default_20240207_amd64.tar.zst';
 
 /** The storages, with their disks and archives. */
@@ -70,6 +74,10 @@ export class Storages {
   /** `local:iso/debian.iso@pve1` */
   readonly #isos = new Set<string>();
   disks: Disk[] = [];
+  /** For disks that a restore writes: the share of their content that has reached the storage. */
+  readonly filling = new WeakMap<Disk, () => number>();
+  /** The guests that a full thin pool has damaged. */
+  readonly harmed: { readonly node: string; readonly storage: string; readonly vmid: number }[] = [];
   #archives: Archive[] = [];
 
   constructor(core: Core, spec: WorldSpec, shelves: Shelves) {
@@ -197,14 +205,29 @@ export class Storages {
 
   /** The size and use of a storage, in bytes. */
   usage(storage: StorageSpec, node: string): { total: number; used: number; avail: number } {
-    const total = (storage.sizeMiB ?? 102_400) * MIB;
-    if (this.isFull(storage.id, node)) return { total, used: total, avail: 0 };
+    const total = totalOf(storage);
+    const used = this.isFull(storage.id, node)
+      ? total
+      : Math.min(total, this.#demanded(storage, node, 'now'));
+    return { total, used, avail: total - used };
+  }
+
+  /** Whether the storage is too small for its volumes: now, or when all running restores have written their data. */
+  isOverfull(id: string, node: string, when: 'now' | 'when written'): boolean {
+    const storage = this.demand(id, node);
+    return this.#demanded(storage, node, when) > totalOf(storage);
+  }
+
+  #demanded(storage: StorageSpec, node: string, when: 'now' | 'when written'): number {
+    const taken = (disk: Disk): number =>
+      isThick(storage, disk.volid)
+        ? disk.sizeMiB
+        : disk.content.usedMiB * (when === 'now' ? (this.filling.get(disk)?.() ?? 1) : 1);
     const here = (one: { storage: string; node: string | null }): boolean =>
       one.storage === storage.id && (one.node === null || one.node === node);
-    const disks = this.disks.filter(here).reduce((sum, disk) => sum + disk.content.usedMiB * MIB, 0);
+    const disks = this.disks.filter(here).reduce((sum, disk) => sum + taken(disk) * MIB, 0);
     const archives = this.archives.filter(here).reduce((sum, archive) => sum + archive.size, 0);
-    const used = Math.min(total, 4 * MIB + disks + archives);
-    return { total, used, avail: total - used };
+    return Math.round(4 * MIB + disks + archives);
   }
 
   /** The node that a volume on this storage belongs to, seen from `node`; null if the storage is shared. */
@@ -240,11 +263,18 @@ export class Storages {
   }
 
   /** The name of the next free volume for a vmid on the storage. */
-  nextVolid(storage: StorageSpec, node: string, vmid: number): string {
+  nextVolid(
+    storage: StorageSpec,
+    node: string,
+    vmid: number,
+    { kind, sizeMiB }: { readonly kind?: Kind; readonly sizeMiB?: number } = {},
+  ): string {
+    const isSubvol = kind === 'lxc' && (storage.type === 'zfspool' || sizeMiB === 0);
     for (let index = 0; ; index += 1) {
+      const name = `${isSubvol ? 'subvol' : 'vm'}-${vmid}-disk-${index}`;
       const volid = isDirectory(storage)
-        ? `${storage.id}:${vmid}/vm-${vmid}-disk-${index}.raw`
-        : `${storage.id}:vm-${vmid}-disk-${index}`;
+        ? `${storage.id}:${vmid}/${name}.${isSubvol ? 'subvol' : 'raw'}`
+        : `${storage.id}:${name}`;
       if (this.disk(volid, node) === undefined) return volid;
     }
   }
@@ -277,6 +307,12 @@ export class Storages {
       return `pbs://${repository(storage.id)}/${name.replace(/^backup\//, '')}`;
     if (name.startsWith('backup/')) return `${base}/dump/${name.slice('backup/'.length)}`;
     if (name.startsWith('vztmpl/')) return `${base}/template/cache/${name.slice('vztmpl/'.length)}`;
-    return name.includes('/') ? `${base}/images/${name}` : `/dev/${storage?.id ?? ''}/${name}`;
+    if (name.includes('/')) return `${base}/images/${name}`;
+    if (storage?.type !== 'zfspool') return `/dev/${VOLUME_GROUP}/${name}`;
+    return `${isSubvolume(volid) ? '' : '/dev/zvol'}/${DATASET}/${name}`;
   }
+}
+
+function totalOf({ sizeMiB = 102_400 }: StorageSpec): number {
+  return sizeMiB * MIB;
 }

@@ -5,6 +5,16 @@ export function isDirectory(storage: StorageSpec): boolean {
   return ['dir', 'nfs', 'cifs', 'btrfs'].includes(storage.type ?? 'dir');
 }
 
+/** Whether a volume takes its whole size when it is created. On ZFS, only a VM's volumes (zvols) can. */
+export function isThick({ type, sparse }: StorageSpec, volid: string): boolean {
+  return type === 'lvm' || (type === 'zfspool' && sparse !== true && !isSubvolume(volid));
+}
+
+/** Whether a container's volume is a dataset or directory, and not an image with its own file system. */
+export function isSubvolume(volid: string): boolean {
+  return /[:/]subvol-/.test(volid);
+}
+
 /** Whether the storage is a Proxmox Backup Server. */
 export function isPbs(storage: StorageSpec): boolean {
   return storage.type === 'pbs';

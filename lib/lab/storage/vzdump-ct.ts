@@ -3,6 +3,7 @@ import { parseProperties } from '../guests/config.ts';
 import { TaskAborted } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import { BackupFailure, tempFolder, throughput, unlock, writeFile, writeSnapshot } from './vzdump-write.ts';
+import { createSnapshot, hasBackupSnapshot, removeSnapshot } from './vzdump-snapshot.ts';
 import type { BackupOf } from './vzdump.ts';
 import type { World } from '../world.ts';
 
@@ -27,10 +28,18 @@ export async function saveContainer(
   const config = cfs.read(node, vmid) ?? '';
   let mode = running ? request.mode : 'stop';
   let stopped = false;
+  let hasSnapshot = false;
+  const describe = (): void => {
+    worker.log(`INFO: CT Name: ${hostname}`);
+    worker.log("INFO: including mount point rootfs ('/') in backup");
+  };
   try {
+    if (mode === 'snapshot') describe();
+    if (mode === 'snapshot' && snapshots && hasBackupSnapshot(before)) {
+      worker.log('INFO: found old vzdump snapshot (force removal)');
+      await removeSnapshot(world, worker, disk);
+    }
     if (mode === 'snapshot' && !snapshots) {
-      worker.log(`INFO: CT Name: ${hostname}`);
-      worker.log("INFO: including mount point rootfs ('/') in backup");
       worker.log('INFO: mode failure - some volumes do not support snapshots');
       worker.log("INFO: trying 'suspend' mode instead");
       mode = 'suspend';
@@ -38,11 +47,13 @@ export async function saveContainer(
     worker.log(`INFO: backup mode: ${mode}`);
     if (request.bwlimit > 0) worker.log(`INFO: bandwidth limit: ${request.bwlimit} KiB/s`);
     worker.log('INFO: ionice priority: 7');
-    worker.log(`INFO: CT Name: ${hostname}`);
-    worker.log("INFO: including mount point rootfs ('/') in backup");
+    if (mode !== 'snapshot') describe();
     if (disk === undefined) throw new BackupFailure(`volume '${volid}' does not exist`);
     const seconds = Math.max(0.5, disk.content.usedMiB / throughput(spec.throughputMiB, request.bwlimit));
-    if (mode === 'snapshot') worker.log("INFO: create storage snapshot 'vzdump'");
+    if (mode === 'snapshot') {
+      await createSnapshot(world, worker, disk);
+      hasSnapshot = true;
+    }
     if (mode === 'stop' && running) {
       worker.log('INFO: stopping virtual guest');
       await worker.sleep(1_000);
@@ -70,9 +81,12 @@ export async function saveContainer(
     const job = { node, vmid, hostname, at, storage, seconds, disk, mode, request, config };
     if (isPbs(storage)) await writeSnapshot(world, worker, job);
     else await writeFile(world, worker, job);
-    if (mode === 'snapshot') worker.log("INFO: cleanup temporary 'vzdump' snapshot");
   } finally {
     // This is not reached after a power loss, since a dead worker doesn't clean up.
+    if (hasSnapshot && disk !== undefined) {
+      worker.log("INFO: cleanup temporary 'vzdump' snapshot");
+      await removeSnapshot(world, worker, disk);
+    }
     if (stopped) {
       worker.log('INFO: restarting vm');
       guests.began(node, vmid, 'started again after its backup');

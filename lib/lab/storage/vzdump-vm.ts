@@ -142,7 +142,9 @@ async function copy(
   const { guests, storages } = world;
   const { node, vmid, seconds, disk, mode, request, storage } = job;
   const bytes = Math.round(disk.content.usedMiB * 1_048_576);
-  const size = request.compress === '0' || isPbs(storage) ? bytes : Math.round(bytes * 0.6);
+  const compressed = request.compress === '0' ? bytes : Math.round(bytes * 0.6);
+  // A backup server lists the size of the disk, however little of it is in use.
+  const size = isPbs(storage) ? Math.round(disk.sizeMiB * 1_048_576) : compressed;
   const archive = archiveOf(world, job, { volid, size });
   // The server lists a snapshot from its beginning, whereas a file gets its name only when it is complete.
   if (isPbs(storage)) {

@@ -50,6 +50,7 @@ const Container = z.strictObject({
   onboot: z.boolean().default(true),
   memoryMiB: z.number().default(512),
   diskMiB: z.number().default(100),
+  usedMiB: z.number().optional(),
   storage: z.string().default('local'),
   tags: z.array(z.string()).default([]),
   description: z.string().default(''),
@@ -101,6 +102,7 @@ const Storage = z.strictObject({
   nodes: z.array(z.string()).optional(),
   export: z.string().optional(),
   sizeMiB: z.number().default(102_400),
+  sparse: z.boolean().optional(),
 });
 
 const STORAGE = { type: 'dir', pruneBackups: 'keep-all=1', sizeMiB: 102_400 };
