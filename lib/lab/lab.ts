@@ -149,8 +149,8 @@ export class Lab implements LabControl {
     this.#world.storages.mount(storage, node);
   }
 
-  /** For faults of a backup server, or of a node that reads from it. */
-  get storages(): Pick<Storages, 'servers' | 'spoilChunk' | 'misread' | 'notesOf'> {
+  /** For faults of storages and backup servers, and for volumes that root creates. */
+  get storages(): Pick<Storages, 'servers' | 'spoilChunk' | 'misread' | 'notesOf' | 'addDisk' | 'harmed'> {
     return this.#world.storages;
   }
 

@@ -68,6 +68,7 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
     (data) => assert.match(schemas.GuestStatusReply.parse(data).status, /^\w+$/),
   ],
   [/^\/nodes\/[^/]+\/qemu\/\d+\/config$/, (data) => configFromReply(schemas.ConfigReply.parse(data))],
+  [/^\/nodes\/[^/]+\/(?:lxc|qemu)\/\d+\/snapshot$/, (data) => inspect.SnapshotsReply.parse(data)],
   [/^\/access\/permissions$/, (data) => schemas.PermissionsReply.parse(data)],
   [/^\/access\/users$/, (data) => inspect.UsersReply.parse(data)],
   [/^\/access\/acl$/, (data) => assert(AclReply.parse(data).some(({ propagate }) => !propagate))],

@@ -14,7 +14,7 @@ export class Normaliser {
 
 /** Figures that depend on the machine and the moment. Their keys must exist, but their values are not compared. */
 const VOLATILE = new Set(
-  'cgroup-mode cpu mem disk maxdisk uptime netin netout diskread diskwrite pid pstart starttime endtime ctime size used avail total free used_fraction digest timestamp swap ssl_fingerprint cpuinfo kversion current-kernel loadavg wait idle memory rootfs ksm boot-info saved in out memhost statistics'.split(
+  'cgroup-mode cpu mem disk maxdisk uptime netin netout diskread diskwrite pid pstart starttime endtime snaptime ctime size used avail total free used_fraction digest timestamp swap ssl_fingerprint cpuinfo kversion current-kernel loadavg wait idle memory rootfs ksm boot-info saved in out memhost statistics'.split(
     ' ',
   ),
 );
@@ -37,6 +37,8 @@ function normal(value: unknown, key: string, macs: Map<string, number>): unknown
     const keys = Object.keys(value).toSorted();
     return Object.fromEntries(
       keys
+        // The installer asks for root's address.
+        .filter((one) => !(one === 'email' && value['userid'] === 'root@pam'))
         // The total of all tasks ever run. For the lines of a log, the total follows from the lines.
         .filter((one) => !(one === 'total' && 'data' in value))
         .map((one) => [one, isVolatile(one, value) ? `<${one}>` : normal(value[one], one, macs)]),
@@ -54,6 +56,8 @@ function logLines(lines: readonly unknown[], macs: Map<string, number>): string[
     lines
       .map((one) => (isRecord(one) ? text(String(one['t']), macs) : ''))
       .filter((line) => line !== 'trying to acquire lock...' && line !== ' OK')
+      // These depend on the file system of the backup storage.
+      .filter((line) => !line.startsWith('INFO: filesystem type on dumpdir'))
       // This line appears once a minute.
       .filter(
         (line) =>
@@ -100,6 +104,7 @@ function text(value: string, macs: Map<string, number>): string {
       .replaceAll(/<user>@[\w.]+(:8007)?:\w+/g, '<repository>$1')
       .replaceAll(/(connect to )[\w.]+(?=:8007)/g, '$1<server>')
       .replaceAll(/(datastore[ /]'?|on store '|\/ds\/|store: "|locks\/)\w+/g, '$1<datastore>')
+      .replaceAll(/template\/cache\/[^']+/g, 'template/cache/<template>')
       .replaceAll(/vzdumptmp\d+/g, 'vzdumptmp<pid>')
       .replaceAll(/--backup-time \d+/g, '--backup-time <time>')
       .replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/g, '<instant>')

@@ -17,6 +17,7 @@ import {
   staleLock9,
 } from './replay-nine.ts';
 import * as pbs from './replay-pbs.ts';
+import * as storage from './replay-storage.ts';
 import * as vms from './replay-vm.ts';
 import * as vmFaults from './replay-vm-faults.ts';
 import { oneVote9, qdevice9, twoNodes9 } from './replay-votes.ts';
@@ -76,6 +77,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   oneVote9,
   qdevice9,
   ...pbs,
+  ...storage,
   ...vms,
   ...vmFaults,
 };

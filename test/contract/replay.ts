@@ -25,6 +25,8 @@ export interface Part {
   readonly skip: readonly (readonly [pattern: RegExp, reason: string])[];
   /** The authorization header of an entry, or TICKET. Default: as recorded. */
   readonly auth?: (file: string, entry: Entry) => string | undefined;
+  /** Recorded names that the lab has under another name, such as a template. */
+  readonly names?: Readonly<Record<string, string>>;
   /** The node that gets the calls. Default pve1. */
   readonly arrival?: string;
   /** How much faster than normal the lab runs. Default 10: it does no harm if the lab takes longer than the genuine cluster. */
@@ -56,7 +58,7 @@ export class Replay {
   readonly lab: Lab;
   readonly #normal = new Normaliser();
   /** Recorded UPIDs and archive names, with their counterparts in the lab. */
-  readonly #names = new Map<string, string>();
+  readonly #names: Map<string, string>;
   readonly outcomes: Outcome[] = [];
   #headers: Record<string, string> = {};
   #loggedInAt = -Infinity;
@@ -66,6 +68,7 @@ export class Replay {
 
   constructor(part: Part) {
     this.part = part;
+    this.#names = new Map(Object.entries(part.names ?? {}));
     this.#speed = part.speed ?? SPEED;
     this.clock = new VirtualClock(part.start * 1000);
     this.lab = new Lab({

@@ -103,7 +103,8 @@ function replication({ world, caller }: Call): unknown {
       type: 'local',
       guest: vmid,
       jobnum: 0,
+      source: world.cfs.find(vmid),
       target: world.nodes.all().find(({ name }) => name !== world.cfs.find(vmid))?.name ?? '',
-      schedule: '*/15',
+      schedule: '*/30',
     }));
 }

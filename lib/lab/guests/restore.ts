@@ -114,7 +114,7 @@ export async function runCreate(
   const disk = makeDisk(world, worker, request, size, {
     identity: core.randomHex(8),
     services: [],
-    usedMiB: Math.min(5, size),
+    usedMiB: Math.min(5, size || 5),
   });
   if (!request.archive.endsWith(`vztmpl/${TEMPLATE_NAME}`)) {
     storages.removeDisk(disk.volid, node);
@@ -134,7 +134,9 @@ export async function runCreate(
   ]);
   for (const [key, value] of request.given)
     values.set(key, /^net\d+$/.test(key) ? storedNet(value, () => core.newMac()) : value);
-  values.set('rootfs', `${disk.volid},size=${formatSize(disk.sizeMiB)}`);
+  if (values.get('unprivileged') === '0') values.delete('unprivileged');
+  const options = (request.given.get('rootfs') ?? '').split(',').slice(1).toSorted();
+  values.set('rootfs', [disk.volid, ...options, `size=${formatSize(disk.sizeMiB)}`].join());
   await guests.write(
     node,
     vmid,
@@ -156,7 +158,9 @@ function makeDisk(
   const { storages, core } = world;
   const { node, vmid } = request;
   const storage = storages.demand(request.storage, node);
-  const kib = Math.floor(mib * 1024);
+  // 9.2 rounds down to whole MiB.
+  const isWhole = (world.spec.version ?? '').localeCompare('9.2', 'en', { numeric: true }) >= 0;
+  const kib = Math.floor((isWhole ? Math.floor(mib) : mib) * 1024);
   const volid = storages.nextVolid(storage, node, vmid, { kind: 'lxc', sizeMiB: mib });
   const name = volid.slice(storage.id.length + 1);
   if (storage.type === 'lvm' || storage.type === 'lvmthin') {

@@ -9,6 +9,7 @@ const QUEUED_MS = 60_000;
 const STEPS = 50;
 
 export const NO_SPACE = 'No space left on device';
+const IO_ERROR = 'Input/output error';
 
 /** A write error as the backup server's client prints it. */
 export function withErrno(error: string): string {
@@ -38,16 +39,19 @@ export class Filling {
     const steps = this.#mayOverflow() ? STEPS : 1;
     for (let step = 0; step < steps; step += 1) {
       await this.#write(this.#totalMs / 2 / steps, (ms) => this.#worker.sleep(ms));
-      const error = await this.#overflow();
+      const error = this.#overflow();
+      if (error === IO_ERROR) await this.#worker.tidyUp(QUEUED_MS);
       if (error !== null) return error;
     }
     return null;
   }
 
-  /** Writes what a stopped task still has in the page cache. */
+  /** Writes what a stopped task still has in the page cache. The kernel does that even if the task is killed meanwhile. */
   async flush(ms: number): Promise<void> {
+    const errors: (string | null)[] = [];
+    this.#world.core.after(ms, () => errors.push(this.#overflow()));
     await this.#write(ms, (time) => this.#worker.tidyUp(time));
-    await this.#overflow();
+    if (errors.includes(IO_ERROR)) await this.#worker.tidyUp(QUEUED_MS);
   }
 
   async #write(ms: number, wait: (ms: number) => Promise<void>): Promise<void> {
@@ -74,7 +78,8 @@ export class Filling {
     return this.#disks.some(({ storage }) => this.#world.storages.isOverfull(storage, node, 'when written'));
   }
 
-  async #overflow(): Promise<string | null> {
+  /** The error of a write at this moment. A full thin pool queues all writes, which can't be interrupted, and then fails them. */
+  #overflow(): string | null {
     const { core, storages } = this.#world;
     const { node } = this.#worker.task;
     const id = this.#disks.find(({ storage }) => storages.isOverfull(storage, node, 'now'))?.storage;
@@ -82,10 +87,10 @@ export class Filling {
       return this.#disks.some(({ storage }) => storages.isFull(storage, node)) ? NO_SPACE : null;
     core.event(`storage ${id}: ran full on ${node}`);
     if (storages.find(id)?.type !== 'lvmthin') return NO_SPACE;
-    // Queued writes can't be interrupted, so stopping the task no longer helps.
-    await this.#worker.tidyUp(QUEUED_MS);
-    harmGuests(this.#world, id, node);
-    return 'Input/output error';
+    core.after(QUEUED_MS, () => {
+      if (storages.isOverfull(id, node, 'now')) harmGuests(this.#world, id, node);
+    });
+    return IO_ERROR;
   }
 }
 

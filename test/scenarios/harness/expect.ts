@@ -73,6 +73,10 @@ const checks: readonly (readonly [RegExp, Check])[] = [
         [],
       ),
   ],
+  [
+    /^damaged guests (.+)$/,
+    (s, vmids) => assert.equal(s.lab.storages.harmed.map(({ vmid }) => vmid).join(' ') || 'none', vmids),
+  ],
   [/^said \/(.+)\/$/, (s, pattern) => assert.match(s.log.recent(), new RegExp(pattern ?? ''))],
   [/^not said \/(.+)\/$/, (s, pattern) => assert.doesNotMatch(s.log.recent(), new RegExp(pattern ?? ''))],
   [

@@ -23,6 +23,8 @@ export class Rules {
   readonly broken: string[] = [];
   /** Two copies may run at the same time, because a risk was accepted by name or a person did it. Only the time is measured. */
   twoExpected = false;
+  /** A thin pool may run full, because the scenario takes away the means to prevent it. */
+  harmExpected = false;
   readonly outdatedBoots = new OutdatedBoots();
   readonly #labs: Labs;
   readonly #network: Network;
@@ -182,6 +184,8 @@ export class Rules {
       .flatMap((lab) => lab.violations)
       .filter((one) => !this.outdatedBoots.accepts(one));
     for (const { text } of this.twoExpected ? [] : violations) this.#break(`1: ${text}`);
+    for (const one of this.harmExpected ? [] : this.#labs.all.flatMap((lab) => lab.storages.harmed))
+      this.#break(`11: ${placeOf(one)} is damaged, because ${one.storage} ran full`);
     const there = new Set(
       [...this.#labs.containers(), ...this.#labs.all.flatMap((lab) => lab.missingConfigs())].map(placeOf),
     );

@@ -171,6 +171,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^(\d+)% of answers garbled, seed (\d+)$/, act: garbled, shown: true },
   { pattern: /^no faults$/, act: noFaults, shown: true },
   { pattern: /^two copies may run$/, act: (s) => void (s.rules.twoExpected = true), shown: true },
+  { pattern: /^a pool may run full$/, act: (s) => void (s.rules.harmExpected = true), shown: true },
   { pattern: /^expect (.+)$/, act: (s, what) => expectation(s, what) },
 ];
 
