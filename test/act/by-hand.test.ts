@@ -132,6 +132,7 @@ test('a restore that is interrupted goes on, and the next run says how it has en
       vmid: 901,
       startAfter: null,
       epoch: 0,
+      sourceAlive: true,
     }),
   );
   assert.ok(error instanceof FailedError);

@@ -14,6 +14,7 @@ import { verifyCopy } from './verify.ts';
 import { beginByHand, endByHand, leaveToNextRun } from '../operation/interrupted.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { Copy } from './copy.ts';
+import { setOnboot } from './last-steps.ts';
 import { restoreCopy } from './restore.ts';
 import { removeUnstarted } from './remove.ts';
 import { startCopy } from './start.ts';
@@ -32,11 +33,13 @@ export interface RestoreRequest {
   readonly startAfter: Incarnation | null;
   /** The epoch of the copy if it is started, above that of `startAfter`; else 0. */
   readonly epoch: number;
+  /** The node of `startAfter` responds. If it does not, its return cancels the start. */
+  readonly sourceAlive: boolean;
 }
 
 /** Restores, and starts if asked to. Throws the error of the failing step; a copy that was not started is deleted again. */
 export async function restoreByHand(context: ActContext, request: RestoreRequest): Promise<string> {
-  const { container, backup, to, vmid, startAfter, epoch } = request;
+  const { container, backup, to, vmid, startAfter, epoch, sourceAlive } = request;
   const { runtime, state } = context;
   const copy: Copy = { ...to, vmid, ...kindOnly(backup), epoch };
   const action: FailoverAction | null =
@@ -52,7 +55,7 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
           epoch,
           volid: backup.volid,
           backupAt: backup.at,
-          sourceAlive: false,
+          sourceAlive,
           fence: [],
           retire: 'nothing-to-do',
         };
@@ -69,6 +72,7 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
           { name: 'restore', run: (c, r) => restoreCopy(c, r, copy, action) },
           { name: 'start', run: (c, r) => startCopy(c, r, copy, action) },
           { name: 'verify', run: (c, r) => verifyCopy(c, r, copy) },
+          { name: 'onboot', run: (c) => setOnboot(c, copy) },
         ];
   const own = beginByHand(
     context,

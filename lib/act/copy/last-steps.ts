@@ -36,7 +36,7 @@ export async function runLastSteps(context: OperationContext, copy: Copy): Promi
   return [...warnings, ...op.steps.filter((s) => s.note.startsWith('warning:')).map((s) => s.note)];
 }
 
-async function setOnboot(context: OperationContext, copy: Copy): Promise<string> {
+export async function setOnboot(context: OperationContext, copy: Copy): Promise<string> {
   const { op } = context;
   if (context.container.failover.autostart === 'proxwarden')
     return 'it stays off: ProxWarden starts the copy after a boot of its node (autostart: proxwarden)';

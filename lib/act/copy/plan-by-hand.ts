@@ -1,5 +1,8 @@
 /** Plans a restore by hand, from a fresh look. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { lossOf } from '../../decide/backups/choose.ts';
+import { refusalBeforeRestore } from '../../decide/proof/before-restore.ts';
+import { apiAnswers } from '../../model/alive.ts';
+import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
 import { targetNamed } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Incarnations } from '../../decide/copies/incarnations.ts';
@@ -13,6 +16,7 @@ import { vmidOfEpoch } from '../../model/vmid-pool.ts';
 import type { ActContext } from '../operation/context.ts';
 import { promisedToOthers } from '../operation/running.ts';
 import type { RestoreRequest } from './by-hand.ts';
+import { addOnbootOff } from './kept-off.ts';
 import { findCurrent, usableBackup } from '../operation/current.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
 
@@ -76,18 +80,52 @@ export async function planRestore(
   if (vmid === null) throw new FailedError(`${name} has no free vmid in cluster ${to.cluster}`);
   if (wish.vmid !== undefined && vmid !== wish.vmid)
     throw new InputError(`the next copy of ${name} is ${ctOrVm({ ...current, vmid })}: leave --vmid away`);
-  return {
+  const plan = {
     container: place.container,
     backup: chosen,
     to,
     vmid,
     startAfter: start ? current : null,
     epoch: start ? epoch : 0,
+    sourceAlive: apiAnswers(observation.clusters[current.cluster], current.node),
     losses,
   };
+  if (start) await assertCouldStart(context, plan, current, wish);
+  return plan;
 }
 
-/** Rule 1 is proven right before the start, but visible obstacles are reported before any restore. */
+/** Asks the start gate before the restore, which may take hours. Its reads have to be fresh, so it takes its own. */
+async function assertCouldStart(
+  context: ActContext,
+  { container, backup, to, vmid, epoch }: RestorePlan,
+  from: Incarnation,
+  wish: RestoreWish,
+): Promise<void> {
+  const look = { neighbours: true, backups: false, suspects: [from] };
+  const observation = await observeClosely(context, container, look);
+  await addOnbootOff(context, container, observation, from);
+  const now = context.runtime.clock.now();
+  const hours = Math.max(1, Math.ceil(lossOf(backup, { now }) / 3_600_000) + 1);
+  const refusal = refusalBeforeRestore(
+    {
+      container,
+      copy: { ...to, vmid, ...kindOnly(backup), epoch },
+      from,
+      inventory: context.inventory,
+      observation,
+      now,
+      state: context.state.read(),
+    },
+    wish.backup === undefined ? '' : ` --backup ${backup.volid} --accept-data-loss ${hours}h`,
+  );
+  if (refusal !== null)
+    throw new BlockedError(
+      `${container.name} was not restored, because the copy could not be started: ${refusal.reasons.join('; ')}`,
+      { hint: refusal.fix },
+    );
+}
+
+/** The obstacles that are known before a backup and a target are chosen. */
 function assertMayStart(
   { name, mode }: Container,
   { problems, pending }: Incarnations,

@@ -123,3 +123,4 @@
 'rehearsal: make a virtual machine': vm-rehearse-own-machine
 'rehearsal: delete VM *': vm-rehearse-own-machine
 'rehearsal: stop VM *': vm-rehearse-own-machine
+'restore: onboot': restore-start-beside-stopped

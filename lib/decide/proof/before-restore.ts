@@ -1,0 +1,44 @@
+/** Predicts what the start gate will say about a copy that `restore --start` has not restored yet. Pure. */
+import { apiAnswers } from '../../model/alive.ts';
+import type { Incarnation } from '../../model/decision.ts';
+import { isAbout, pctOrQm } from '../../model/guest-kind.ts';
+import { detailOfCopy } from '../../model/lookup.ts';
+import { targetName } from '../copies/clusters-and-vmids.ts';
+import { isMarked } from '../nodes/ha-guard.ts';
+import { copyObjections, objections, type StartInput } from './start.ts';
+
+export interface StartRefusal {
+  readonly reasons: readonly string[];
+  readonly fix: string | undefined;
+}
+
+/** `backup`: the options with which `failover` takes the same backup. null: the copy could be started. */
+export function refusalBeforeRestore(
+  input: StartInput & { readonly from: Incarnation },
+  backup: string,
+): StartRefusal | null {
+  const ofCopy = copyObjections(input).map(({ text }) => text);
+  const against = objections(input).filter(({ text }) => !ofCopy.includes(text));
+  if (against.length === 0) return null;
+  const fix = fixOf(input, backup) ?? against.find(({ next }) => next !== undefined)?.next;
+  return { reasons: against.map(({ text }) => text), fix };
+}
+
+function fixOf(
+  { container, copy, from, observation }: StartInput & { readonly from: Incarnation },
+  backup: string,
+): string | undefined {
+  const entries = [from, copy]
+    .flatMap(
+      ({ cluster, vmid }) => observation.clusters[cluster]?.ha.filter(({ sid }) => isAbout(sid, vmid)) ?? [],
+    )
+    .filter((entry) => entry.state !== 'ignored' && !isMarked(entry));
+  const commands = entries.map(({ sid }) => `ha-manager remove ${sid}`);
+  if (detailOfCopy(observation, from)?.onboot === true) commands.push(pctOrQm(from, 'set', '--onboot 0'));
+  const isOnline = apiAnswers(observation.clusters[from.cluster], from.node);
+  if (commands.length > 0)
+    return `run \`${commands.join(' && ')}\` on ${isOnline ? from.node : copy.node}, then repeat this command`;
+  return isOnline
+    ? undefined
+    : `a failover also fences ${from.node} and keeps the old copy stopped: \`proxwarden failover ${container.name} --to ${targetName(copy, container.cluster)}${backup}\``;
+}

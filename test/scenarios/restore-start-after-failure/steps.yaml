@@ -1,0 +1,13 @@
+- cron 2
+- kill pve1
+- wait 3m
+- run fence off pve1 --yes pve1
+- run restore web --start --dry-run
+- expect exit 4
+- run restore web --start --backup BACKUP(101,1)
+- expect exit 4
+- expect 0 calls of /POST .*lxc vmid/
+- expect said /proxwarden failover web --to pve2 --backup \S+ --accept-data-loss 6h/
+- run failover web --to pve2 --backup BACKUP(101,1) --accept-data-loss 6h
+- expect exit 0
+- expect running web on pve2

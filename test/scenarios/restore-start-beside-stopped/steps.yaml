@@ -1,0 +1,22 @@
+- cron 2
+- stop 101 by hand
+- cron
+- run restore web --start
+- expect exit 4
+- expect said /pct set 101 --onboot 0/
+- api PUT /nodes/pve1/lxc/101/config onboot=0
+- api POST /cluster/ha/resources sid=ct:101 state=started
+- run restore web --start
+- expect exit 4
+- expect said /ha-manager remove ct:101/
+- expect 0 calls of /POST .*lxc vmid/
+- api DELETE /cluster/ha/resources/ct:101
+- run restore web --start
+- expect exit 0
+- expect running web on pve2
+- expect answers web
+- expect onboot 1000101 on
+- cron 2
+- expect exit 0
+- expect running web on pve2
+- expect onboot 101 off
