@@ -44,6 +44,8 @@ const VmConfig = z.object({
   cpu: z.string().nullable(),
   /** CD-ROMs with an image in them. A cloud-init drive is made anew at each start and doesn't count. */
   media: z.array(z.object({ key: z.string(), source: z.string() })),
+  /** It has a cloud-init drive; undefined: read by a release that did not record this. */
+  cloudInit: z.boolean().optional(),
   /** The guest agent is configured; whether it answers is another question. */
   agent: z.boolean(),
   /** The machine is hibernated: it can be resumed, but neither backed up nor stopped. */

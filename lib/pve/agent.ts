@@ -22,8 +22,8 @@ export interface Ended {
 export interface GuestAgent {
   /** Resolves when the agent answers. Needs VM.GuestAgent.Audit. */
   ping(node: string, vmid: number, options?: CallOptions): Promise<void>;
-  /** Starts a program with its arguments, and returns its pid. Needs VM.GuestAgent.Unrestricted. */
-  run(node: string, vmid: number, command: readonly string[], options?: CallOptions): Promise<number>;
+  /** Starts a program with its arguments, and returns its pid; null: it does not exist. Needs VM.GuestAgent.Unrestricted. */
+  run(node: string, vmid: number, command: readonly string[], options?: CallOptions): Promise<number | null>;
   /** Null: the program still runs. Its end can be read only once. */
   ended(node: string, vmid: number, pid: number, options?: CallOptions): Promise<Ended | null>;
 }
@@ -59,7 +59,12 @@ export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>):
     },
     async run(node, vmid, command, options) {
       const asked = call('running a program by', ['POST', 'exec'], [node, vmid], { command });
-      return (await write(asked, StartedReply, options)).pid;
+      try {
+        return (await write(asked, StartedReply, options)).pid;
+      } catch (error) {
+        if (isProgramMissing(error)) return null;
+        throw error;
+      }
     },
     async ended(node, vmid, pid, options) {
       const asked = call('reading the end of a program by', ['GET', 'exec-status'], [node, vmid], { pid });
@@ -75,13 +80,18 @@ export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>):
   };
 }
 
-/**
- * The meaning of an agent's error: the agent does not answer, as while its system boots; or the system has no such program.
- * Null: another error.
- */
-export function agentTrouble(error: unknown): 'silent' | 'no-program' | null {
-  if (!(error instanceof RequestError)) return null;
-  if (/VM \d+ is not running|QEMU guest agent is not running|guest-\S+' failed - got timeout/.test(error.raw))
-    return 'silent';
-  return /Failed to execute child process/.test(error.raw) ? 'no-program' : null;
+/** Whether the node says that the agent does not respond, as while its system boots. */
+export function isAgentSilent(error: unknown): boolean {
+  return (
+    error instanceof RequestError &&
+    /VM \d+ is not running|QEMU guest agent is not running|guest-\S+' failed - got timeout/.test(error.raw)
+  );
+}
+
+/** Proxmox VE 9.2 does not pass the agent's message on: it drops the connection, which the proxy reports as 596. */
+function isProgramMissing(error: unknown): boolean {
+  if (!(error instanceof RequestError)) return false;
+  return error.status === 596
+    ? /Broken pipe/.test(error.raw)
+    : /Failed to execute child process/.test(error.raw);
 }

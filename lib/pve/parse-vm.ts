@@ -6,6 +6,8 @@ import type { GuestConfig } from './parse.ts';
 import { isOn } from './scalars.ts';
 
 const DISKS = ['scsi', 'virtio', 'sata', 'ide', 'efidisk', 'tpmstate'];
+/** The names by which qemu-server recognises its cloud-init drive. */
+const CLOUD_INIT = /[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2|vmdk))?$/;
 
 export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig {
   const drives = DISKS.flatMap((bus) => numbered(values, bus)).map(([key, value]) => {
@@ -49,8 +51,9 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
       // Without KVM, QEMU emulates any processor.
       cpu: isOn(values['kvm'] ?? '1') ? main('cpu', 'cputype') : null,
       media: drives
-        .filter(({ media, volume }) => media === 'cdrom' && volume !== 'none' && !/cloudinit/.test(volume))
+        .filter(({ media, volume }) => media === 'cdrom' && volume !== 'none' && !CLOUD_INIT.test(volume))
         .map(({ key, volume }) => ({ key, source: volume })),
+      cloudInit: drives.some(({ volume }) => CLOUD_INIT.test(volume)),
       agent: isOn(main('agent', 'enabled') ?? undefined),
       hibernated: values['lock'] === 'suspended',
     },

@@ -1,43 +1,59 @@
 /**
  * Asks a test copy its checks as its guest agent does: runs the real programs against servers on loopback. The calls and their
- * answers have the form that Proxmox VE gives them (recording 06 of virtual machines).
+ * answers have the form that Proxmox VE gives them (recordings 06 and 28 of virtual machines).
  */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
+import { existsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createSecure } from 'node:https';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type * as z from 'zod';
-import { askByAgent, type Asked } from '../../lib/act/drill/ask-agent.ts';
+import { askByAgent } from '../../lib/act/drill/ask-agent.ts';
 import { systemClock } from '../../lib/clock.ts';
+import type { Asked } from '../../lib/decide/drill/programs.ts';
 import type { ProbeSpec } from '../../lib/model/probe.ts';
 import { agentMethods } from '../../lib/pve/agent.ts';
 import type { Call } from '../../lib/pve/transport.ts';
 import { RequestError } from '../../lib/pve/failure.ts';
-import { closedPort, identity, listen, rawServer, silentPort } from '../observe/probe-helpers.ts';
+import { closedPort, identity, listen, rawServer, silentPort, tempFolder } from '../observe/probe-helpers.ts';
 
 const COMMON = { label: 'check', timeoutMs: 1000, attempts: 1 } as const;
-const ALL = ['curl', 'wget', 'nc'] as const;
-type Program = (typeof ALL)[number];
-const MISSING = ALL.filter((one) => spawnSync(one, ['--version']).error !== undefined);
+/** The programs that a copy's system may have, as shell commands. */
+const PROGRAMS = {
+  curl: ['curl', 'curl "$@"'],
+  wget: ['wget', 'wget "$@"'],
+  nc: ['nc', 'nc "$@"'],
+  'busybox wget': ['wget', 'busybox wget "$@"'],
+  'wget without options': ['wget', 'wget --no-such-option'],
+} as const;
+type Program = keyof typeof PROGRAMS;
+const MISSING = ['curl', 'wget', 'nc', 'busybox'].filter(
+  (one) => spawnSync(one, ['--help']).error !== undefined,
+);
 
-/** `has`: the programs of the copy's system. `small`: they know no option. */
+/** `has`: the programs of the copy's system. */
 async function ask(
   t: TestContext,
   spec: ProbeSpec,
   has: readonly Program[],
-  { small = false } = {},
+  { sh = true } = {},
 ): Promise<Asked> {
+  const PATH = tempFolder(t);
+  for (const [name, command] of has.map((one) => PROGRAMS[one]))
+    writeFileSync(join(PATH, name), `#!/bin/sh\nPATH=/usr/bin:/bin exec ${command}\n`, { mode: 0o755 });
+  if (sh) symlinkSync('/bin/sh', join(PATH, 'sh'));
   const running = new Map<number, Record<string, unknown>>();
-  const run = (command: readonly string[]): { pid: number } => {
-    const [name = '', ...args] = command;
-    if (!has.some((one) => one === name))
-      throw new RequestError('refused', {
+  const run = ([name = '', ...args]: readonly string[]): { pid: number } => {
+    if (!existsSync(join(PATH, name)))
+      throw new RequestError('no response', {
         failure: 'answer',
-        outcome: 'refused',
-        raw: `Agent error: Guest agent command failed, error was 'Failed to execute child process “${name}” (No such file or directory)'`,
+        outcome: 'unknown',
+        status: 596,
+        raw: 'Broken pipe',
       });
-    const child = spawn(name, small ? ['--no-such-option'] : args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(name, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { PATH } });
     const { pid = 0 } = child;
     // Proxmox VE decodes the agent's base64, and sends each byte as a character.
     const out: Buffer[] = [];
@@ -93,8 +109,7 @@ test('a page is read by curl or by wget, whatever its certificate', without, asy
     assert.deepEqual(await ask(t, page(`${hidden}/`, { body: 'Grüße' }), has), { flaw: null });
     const wrong = await ask(t, page(`${plain}/`, { body: 'Hello' }), has);
     assert.deepEqual(wrong, { flaw: 'body does not contain "Hello"' });
-    const broken = await ask(t, page(`${plain}/broken`), has);
-    assert.ok('flaw' in broken && /^(?:status 500|exit 8)$/.test(broken.flaw ?? ''), JSON.stringify(broken));
+    assert.deepEqual(await ask(t, page(`${plain}/broken`), has), { flaw: 'status 500' });
   }
 });
 
@@ -118,6 +133,43 @@ test('a port is open when somebody accepts, also one who says nothing', without,
 test('a program that is missing, or too small a build, speaks against nobody', without, async (t) => {
   const closed = await closedPort();
   assert.deepEqual(await ask(t, port(closed), []), { unable: 'its system has neither curl nor nc' });
-  const small = await ask(t, page(`http://127.0.0.1:${closed}/`), ['wget'], { small: true });
+  const small = await ask(t, page(`http://127.0.0.1:${closed}/`), ['wget without options']);
   assert.deepEqual(small, { unable: 'its system has neither curl nor wget' });
+});
+
+for (const program of ['curl', 'wget', 'busybox wget'] as const)
+  test(`${program} judges the first response, as the check does`, without, async (t) => {
+    const server = createServer(({ url = '' }, response) => {
+      response.writeHead(Number(/\d{3}/.exec(url)?.[0]), { location: '/500' });
+      response.end('Log in');
+    });
+    const base = `http://127.0.0.1:${await listen(t, server)}`;
+    const status = [[200, 401]];
+    for (const path of ['/302', '/401', '/200?filter[name]={a,b}'])
+      assert.deepEqual(await ask(t, page(base + path, { status }), [program]), { flaw: null }, path);
+    assert.deepEqual(await ask(t, page(`${base}/302`), [program]), { flaw: 'status 302' });
+    const withBody = await ask(t, page(`${base}/401`, { status, body: 'Log in' }), [program]);
+    assert.ok(program === 'curl' ? 'flaw' in withBody && withBody.flaw === null : 'unable' in withBody);
+  });
+
+test(
+  'a server that needs the TLS name gets it from curl, and does not fail under wget',
+  without,
+  async (t) => {
+    const { cert, key } = await identity({ names: ['desk.example'] });
+    const server = createSecure({ cert, key }, ({ socket }, response) => {
+      response.statusCode = 'servername' in socket && socket.servername === 'desk.example' ? 200 : 421;
+      response.end();
+    });
+    const check = page(`https://desk.example:${await listen(t, server)}/`);
+    assert.deepEqual(await ask(t, check, ['curl']), { flaw: null });
+    assert.ok('unable' in (await ask(t, check, ['wget'])));
+  },
+);
+
+test('a system without sh, such as Windows, runs the programs directly', without, async (t) => {
+  const server = createServer((_request, response) => response.end());
+  const check = page(`http://127.0.0.1:${await listen(t, server)}/`);
+  assert.deepEqual(await ask(t, check, ['wget'], { sh: false }), { flaw: null });
+  assert.ok('unable' in (await ask(t, check, [], { sh: false })));
 });

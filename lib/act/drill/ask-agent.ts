@@ -1,13 +1,10 @@
 /** Asks a check of a virtual machine's test copy through its guest agent, with programs that run in the copy itself. */
 import type { Clock } from '../../clock.ts';
-import { lacksOption, programsFor, type Program } from '../../decide/drill/programs.ts';
+import { lacksOption, programsFor, type Asked, type Program } from '../../decide/drill/programs.ts';
 import { messageOf, PveError } from '../../errors.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
-import { agentTrouble, type GuestAgent } from '../../pve/agent.ts';
+import { isAgentSilent, type Ended, type GuestAgent } from '../../pve/agent.ts';
 import type { Copy } from '../copy/copy.ts';
-
-/** Why a check does not pass (null: it does), or why none can be asked this way. */
-export type Asked = { readonly flaw: string | null } | { readonly unable: string };
 
 /** The message when the copy's system is not up, or has no running agent. */
 export const SILENT = 'its guest agent does not answer';
@@ -15,6 +12,8 @@ export const SILENT = 'its guest agent does not answer';
 /** The programs have shorter limits of their own. */
 const PROGRAM_MS = 20_000;
 const LOOK_EVERY_MS = 500;
+/** The shell's exit code for a missing program. */
+const NOT_FOUND = 127;
 
 interface Way {
   readonly agent: GuestAgent;
@@ -37,26 +36,27 @@ export async function askByAgent(way: Way, spec: ProbeSpec): Promise<Asked> {
     return { flaw };
   } catch (error) {
     if (!(error instanceof PveError) || way.signal?.aborted === true) throw error;
-    if (agentTrouble(error) === 'silent') return { flaw: SILENT };
+    if (isAgentSilent(error)) return { flaw: SILENT };
     return error.outcome === 'refused' ? { unable: messageOf(error) } : { flaw: messageOf(error) };
   }
 }
 
 /** Asks with the first program that the copy's system has. */
 async function byOneOf(way: Way, programs: readonly Program[]): Promise<Asked> {
-  for (const { command, flaw } of programs)
-    try {
-      const ended = await ran(way, command);
-      if (!lacksOption(ended)) return { flaw: flaw(ended) };
-    } catch (error) {
-      if (agentTrouble(error) !== 'no-program') throw error;
-    }
-  return { unable: `its system has neither ${programs.map(({ command: [name] }) => name).join(' nor ')}` };
+  for (const { command, read } of programs) {
+    // The API needs five seconds to fail for a missing program, so a shell looks for it. Windows has no sh.
+    const ended = (await run(way, ['sh', '-c', 'exec "$@"', 'sh', ...command])) ?? (await run(way, command));
+    if (ended !== null && ended.exitCode !== NOT_FOUND && !lacksOption(ended)) return read(ended);
+  }
+  const names = new Set(programs.map(({ command: [name] }) => name));
+  return { unable: `its system has neither ${[...names].join(' nor ')}` };
 }
 
-async function ran({ agent, copy, clock, signal }: Way, command: readonly string[]) {
+/** Null: the copy's system has no such program. */
+async function run({ agent, copy, clock, signal }: Way, command: readonly string[]): Promise<Ended | null> {
   const { node, vmid } = copy;
   const pid = await agent.run(node, vmid, command, { signal });
+  if (pid === null) return null;
   const begun = clock.now();
   for (;;) {
     const ended = await agent.ended(node, vmid, pid, { signal });

@@ -84,6 +84,8 @@ function standbyFor(
     return undefined;
   // A second Zigbee coordinator would disturb the original's network, and a standby has its stick.
   if (config.devices.some((one) => isUsb(one) && !isStick(one))) return undefined;
+  // A standby waits under other MACs. cloud-init would take it for a new instance, and replace its SSH host keys.
+  if (config.vm !== undefined && config.vm.cloudInit !== false) return undefined;
   const macs = knownMacs(container, current, observation, state.read().containers[container.name]);
   return usableStandbys(container, observation, macs).ready.find(
     ({ cluster, source }) => source === volidIn(container, cluster, backup.volid),

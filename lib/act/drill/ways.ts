@@ -5,14 +5,14 @@
  */
 import { isIP } from 'node:net';
 import { flawIn, type Question } from '../../decide/drill/questions.ts';
-import { programsFor } from '../../decide/drill/programs.ts';
+import { programsFor, type Asked } from '../../decide/drill/programs.ts';
 import { PveError } from '../../errors.ts';
 import type { ShellOrder } from '../../model/runtime.ts';
 import { plainText } from '../../text.ts';
 import type { Copy } from '../copy/copy.ts';
 import { addressOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { askByAgent, type Asked } from './ask-agent.ts';
+import { askByAgent } from './ask-agent.ts';
 import type { DrillPlan } from './plan.ts';
 
 export interface Way {

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import type { ProbeSpec } from '../../model/probe.ts';
 import { plainText } from '../../text.ts';
+import { hostIn } from '../../url.ts';
 import { httpFlaw } from './questions.ts';
 
 interface Ended {
@@ -13,11 +14,15 @@ interface Ended {
   readonly stderr: string;
 }
 
+/** Why a check does not pass (null: it does), or why it can't be run this way. */
+export type Asked = { readonly flaw: string | null } | { readonly unable: string };
+
 export interface Program {
   readonly command: readonly string[];
-  /** Why the check does not pass; null: it does. */
-  readonly flaw: (ended: Ended) => string | null;
+  readonly read: (ended: Ended) => Asked;
 }
+
+type HttpCheck = Extract<ProbeSpec, { kind: 'http' }>;
 
 /** Seconds for a question, its answer included. */
 const LIMIT = '10';
@@ -32,62 +37,76 @@ export function programsFor(spec: ProbeSpec): readonly (readonly Program[])[] {
   if (spec.kind === 'tcp') return addressesFor(spec.host).map((host) => connecting(host, spec.port));
   if (spec.kind !== 'http') return [];
   const url = new URL(spec.url);
-  return addressesFor(url.hostname.replace(/^\[|\]$/g, '')).map((host) => fetching(spec, url, host));
+  return addressesFor(hostIn(url)).map((host) => fetching(spec, url, host));
 }
 
 function addressesFor(host: string): string[] {
   return [...new Set([...(isIP(host) === 0 ? [] : [host]), '127.0.0.1'])];
 }
 
+function inUrl(host: string): string {
+  return isIP(host) === 6 ? `[${host}]` : host;
+}
+
+/** Without -g, curl reads brackets and braces in a URL as patterns. */
+const CURL = ['curl', '-g', '-m', LIMIT] as const;
+
 function connecting(host: string, port: number): Program[] {
-  const at = isIP(host) === 6 ? `[${host}]` : host;
   return [
     {
-      command: [
-        'curl',
-        '-s',
-        '-m',
-        LIMIT,
-        '-o',
-        '/dev/null',
-        '-w',
-        '%{num_connects}',
-        `http://${at}:${port}/`,
-      ],
+      command: [...CURL, '-s', '-o', '/dev/null', '-w', '%{num_connects}', `http://${inUrl(host)}:${port}/`],
       // A service that says nothing, and a firewall that drops the request, both end it after the same time.
-      flaw: ({ exitCode, stdout, stderr }) =>
-        exitCode === NO_CONNECTION || stdout === '0' ? said(stderr, 'no connection') : null,
+      read: ({ exitCode, stdout, stderr }) => ({
+        flaw: exitCode === NO_CONNECTION || stdout === '0' ? said(stderr, 'no connection') : null,
+      }),
     },
-    { command: ['nc', '-z', '-w', LIMIT, host, String(port)], flaw: endsWell },
+    { command: ['nc', '-z', '-w', LIMIT, host, String(port)], read: (ended) => ({ flaw: failure(ended) }) },
   ];
 }
 
-function fetching(spec: Extract<ProbeSpec, { kind: 'http' }>, url: URL, host: string): Program[] {
-  const there = new URL(url);
-  there.hostname = isIP(host) === 6 ? `[${host}]` : host;
-  const name = `Host: ${url.host}`;
-  const how = spec.method === 'HEAD' ? '-sSIk' : '-sSik';
+function fetching(spec: HttpCheck, url: URL, host: string): Program[] {
+  const byAddress = new URL(url);
+  byAddress.hostname = inUrl(host);
+  const header = `Host: ${url.host}`;
+  const isSecure = url.protocol === 'https:';
+  // A reverse proxy picks its certificate by the name in the TLS handshake, and may refuse a client that sends none.
+  const needsName = isSecure && isIP(hostIn(url)) === 0;
+  const target = needsName
+    ? ['--resolve', `${url.hostname}:${url.port || 443}:${inUrl(host)}`, url.href]
+    : ['-H', header, byAddress.href];
+  const wget = (...options: string[]): Program => ({
+    command: [
+      'wget',
+      '-qSO-',
+      ...options,
+      ...(isSecure ? ['--no-check-certificate'] : []),
+      '--header',
+      header,
+      byAddress.href,
+    ],
+    read: (ended) => readWget(spec, ended, needsName),
+  });
   return [
     {
-      command: ['curl', how, '-m', LIMIT, '-H', name, there.href],
-      flaw: (ended) => endsWell(ended) ?? httpFlaw(spec, ended.stdout),
+      command: [...CURL, spec.method === 'HEAD' ? '-sSIk' : '-sSik', ...target],
+      read: (ended) => ({ flaw: failure(ended) ?? httpFlaw(spec, ended.stdout) }),
     },
-    {
-      command: [
-        'wget',
-        '-qO-',
-        '-T',
-        LIMIT,
-        ...(there.protocol === 'https:' ? ['--no-check-certificate'] : []),
-        '--header',
-        name,
-        there.href,
-      ],
-      // The program succeeds only for a good status, and does not say which it was.
-      flaw: (ended) =>
-        endsWell(ended) ?? httpFlaw({ ...spec, status: [[200, 200]] }, `HTTP/1.0 200\r\n\r\n${ended.stdout}`),
-    },
+    wget('--max-redirect=0', '--tries=1', '-T', LIMIT),
+    // BusyBox's wget stops at the first of those options. It must not get to -T, on which Debian's build crashes.
+    wget(),
   ];
+}
+
+/** Judges the first response, as the check itself does. wget's exit code can't: it fails on a 401, and may follow a redirect. */
+function readWget(spec: HttpCheck, ended: Ended, needsName: boolean): Asked {
+  const [head, status = ''] = /HTTP\/\d(?:\.\d)? (\d{3})/.exec(ended.stderr) ?? [];
+  const flaw =
+    head === undefined ? (failure(ended) ?? 'no answer') : httpFlaw(spec, `${head}\r\n\r\n${ended.stdout}`);
+  if (flaw !== null && needsName) return { unable: `its wget can't send the TLS name, and got: ${flaw}` };
+  const isAccepted = head !== undefined && httpFlaw({ ...spec, body: undefined }, head) === null;
+  if (isAccepted && spec.body !== undefined && !status.startsWith('2'))
+    return { unable: `its wget does not show the body of a response with status ${status}` };
+  return { flaw };
 }
 
 /** Whether the program doesn't know one of its options, as small builds of busybox don't. Then it has asked nothing. */
@@ -95,7 +114,7 @@ export function lacksOption({ exitCode, stderr }: Ended): boolean {
   return exitCode !== 0 && /(?:invalid|unrecognized|unknown|illegal) option/.test(stderr);
 }
 
-function endsWell({ exitCode, stderr }: Ended): string | null {
+function failure({ exitCode, stderr }: Ended): string | null {
   return exitCode === 0 ? null : said(stderr, `exit ${exitCode}`);
 }
 

@@ -11,7 +11,7 @@ const AUDIT = ['/vms/{vmid}', 'VM.GuestAgent.Audit', 'VM.GuestAgent.Unrestricted
 const ANY = ['/vms/{vmid}', 'VM.GuestAgent.Unrestricted'] as const;
 
 /** In milliseconds. */
-const TIMES = { silence: 3_000, program: 500 } as const;
+const TIMES = { silence: 3_000, program: 500, missingProgram: 5_300 } as const;
 
 export const agentRoutes: readonly Route[] = [
   { endpoint: `POST ${AGENT}/ping`, demands: AUDIT, answer: ping },
@@ -64,11 +64,10 @@ async function exec(call: Call): Promise<unknown> {
     services: guests.inside(copy.node, copy.vmid) ?? [],
     linkDown: copy.linkDown,
   });
-  if (ended === null)
-    throw new ApiError(
-      500,
-      `Agent error: Guest agent command failed, error was 'Failed to execute child process “${command[0] ?? ''}” (No such file or directory)'`,
-    );
+  if (ended === null) {
+    await core.sleep(TIMES.missingProgram);
+    throw new ApiError(596, 'Broken pipe', { body: 'empty' });
+  }
   const pid = tasks.newPid(copy.node);
   copy.programs.set(pid, { ...ended, at: core.now() });
   return { pid };

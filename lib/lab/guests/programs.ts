@@ -1,4 +1,4 @@
-/** The few programs of the lab's VMs that their guest agent can run. */
+/** The few programs of the lab's VMs that their guest agent can run. Like many small systems, they have no curl. */
 import type { ServiceSpec } from '../spec.ts';
 
 /** The end of a program. */
@@ -25,22 +25,19 @@ export function runProgram(command: readonly string[], inside: Inside): Ended | 
     case 'false':
       return ended(1);
     case 'sh':
-    case 'bash':
-      return runProgram((args[1] ?? 'true').split(/\s+/), inside);
-    case 'wget':
-    case 'curl': {
+    case 'bash': {
+      const [, script = 'true', , ...rest] = args;
+      const words = script === 'exec "$@"' ? rest : script.split(/\s+/);
+      return runProgram(words, inside) ?? ended(127, '', `sh: ${words[0] ?? ''}: not found\n`);
+    }
+    case 'wget': {
       const [, host = '', port = '80'] =
         args.map((one) => /^https?:\/\/([^/:]+)(?::(\d+))?/.exec(one)).find((one) => one !== null) ?? [];
       const service = serviceAt(inside, host, port);
-      // `-i` and `-I` also print the head of the answer.
-      const head = program.endsWith('curl') && args.some((one) => /^-[a-z]*i/i.test(one));
-      if (typeof service !== 'string')
-        return ended(0, `${head ? 'HTTP/1.1 200 OK\r\n\r\n' : ''}${service.body ?? ''}`);
-      return ended(
-        program.endsWith('curl') ? 7 : 1,
-        '',
-        `can't connect to remote host (${host}): ${service}\n`,
-      );
+      if (typeof service === 'string')
+        return ended(1, '', `can't connect to remote host (${host}): ${service}\n`);
+      const showsHead = args.some((one) => /^-[a-z]*S/.test(one));
+      return ended(0, service.body ?? '', showsHead ? '  HTTP/1.1 200 OK\n' : '');
     }
     case 'nc': {
       const [host = '', port = ''] = args.filter((one) => !one.startsWith('-')).slice(-2);

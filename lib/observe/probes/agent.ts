@@ -1,7 +1,7 @@
 /** The agent probe: whether the system in a virtual machine is up, as its guest agent says through the cluster's API. */
 import { messageOf, PveError } from '../../errors.ts';
 import type { GuestProbe } from '../../model/probe.ts';
-import { agentTrouble } from '../../pve/agent.ts';
+import { isAgentSilent } from '../../pve/agent.ts';
 import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
 
 /** Rejects with ProbeError. Only if the node itself says that the agent is silent, that speaks against the machine. */
@@ -15,7 +15,7 @@ export async function agentAttempt(
     await deps.pingAgent(spec, signal);
   } catch (error) {
     if (!(error instanceof PveError) || signal.aborted) throw error;
-    const isSilent = agentTrouble(error) === 'silent';
+    const isSilent = isAgentSilent(error);
     throw new ProbeError(isSilent ? 'the guest agent does not answer' : messageOf(error), false, !isSilent);
   }
   alive();

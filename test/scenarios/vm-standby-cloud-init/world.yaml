@@ -1,0 +1,18 @@
+containers:
+  - { vmid: 102, name: db, node: pve2, serves: ['tcp 10.0.0.102:5432'] }
+vms:
+  - {
+      vmid: 201,
+      name: home,
+      node: pve1,
+      tags: [lan],
+      serves: ['http 10.0.0.201:8123'],
+      agent: true,
+      bootSeconds: 40,
+      config: { ide2: 'local:201/vm-201-cloudinit.qcow2,media=cdrom' },
+    }
+backups:
+  - { vmid: 201, age: 28h }
+  - { vmid: 201, age: 4h }
+  - { vmid: 102, age: 4h }
+drills: true
