@@ -46,7 +46,7 @@ export async function makeBackup(
     purpose: what.purpose,
     operation: op.id,
   });
-  const dump = (prune: boolean): Promise<readonly string[]> =>
+  const dump = (prune: boolean): Promise<unknown> =>
     runTask(context, record, {
       cluster,
       node,
@@ -58,7 +58,7 @@ export async function makeBackup(
       issue: (to) =>
         to.vzdump(node, { vmid, storage, mode, notes, prune, now: what.now === true }, { signal }),
     });
-  const log = await dump(false).catch((error: unknown) => {
+  await dump(false).catch((error: unknown) => {
     if (!(error instanceof PveError) || !isFull(error)) throw error;
     // The first vzdump ended before it wrote anything. Only a run that lets PVE prune by its own retention is accepted.
     record.task = null;
@@ -70,10 +70,13 @@ export async function makeBackup(
     });
     return dump(true);
   });
-  const volid = createdArchive(log, storage);
+  const upid = record.task?.upid ?? null;
+  if (upid === null) throw new Error(`bug: step ${record.name} of ${op.id} has no task`);
+  const api = await quorateApi(context, cluster);
+  // The archive is named near the start of the log, which may be hundreds of lines long.
+  const volid = createdArchive(await api.taskLog(upid, { signal }), storage);
   if (volid === null)
     throw new FailedError(`the vzdump of ${ctOrVm(what)} on ${node} names no archive in its log`);
-  const api = await quorateApi(context, cluster);
   const { listed } = await listThrough(api, [node], storage, signal, { patient: true });
   const entry = listed.find((b) => b.volid === volid);
   if (entry === undefined)

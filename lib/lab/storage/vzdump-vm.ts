@@ -152,10 +152,10 @@ async function copy(
     storages.addArchive(archive);
   }
   try {
-    await worker.sleep(seconds * 500);
+    await copyHalf(worker, job, 0);
     if (storages.isFull(storage.id, node))
       throw new BackupFailure('vma_queue_write: write error - No space left on device');
-    await worker.sleep(seconds * 500);
+    await copyHalf(worker, job, 1);
   } catch (error) {
     if (isPbs(storage)) storages.removeArchive(archive);
     throw error;
@@ -180,4 +180,19 @@ function stopQemu({ guests }: World, worker: Worker, node: string, vmid: number)
   if (guests.copy(node, vmid)?.state !== 'prelaunch') return;
   worker.log('INFO: stopping kvm after backup task');
   guests.ended(node, vmid, '');
+}
+
+/** Copies the first or second half of the data. QEMU's progress is logged for each percent, at most every 3 s. */
+async function copyHalf(worker: Worker, { seconds, disk }: WriteJob, half: 0 | 1): Promise<void> {
+  const lines = Math.min(50, Math.max(1, Math.floor(seconds / 6)));
+  const { usedMiB } = disk.content;
+  for (let line = 1; line <= lines; line++) {
+    await worker.sleep((seconds * 500) / lines);
+    const share = (half + line / lines) / 2;
+    if (seconds * share < 3 || share === 1) continue;
+    const amounts = `${(usedMiB * share).toFixed(1)} MiB of ${usedMiB.toFixed(1)} MiB`;
+    worker.log(
+      `INFO: ${String(Math.floor(share * 100)).padStart(3)}% (${amounts}) in ${Math.floor(seconds * share)}s`,
+    );
+  }
 }

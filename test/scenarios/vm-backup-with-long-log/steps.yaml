@@ -1,0 +1,4 @@
+- cron
+- run failover home --planned --to pve2
+- expect exit 0
+- expect running home on pve2
