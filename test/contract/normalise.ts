@@ -37,8 +37,8 @@ function normal(value: unknown, key: string, macs: Map<string, number>): unknown
     const keys = Object.keys(value).toSorted();
     return Object.fromEntries(
       keys
-        // The installer asks for root's address.
-        .filter((one) => !(one === 'email' && value['userid'] === 'root@pam'))
+        // The lab's users have no addresses.
+        .filter((one) => !(one === 'email' && 'userid' in value))
         // The total of all tasks ever run. For the lines of a log, the total follows from the lines.
         .filter((one) => !(one === 'total' && 'data' in value))
         .map((one) => [one, isVolatile(one, value) ? `<${one}>` : normal(value[one], one, macs)]),
@@ -58,10 +58,10 @@ function logLines(lines: readonly unknown[], macs: Map<string, number>): string[
       .filter((line) => line !== 'trying to acquire lock...' && line !== ' OK')
       // These depend on the file system of the backup storage.
       .filter((line) => !line.startsWith('INFO: filesystem type on dumpdir'))
-      // This line appears once a minute.
+      // Lines of progress depend on the machine's speed.
       .filter(
         (line) =>
-          !/^(INFO: processed |progress |\/bin\/bash: line |netdev net\d|rate limit for storage )|Trace\/breakpoint trap/.test(
+          !/^(INFO: processed |INFO: +\d\d?% |progress |\/bin\/bash: line |netdev net\d|rate limit for storage )|Trace\/breakpoint trap/.test(
             line,
           ),
       )
@@ -125,6 +125,7 @@ function text(value: string, macs: Map<string, number>): string {
       )
       .replaceAll(/transferred [\d.]+ [KMG]iB in /g, 'transferred ')
       .replaceAll(/(CFG: size: |size=)\d+/g, '$1<size>')
+      .replaceAll(/short vma extent \(.*\)/g, 'short vma extent <amounts>')
       .replaceAll('.qcow2', '.raw')
       .replaceAll(/fmt=.*/g, 'fmt=<format>')
       .replaceAll(/CTIME: .*/g, 'CTIME: <date>')
