@@ -72,17 +72,21 @@ export async function listenTo(
   key: string,
   { runtime, signal, silences }: { runtime: Runtime; signal: AbortSignal | undefined; silences: Silences },
 ): Promise<ProbeResult> {
-  if (spec.kind === 'exec' || spec.timeoutMs > REMEMBERED_MS) return runtime.probe(spec, signal);
+  if (!isRemembered(spec)) return runtime.probe(spec, signal);
   return silences.probes.ask(probeKey(key, spec), (inner, alive) =>
     atOnce(spec, { runtime, signal: inner, alive }),
   );
 }
 
-/** Begins to listen to a container that has just been stopped, since its copy may start only when its addresses are silent. */
+function isRemembered(spec: ProbeSpec): boolean {
+  return spec.kind !== 'exec' && spec.timeoutMs <= REMEMBERED_MS;
+}
+
+/** Starts the checks of a guest early, because a later step needs to know that they time out. */
 export function listenAhead({ name, checks }: Container, runtime: Runtime, silences: Silences): void {
   for (const spec of checks)
     // The code that waits for the answer later gets the error.
-    if (spec.kind !== 'exec')
+    if (isRemembered(spec))
       listenTo(spec, name, { runtime, signal: undefined, silences }).catch(() => undefined);
 }
 

@@ -35,7 +35,6 @@ export type ListedGuest = z.infer<typeof ListedGuest>;
 
 export class Cluster {
   readonly #driver: Driver;
-  readonly #crashed = new Set<string>();
   #login: { readonly at: number; readonly headers: Record<string, string> } | null = null;
 
   constructor(driver: Driver) {
@@ -43,9 +42,8 @@ export class Cluster {
   }
 
   /** The node fails at once. Its plug stays on. */
-  async crash(node: string): Promise<void> {
-    this.#crashed.add(node);
-    await this.#driver.devices.power(node, 'off');
+  crash(node: string): Promise<void> {
+    return this.#driver.devices.power(node, 'off');
   }
 
   /** Switches the node's plug off. */
@@ -55,7 +53,6 @@ export class Cluster {
 
   /** Switches the plug on and starts the node. Does not wait for it to boot. */
   powerOn(node: string): Promise<void> {
-    this.#crashed.delete(node);
     return this.#driver.devices.switchPlug(node, 'on');
   }
 
@@ -83,6 +80,12 @@ export class Cluster {
   /** Reads from the API as root, through `via`, or else the node in the path, or else a node that is up. */
   async get<T>(path: string, schema: z.ZodType<T>, via?: string): Promise<T> {
     return schema.parse(await this.#call('GET', path, {}, via));
+  }
+
+  /** Reads one text field of each row of a list. */
+  async column(path: string, key: string): Promise<string[]> {
+    const rows = await this.get(path, z.array(z.record(z.string(), z.unknown())));
+    return rows.map((row) => row[key]).filter((value) => typeof value === 'string');
   }
 
   /** Writes to the API as root. If that starts a task, waits for it and rejects if it fails. */
@@ -142,8 +145,8 @@ export class Cluster {
   }
 
   #isUp(node: string): boolean {
-    const { observer } = this.#driver;
-    return this.plug(node) === 'on' && !this.#crashed.has(node) && !observer.isDisconnected(node);
+    const { devices, observer } = this.#driver;
+    return !devices.isDown(node) && !observer.isDisconnected(node);
   }
 
   async #call(method: Method, path: string, params: Params, via?: string): Promise<unknown> {

@@ -14,12 +14,25 @@ export type Power = (node: string, state: 'on' | 'off') => Promise<void>;
 
 export class Devices {
   readonly notifications: Notification[] = [];
-  /** Switches a node and leaves its plug as it is. */
-  readonly power: Power;
+  readonly #power: Power;
+  /** The nodes that have crashed or lost power. */
+  readonly #down = new Set<string>();
+  /** The plugs that are off. */
   readonly #off = new Set<string>();
 
   constructor(power: Power) {
-    this.power = power;
+    this.#power = power;
+  }
+
+  isDown(node: string): boolean {
+    return this.#down.has(node);
+  }
+
+  /** Switches a node and leaves its plug as it is. */
+  power(node: string, state: 'on' | 'off'): Promise<void> {
+    if (state === 'on') this.#down.delete(node);
+    else this.#down.add(node);
+    return this.#power(node, state);
   }
 
   plug(node: string): 'on' | 'off' {

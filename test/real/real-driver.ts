@@ -19,7 +19,7 @@ import { until } from './wait.ts';
 import { watch } from './watch.ts';
 
 const COMMAND_MS = 180_000;
-const PAGE_MS = 2_000;
+const PAGE_MS = 1_000;
 
 export class RealDriver implements Driver {
   readonly isReal = true;

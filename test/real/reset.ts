@@ -18,12 +18,6 @@ function isOwn(vmid: number): boolean {
   return isDrillVmid(vmid) || (original >= FIRST_VMID && original < FIRST_VMID + 99);
 }
 
-/** One field of each row of a list. */
-async function column(cluster: Cluster, path: string, key: string): Promise<string[]> {
-  const rows = await cluster.get(path, z.array(z.record(z.string(), z.unknown())));
-  return rows.map((row) => row[key]).filter((value) => typeof value === 'string');
-}
-
 const Volume = z.object({
   volid: z.string(),
   vmid: z.coerce.number().optional(),
@@ -47,12 +41,12 @@ function places({ site: { nodes, storage } }: Driver): { node: string; storage: 
 /** Marks the cluster as the suite's. Throws InputError if it differs from the config or holds anything that a reset could harm. */
 export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
   const { nodes, storage, topology } = driver.site;
-  const isClaimed = (await column(cluster, '/pools', 'poolid')).includes(MARK);
+  const isClaimed = (await cluster.column('/pools', 'poolid')).includes(MARK);
   const problems = (await cluster.guests())
     .filter(({ vmid }) => !isClaimed || !isOwn(vmid))
     .map(({ vmid, node }) => `the suite did not create guest ${vmid} on ${node}`);
   if (!isClaimed) {
-    if ((await column(cluster, '/access/users', 'userid')).includes(USER))
+    if ((await cluster.column('/access/users', 'userid')).includes(USER))
       problems.push(`the user ${USER} exists`);
     for (const place of places(driver))
       for (const { volid } of await ownVolumes(cluster, place.node, place.storage))
@@ -60,7 +54,7 @@ export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
   }
   // ProxWarden contacts the nodes and storage servers that the cluster names.
   const known = new Set([...nodes.map(({ address }) => address), ...(storage.servers ?? [])]);
-  const named = [await column(cluster, '/cluster/status', 'ip'), await column(cluster, '/storage', 'server')];
+  const named = [await cluster.column('/cluster/status', 'ip'), await cluster.column('/storage', 'server')];
   for (const address of named.flat())
     if (!known.has(address)) problems.push(`the cluster uses ${address}, which is not in the config`);
   const device = await cluster.get('/cluster/config/qdevice', z.record(z.string(), z.unknown()));
@@ -74,7 +68,7 @@ export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
 /** Removes everything from a claimed cluster whose nodes are online, and finally the claim. */
 export async function reset(driver: Driver, cluster: Cluster): Promise<void> {
   const remove = async (path: string, key: string, isWanted: (id: string) => boolean): Promise<void> => {
-    for (const id of (await column(cluster, path, key)).filter(isWanted))
+    for (const id of (await cluster.column(path, key)).filter(isWanted))
       await cluster.call('DELETE', `${path}/${id}`);
   };
   await remove('/cluster/ha/resources', 'sid', (sid) => isOwn(Number(sid.split(':')[1])));
@@ -99,7 +93,7 @@ async function clearNode(driver: Driver, cluster: Cluster, node: string): Promis
   const root = (command: string): Promise<string> => cluster.root(node, command, () => undefined);
   const active = `/nodes/${node}/tasks?source=active`;
   await until(driver, `the tasks of ${node} end`, async () =>
-    (await column(cluster, active, 'type')).every((type) => !/^(vz|img)/.test(type)),
+    (await cluster.column(active, 'type')).every((type) => !/^(vz|img)/.test(type)),
   );
   const running = driver.observer.running().filter((copy) => copy.node === node);
   const configured = (await cluster.guests()).filter((guest) => guest.node === node);

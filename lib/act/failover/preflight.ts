@@ -10,6 +10,7 @@ import { place } from '../../decide/target/placement.ts';
 import { targetName, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { BlockedError, FailedError } from '../../errors.ts';
+import { listenAhead } from '../../observe/services.ts';
 import { clusterView } from '../../observe/view.ts';
 import { busyContainers, promisedToOthers } from '../operation/running.ts';
 import type { Copy } from '../copy/copy.ts';
@@ -23,6 +24,7 @@ import { observeClosely } from '../operation/observe-closely.ts';
  */
 export async function preflight(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, container, runtime, state } = context;
+  listenBeforeFence(context, action);
   const observation = await observeClosely(context, container, { named: action.volid ?? undefined });
   const inventory = {
     ...context.inventory,
@@ -53,6 +55,23 @@ export async function preflight(context: OperationContext, action: FailoverActio
   if (changed !== null) throw new BlockedError(`things have changed since it was decided: ${changed}`);
   op.data.onboot ??= state.read().containers[container.name]?.identity?.onboot ?? null;
   return `still wanted: ${decision.verdict.reason}`;
+}
+
+/**
+ * A node is fenced only if none of its guests responds. Starting their checks now lets them time out together with the
+ * preflight's. The fence still reads all of them itself.
+ */
+function listenBeforeFence(
+  { op, inventory, state, runtime, silences }: OperationContext,
+  { fence }: FailoverAction,
+): void {
+  if (fence.length === 0 || op.steps.some(({ name }) => name.startsWith('fence '))) return;
+  for (const [name, { current }] of Object.entries(state.read().containers)) {
+    const guest = inventory.containers[name];
+    const isOnNode = current !== null && fence.includes(`${current.cluster}/${current.node}`);
+    if (isOnNode && name !== op.container && guest !== undefined && guest.mode !== 'off')
+      listenAhead(guest, runtime, silences);
+  }
 }
 
 /** The request that leads to this action again; undefined: nobody asked for it. */
