@@ -36,19 +36,30 @@ export async function obstacles(
   const copies = guests
     .filter(({ vmid }) => isDrillVmid(vmid))
     .map((guest) => `${ctOrVm(guest)} on ${guest.node}`);
-  const kept = Object.values(state.containers)
-    .flatMap((one) => one.kept ?? [])
-    .filter((one) => one.cluster === cluster && one.refused === undefined)
-    .map(({ volid }) => volid);
+  const kept = Object.entries(state.containers).flatMap(([name, record]) =>
+    (record.kept ?? [])
+      .filter((one) => one.cluster === cluster && one.refused === undefined)
+      .map(({ volid }) => ({ name, volid })),
+  );
+  const release = [...new Set(kept.map(({ name }) => `\`proxwarden ack ${name}\``))];
   const ids = tokens.map((name) => `${user}!${name}`);
   const stranger = tasks.find(
-    (one) => ids.includes(one.user) && now - one.startedAt < DAY_MS && !journals.includes(one.upid),
+    (one) =>
+      ids.includes(one.user) &&
+      now - one.startedAt < DAY_MS &&
+      !journals.includes(one.upid) &&
+      // A rehearsal deletes its own backups without journaling each task.
+      !(one.type === 'imgdel' && isDrillVmid(Number.parseInt(one.id, 10))),
   );
   return [
     ...(running.length === 0 ? [] : [`operations are under way: ${listed(running)}`]),
     ...(guards.length === 0 ? [] : [`guards keep originals down: ${listed(guards)}`]),
     ...(copies.length === 0 ? [] : [`standbys or test copies are there: ${listed(copies)}`]),
-    ...(kept.length === 0 ? [] : [`backups are protected since an outage: ${listed(kept)}`]),
+    ...(kept.length === 0
+      ? []
+      : [
+          `backups are protected since an outage: ${listed(kept.map(({ volid }) => volid))} (to release them, run ${release.join(', ')} and then \`proxwarden check-and-failover\`)`,
+        ]),
     ...(stranger === undefined
       ? []
       : [
