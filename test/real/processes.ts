@@ -54,9 +54,7 @@ export function startProcess(command: readonly string[], { directory, answers, l
   const limit = setTimeout(kill, LIMIT_MS);
   const ended = once(child, 'close').then(() => {
     clearTimeout(limit);
-    // A terminal's progress display repeats its lines.
-    if (answers !== undefined)
-      log([...new Set(plain(output).replaceAll(/[⠀-⣿]/g, '').split('\n'))].join('\n'));
+    if (answers !== undefined) log(plain(output).trimEnd());
     const code = wasKilled ? null : child.exitCode;
     log(`exit ${code}`);
     return { code, stdout: plain(stdout), output: plain(output) };
@@ -70,8 +68,11 @@ export function killProcessesOf(directory: string): void {
     if (readProc(`${pid}/cmdline`).includes(`\0--state\0${directory}/`)) killPid(Number(pid));
 }
 
+/** The text without control sequences, and without what a carriage return has overwritten. */
 function plain(text: string): string {
-  return stripVTControlCharacters(text).replaceAll('\r', '');
+  return stripVTControlCharacters(text)
+    .replaceAll(/\r+\n/g, '\n')
+    .replaceAll(/[^\n]*\r/g, '');
 }
 
 function readProc(path: string): string {
