@@ -31,8 +31,8 @@ CONFIG is a YAML file:
   diskGiB: 2
   bridge: vmbr0
   guestAddresses: [10.0.0.101/24, 10.0.0.102/24, 10.0.0.103/24, 10.0.0.104/24]
-  commands:                   # run by sh, with $NODE; each may be repeated
-    on: virsh start $NODE || true
+  commands:                   # run by sh beside this file; must be idempotent
+    on: ./give-power $NODE
     off: ./cut-power $NODE    # returns once the node is off
     disconnect: ./cable $NODE down
     connect: ./cable $NODE up`;
