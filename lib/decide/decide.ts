@@ -95,7 +95,7 @@ export function decide(input: DecideInput): Decision[] {
 }
 
 function decideOne(one: Case): Decision {
-  const { container, verdict, incarnations, record, observation, request } = one;
+  const { container, verdict, record, request } = one;
   const busy = one.busy.get(container.name);
   if (busy !== undefined) return quiet(one, 'none', `operation ${busy} is under way`);
   const brakes = brakesOf(one);
@@ -141,7 +141,7 @@ function decideOne(one: Case): Decision {
   if (stuck?.waits === true)
     return start ?? { ...quiet(one, 'wait', `${stuck.gate}: ${stuck.evidence}`), gates };
   if (stuck !== undefined) return start ?? blocked(one, gates, stuck);
-  const inPlace = startInPlace(container, incarnations.current, record, observation);
+  const inPlace = startInPlace(one);
   if (inPlace !== null) return { ...quiet(one, inPlace.kind, inPlace.why), gates };
   const answers = answersGate(one);
   if (answers !== null) return blocked(one, [...gates, answers], answers);

@@ -6,6 +6,7 @@ import { formatAgo, formatDuration } from '../units.ts';
 import { knownOffline } from './health/verdict.ts';
 import { disagreement } from './nodes/disagreement.ts';
 import { FREE_TRIES, pauseAfter } from './nodes/may-fence.ts';
+import { isHalfRestored } from './copies/half-restored.ts';
 import { isAttempt } from './copies/incarnations.ts';
 import { detailOf } from '../model/lookup.ts';
 import { whyNotAlone } from './nodes/left-alone.ts';
@@ -210,7 +211,7 @@ function haGate(input: Case): Gate | null {
 }
 
 /**
- * Copies that a failover left on a node that died in the middle of it. They are half-made (`lock: create`) or out of
+ * Copies that a failover left on a node that died in the middle of it. They are half-restored or out of
  * reach, so nobody has used them. The next failover steps over them once they are proven not to run. The same holds
  * for kept copies that are out of reach, or belong to another runner.
  */
@@ -221,8 +222,9 @@ export function leftBehind({
 }: Pick<Case, 'incarnations' | 'observation' | 'record'>): Incarnation[] {
   const pending = incarnations.pending.filter((one) => {
     const view = observation.clusters[one.cluster];
-    const answers = apiAnswers(view, one.node);
-    return isAttempt(one, record.attempt) && (!answers || detailOf(view, one)?.lock === 'create');
+    const detail = detailOf(view, one);
+    const isRemains = detail !== undefined && isHalfRestored(detail);
+    return isAttempt(one, record) && (!apiAnswers(view, one.node) || isRemains);
   });
   const usable = keptHere({ incarnations, observation, record });
   return [...pending, ...incarnations.kept.filter((one) => !usable.includes(one))];

@@ -46,10 +46,10 @@ export function lacksNeed(
  * itself (act/copy/needs.ts).
  */
 export function needsGate(one: Case): Gate | null {
-  const { container, record, observation, state, neighbours } = one;
+  const { container, observation, state, neighbours } = one;
   const { current } = one.incarnations;
   if (current === null || knownOffline(observation, current.cluster, current.node)) return null;
-  if (startInPlace(container, current, record, observation)?.kind === 'start') return null;
+  if (startInPlace(one)?.kind === 'start') return null;
   const down = neededBy(container, neighbours).find(({ name }) => isOut(state.containers[name]));
   return down === undefined
     ? null
@@ -78,7 +78,7 @@ export function awayGate(one: Case): Gate | null {
   const since = failingSince(record);
   if (container.needs !== undefined || current === null || since === null) return null;
   if (detailOf(observation.clusters[current.cluster], current)?.status !== 'running') return null;
-  if (startInPlace(container, current, record, observation) !== null) return null;
+  if (startInPlace(one) !== null) return null;
   for (const entry of Object.values(inventory.containers)) {
     const { name, mode, intervalMs } = entry;
     const other = state.containers[name];

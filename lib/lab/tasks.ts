@@ -60,6 +60,8 @@ export class Tasks {
   readonly #running = new Map<string, Running>();
   readonly #all: Task[] = [];
   readonly #pids = new Map<string, number>();
+  /** By node: the tasks that its last power loss has ended. */
+  readonly #lost = new Map<string, readonly Task[]>();
 
   /** Called when only a worker was killed: the system frees the locks of its process. */
   onKill: (task: Task) => void = () => undefined;
@@ -147,7 +149,17 @@ export class Tasks {
 
   /** Power loss: every worker of the node is gone, and its log ends in the middle. */
   killNode(node: string): void {
-    for (const running of this.#running.values()) if (running.task.node === node) this.#kill(running);
+    const lost = [...this.#running.values()].filter(({ task }) => task.node === node);
+    for (const running of lost) this.#kill(running);
+    this.#lost.set(
+      node,
+      lost.map(({ task }) => task),
+    );
+  }
+
+  /** Whether the task ended with the last power loss of its node. */
+  wasLost(task: Task): boolean {
+    return this.#lost.get(task.node)?.includes(task) === true;
   }
 
   #kill(running: Running): void {

@@ -30,6 +30,8 @@ export const TaskRecord = z.object({
   before: z.array(z.string()),
   upid: z.string().nullable(),
   exitstatus: z.string().nullable(),
+  /** A restore was seen running. One that loses its vmid to another host's restore fails at once. */
+  ran: z.literal(true).optional(),
   /** The task's user, if it isn't the token's own: `root@pam`, for a task that was asked for over a shell. */
   owner: z.string().optional(),
   /**

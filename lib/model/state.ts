@@ -1,6 +1,7 @@
 /** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
+import { Attempt } from './attempt.ts';
 import { plainText } from '../text.ts';
 import { Incarnation, Verdict } from './decision.ts';
 import { OffSince } from './left-alone.ts';
@@ -64,6 +65,8 @@ export const ContainerState = z.object({
   downSince: z.number().nullable().default(null),
   /** When the container was last restarted in place during the present trouble. */
   restartedAt: z.number().nullable(),
+  /** How many restarts in a row, up to that one, were called off before Proxmox accepted a start; absent: none. */
+  calledOff: z.number().int().optional(),
   lastFailoverAt: z.number().nullable(),
   /** When automatic failovers of the last 24 hours began to move the container; `ack` empties the list. */
   autoFailovers: z.array(z.number()).default([]),
@@ -79,8 +82,9 @@ export const ContainerState = z.object({
   /** How many failovers in a row failed and were undone, and when the last one ended; null: none. */
   undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
   current: Incarnation.nullable(),
-  /** A copy that an operation of ours has restored and never asked to start, but can't delete, since its node is silent. */
-  attempt: Incarnation.nullable().default(null),
+  /** Copies that operations gave up and could not delete. Read both fields with `attemptsOf`. */
+  attempt: Attempt.nullable().default(null),
+  earlierAttempts: z.array(Attempt).optional(),
   /** Whether a backup job covers the current copy, when this was last checked; a problem, and how to solve it. */
   coverage: z
     .object({ vmid: z.number().int(), at: z.number(), problem: z.string().nullable() })

@@ -55,6 +55,11 @@ export function isSilence(error: unknown): boolean {
   );
 }
 
+/** Whether the endpoint has no address for the node that the call is for, as after `pvecm delnode`. That node was not asked. */
+export function isUnknownNode(error: unknown): error is RequestError {
+  return error instanceof RequestError && /^hostname lookup '[^']+' failed/.test(error.raw);
+}
+
 /** Whether the API could not reach the node that the call is for, or got nothing back from it. */
 export function isPeerFailure(error: unknown): error is RequestError {
   return error instanceof RequestError && (error.status === 595 || error.status === 596);

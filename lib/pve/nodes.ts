@@ -4,7 +4,7 @@ import { messageOf } from '../errors.ts';
 import type { PveApi } from './api.ts';
 import { get, path, powerNodeCall } from './calls.ts';
 import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
-import { isNetworkFailure, isPeerFailure, RequestError } from './failure.ts';
+import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from './failure.ts';
 import type { Rotation } from './rotation.ts';
 import {
   ClusterStatusReply,
@@ -63,7 +63,7 @@ export function nodeMethods(
       } catch (error) {
         // The node was not even asked.
         if (error instanceof RequestError && error.login) throw error;
-        if (isPeerFailure(error) || isNetworkFailure(error)) return false;
+        if (isPeerFailure(error) || isUnknownNode(error) || isNetworkFailure(error)) return false;
         // Any other answer counts as a sign of life, since a refusal is not enough to call a node dead.
         if (error instanceof RequestError && error.status !== undefined) return true;
         throw error;

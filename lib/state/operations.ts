@@ -81,6 +81,11 @@ export interface OperationStore {
    */
   claim(op: Operation): boolean;
   /**
+   * Takes a running operation from its owner, even from one that is alive, and writes `change` under the same lock. The owner
+   * stops at its next write, so before its next request. If `change` throws, nothing is written. Does nothing if it has ended.
+   */
+  seize(id: string, change: (op: Operation) => Operation): void;
+  /**
    * Call this right before every request: it throws LockedError unless the journal still names this process; on pmxcfs also
    * StandbyError when the lease can't be renewed there.
    */
@@ -299,6 +304,14 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
         journal(path).write(claimed, assertHeld);
         Object.assign(op, claimed);
         return true;
+      });
+    },
+    seize(id, change) {
+      withLockSync(dir, { clock }, (assertHeld) => {
+        const path = join(folder, `${id}.json`);
+        const found = readJournal(path);
+        if (found?.status === 'running')
+          journal(path).write({ ...change(found), lease: ownLease() }, assertHeld);
       });
     },
     assertLease(op) {

@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import { openOperations } from '../../lib/state/operations.ts';
 import { plain, type Program } from '../scenarios/harness/programs.ts';
+import { assertRecovers } from '../scenarios/harness/recovery.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { WorldFile } from '../scenarios/harness/world.ts';
@@ -137,14 +138,16 @@ export async function playOn<T>(
 const HEROES = ['web', 'home'];
 
 /**
- * Asserts that all is well after some more runs, once all nodes are back: nothing is left to do, and the story's guest answers, or a
- * person has been told.
+ * Asserts that all is well after some more runs, once all nodes are back: nothing is left to do, and the story's guest runs (rule 12).
+ * If it does not respond, an alert says so.
  */
 export async function assertWell(stage: Stage, step: (text: string) => Promise<void>): Promise<void> {
   await step('cron 4');
   for (const { name, power } of stage.labs.nodes()) if (power === 'off') await step(`revive ${name}`);
   await step('wait 60s');
   await step('cron 6');
+  const heroes = HEROES.filter((name) => stage.labs.containers().some(({ hostname }) => hostname === name));
+  if ((await assertRecovers(stage, step, heroes)) > 0) await step('cron 4');
   const { exit, running } = await endOf(stage);
   assert.deepEqual(running, [], 'an operation is left');
   const up = stage.labs.running().filter((copy) => HEROES.includes(copy.hostname));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { ctOrVm } from '../../lib/model/guest-kind.ts';
 import { assertReadable } from '../fuzz/clear.ts';
+import { assertRecovers } from '../scenarios/harness/recovery.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { isCommand } from './acts.ts';
@@ -16,7 +17,7 @@ export interface Told {
   failovers: number;
   /** The failovers that started a standby. */
   standbys: number;
-  /** Containers that are down at the end for a reason that the tool reports. */
+  /** Guests that ran again only after the commands that their alert named. */
   held: number;
   /** Answers that were changed on the way. */
   garbled: number;
@@ -46,9 +47,11 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
     for (const text of [...world.prepared, ...steps]) await step(text);
     for (const text of healing(world, stage)) await step(text);
     await step('cron 8');
+    told.held = await assertRecovers(stage, step, meantToRun(world, stage, steps));
+    await step('cron 2');
     stage.rules.harm();
     stage.rules.files(stage.folder);
-    told.held = theEnd(world, stage, truth);
+    theEnd(world, stage, truth);
     told.garbled = stage.labs.garbled;
     const operations = [...truth.journals().values()];
     told.operations = operations.length;
@@ -66,7 +69,7 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
   }
 }
 
-/** Repairs everything, and does the work that needs a person. */
+/** Ends all faults. Nothing is acknowledged: an alert has to ask for that. */
 function* healing({ nodes, containers }: RandomWorld, stage: Stage): Generator<string> {
   // All delayed events have happened after this wait.
   yield* ['no faults', 'wait 7m', 'as a'];
@@ -80,26 +83,24 @@ function* healing({ nodes, containers }: RandomWorld, stage: Stage): Generator<s
   if (stage.skewMs !== 0) yield `clock ${stage.skewMs < 0 ? '+' : '-'}${Math.abs(stage.skewMs) / 1000}s`;
   yield* ['run unpause', 'as b', 'run unpause'];
   yield* ['wait 2m', 'as b', 'cron 2', 'as a', 'cron 2'];
-  for (const { name } of containers) yield `run ack ${name}`;
 }
 
-/** Checks that every container runs exactly once and nothing is left over. Returns how many are down for a reported reason. */
-function theEnd(world: RandomWorld, stage: Stage, truth: Truth): number {
-  let held = 0;
+/** All guests except those that an operator has stopped in the story, and that ProxWarden therefore leaves stopped. */
+function meantToRun({ containers }: RandomWorld, stage: Stage, steps: readonly string[]): string[] {
+  const isStopped = (name: string): boolean =>
+    steps.some((step) => step.endsWith(`stop of ${name} by hand`)) &&
+    stage.state().containers[name]?.verdict?.kind === 'stopped-by-hand';
+  return containers.map(({ name }) => name).filter((name) => !isStopped(name));
+}
+
+/** Checks that every container runs at most once and nothing is left over. */
+function theEnd(world: RandomWorld, stage: Stage, truth: Truth): void {
   const status = stage.lab.status();
   for (const { name } of world.containers) {
     const copies = status.containers.filter((c) => c.hostname === name);
     assert.ok(copies.length > 0, `2: no copy of ${name} is left`);
     const running = copies.filter((c) => c.state === 'running');
     assert.ok(running.length <= 1, `1: ${running.length} copies of ${name} run`);
-    if (running.length === 0) {
-      held += 1;
-      assert.match(
-        stage.log.recent(),
-        new RegExp(`\\b${name}\\b`),
-        `${name} does not run, and nothing is said of it`,
-      );
-    }
     if (running.length === 1)
       for (const other of copies.filter((c) => c.state === 'stopped'))
         assert.ok(!other.onboot, `1: ${ctOrVm(other)} of ${name} would start when ${other.node} boots`);
@@ -110,5 +111,4 @@ function theEnd(world: RandomWorld, stage: Stage, truth: Truth): number {
     [],
     '6: operations that nobody goes on with',
   );
-  return held;
 }

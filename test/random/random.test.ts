@@ -15,5 +15,5 @@ tellStories({
   variable: 'RANDOM',
   words: 'random',
   told: (all) =>
-    `random stories: ${all.runs} runs, ${all.steps} steps, ${all.faults} faults and people's acts, ${all.operations} operations (${all.failovers} failovers done, ${all.standbys} of them by a standby), ${all.held} containers down for a reason that is said`,
+    `random stories: ${all.runs} runs, ${all.steps} steps, ${all.faults} faults and people's acts, ${all.operations} operations (${all.failovers} failovers done, ${all.standbys} of them by a standby), ${all.held} guests recovered by an advised command`,
 });

@@ -10,12 +10,13 @@ import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { BlockedError, FailedError, PveError } from '../../errors.ts';
+import { isUnknownNode } from '../../pve/failure.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { Cancelled } from '../operation/outcome.ts';
 import { replacesOld } from './own-vmid.ts';
-import { isCutShort } from './cut-short.ts';
+import { ownRestore } from './cut-short.ts';
 import { notesOf, tagsOf } from './notes.ts';
 import { takeOutMedia } from './media.ts';
 import { restoring } from './restore-call.ts';
@@ -67,7 +68,7 @@ export async function restoreOnce(
     // There is no copy, and the retired one that it was to replace is untouched.
     if (there === null || (action.ownVmid?.over != null && isRetired(there) && there.lock === null))
       throw error;
-    if (await isCutShort(context, copy, there)) throw error;
+    if ((await ownRestore(context, copy, there)) !== null) throw error;
     assertOurs(context, there, copy, error);
     if (there.lock !== null) throw error;
   }
@@ -146,6 +147,9 @@ export async function readCopy(
   try {
     return await api.guestDetail(listed?.node ?? copy.node, copy.vmid, { signal: context.signal });
   } catch (error) {
+    // After `pvecm delnode` the config stays. The refusal to read it must not pass for its absence.
+    if (listed !== undefined && isUnknownNode(error))
+      throw new PveError(error.message, { outcome: 'not-sent', cause: error });
     if (error instanceof PveError && error.outcome === 'refused') return null;
     throw error;
   }

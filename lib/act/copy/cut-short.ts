@@ -5,31 +5,71 @@
  * start them.
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { isTask, taskType } from '../../model/guest-kind.ts';
+import { isTask } from '../../model/guest-kind.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 type Place = Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>;
 
-/** The step in which PVE has begun to restore that very copy for us; null: there is none. */
-export function restoreOf({ op }: OperationContext, { node, vmid }: Place): StepRecord | null {
-  const made = op.steps.findLast((s) => isTask(s.task, 'restore') && s.task.upid !== null);
-  return made?.task?.node === node && made.task.vmid === vmid ? made : null;
+/** The step that has requested the restore of that very copy, even if the response was lost; null: there is none. */
+export function restoreRequestOf({ op }: OperationContext, { node, vmid }: Place): StepRecord | null {
+  const isMeant = ({ task }: StepRecord): boolean =>
+    isTask(task, 'restore') && task.node === node && task.vmid === vmid;
+  return op.steps.findLast(isMeant) ?? null;
 }
 
-/** Whether a copy is only the remains of our own restore: its node knows of no later restore of that vmid, and none runs. */
+/** The step in which PVE has begun to restore that very copy for us; null: there is none. */
+export function restoreOf(context: OperationContext, copy: Place): StepRecord | null {
+  const made = restoreRequestOf(context, copy);
+  return made?.task?.upid == null ? null : made;
+}
+
+/** Whether a task runs by its own status. For some seconds after a boot the task list still shows dead tasks as running. */
+export async function isRunning(
+  { signal }: OperationContext,
+  api: PveApi,
+  { upid, endedAt }: TaskListEntry,
+): Promise<boolean> {
+  return endedAt === null && (await api.taskStatus(upid, { signal })).running;
+}
+
+/**
+ * What became of the operation's own restore, if `there` is half-restored. `interrupted`: the journaled task has ended, and is
+ * the newest of that vmid. `unproven`: nobody is restoring it, but the task list does not show that. null: the copy is complete,
+ * or another host's.
+ */
+export async function ownRestore(
+  context: OperationContext,
+  copy: Place,
+  there: GuestDetail | null,
+): Promise<'running' | 'interrupted' | 'unproven' | null> {
+  const task = restoreRequestOf(context, copy)?.task;
+  if (task == null || there === null || !isHalfRestored(there) || there.node !== copy.node) return null;
+  const api = await quorateApi(context, copy.cluster);
+  const listed = await api.tasks(copy.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal });
+  // A deletion of ours that has failed changes nothing about the remains.
+  const tasks = listed
+    .filter((one) => !(one.ours && isTask(one, 'destroy') && one.exitstatus !== 'OK'))
+    .toSorted((a, b) => b.startedAt - a.startedAt);
+  const isOwn = (one: TaskListEntry): boolean =>
+    task.upid === null ? one.ours && !task.before.includes(one.upid) : one.upid === task.upid;
+  const restores = tasks.filter((one) => isTask(one, 'restore'));
+  for (const one of restores) if (await isRunning(context, api, one)) return isOwn(one) ? 'running' : null;
+  const [newest] = restores;
+  // A reinstalled node inherits the configs of the old one, but not its tasks.
+  if (newest === undefined) return 'unproven';
+  if (!isOwn(newest)) return null;
+  return tasks[0]?.upid === task.upid ? 'interrupted' : 'unproven';
+}
+
+/** Whether a copy is proven to be only the remains of the operation's own restore. */
 export async function isCutShort(
   context: OperationContext,
   copy: Place,
   there: GuestDetail | null,
 ): Promise<boolean> {
-  const upid = restoreOf(context, copy)?.task?.upid;
-  if (upid == null || there === null || !isHalfRestored(there) || there.node !== copy.node) return false;
-  const api = await quorateApi(context, copy.cluster);
-  const what = { vmid: copy.vmid, since: 0, type: taskType(copy, 'restore') };
-  const restores = await api.tasks(copy.node, what, { signal: context.signal });
-  const newest = restores.toSorted((a, b) => b.startedAt - a.startedAt)[0];
-  return newest?.upid === upid && newest.exitstatus !== null;
+  return (await ownRestore(context, copy, there)) === 'interrupted';
 }

@@ -6,7 +6,8 @@ import { ctOrVm } from '../../model/guest-kind.ts';
 import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { parseLineage } from '../../model/lineage.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { emptyContainerState } from '../../model/state.ts';
+import { attemptsOf } from '../../model/attempt.ts';
+import { isAttempt } from '../../decide/copies/incarnations.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { ProxwardenError } from '../../errors.ts';
 import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
@@ -16,6 +17,7 @@ import { quorateApi, runStep, type OperationContext } from '../operation/steps.t
 import { wasToStart } from './take-standby.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
 import { removeUnstarted } from './remove.ts';
+import { forgetAttemptAt, rememberAttempt } from './left.ts';
 import { notesOf } from './notes.ts';
 
 /** Keeps the copy of an operation that is being undone, and says so; null: the copy has to be deleted. Idempotent. */
@@ -25,8 +27,8 @@ export async function keepCopy(
   action: FailoverAction,
 ): Promise<string | null> {
   const { op, runtime, state } = context;
-  const known = state.read().containers[op.container]?.attempt ?? null;
-  if (!isWorthKeeping(context, copy, action) || (known !== null && !samePlace(known, copy))) return null;
+  const isSecond = attemptsOf(state.read().containers[op.container]).some((one) => !samePlace(one, copy));
+  if (!isWorthKeeping(context, copy, action) || isSecond) return null;
   try {
     const api = await quorateApi(context, copy.cluster);
     const there = await readCopy(context, api, copy);
@@ -39,7 +41,7 @@ export async function keepCopy(
       source: parseLineage(there.description)?.source,
       kept: true,
     };
-    await remember(context, attempt);
+    await rememberAttempt(context, attempt);
     const description = notesOf(context, copy, action, {
       phase: 'restored',
       kept: true,
@@ -49,7 +51,7 @@ export async function keepCopy(
     return `${ctOrVm(copy)} stays on ${copy.node}, stopped, until ${op.container} answers: another failover need not restore it`;
   } catch (error) {
     if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
-    await remember(context, null);
+    await forgetAttemptAt(context, copy);
     return null;
   }
 }
@@ -134,13 +136,7 @@ export async function dropKept(
   return said;
 }
 
-async function forgetKept(context: OperationContext, { operation }: Incarnation): Promise<void> {
+async function forgetKept(context: OperationContext, kept: Incarnation): Promise<void> {
   const { state, op } = context;
-  if (state.read().containers[op.container]?.attempt?.operation === operation) await remember(context, null);
-}
-
-async function remember({ state, op }: OperationContext, attempt: Incarnation | null): Promise<void> {
-  await state.update((s) => {
-    s.containers[op.container] = { ...(s.containers[op.container] ?? emptyContainerState()), attempt };
-  });
+  if (isAttempt(kept, state.read().containers[op.container])) await forgetAttemptAt(context, kept);
 }

@@ -15,6 +15,7 @@ import { setConfig, setTags } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
+import { isRunning } from './cut-short.ts';
 import { orderDiscard } from './half-made.ts';
 
 export interface Removal extends Pick<TaskRequest, 'endsWithNode'> {
@@ -109,8 +110,9 @@ export async function removeRemains(
     if (!isBare(there)) return `${name} is more than what a restore has left, and stays`;
     const tasks = await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal });
     const restores = tasks.filter((task) => isTask(task, 'restore'));
-    if (restores.some(({ endedAt }) => endedAt === null))
-      throw new BlockedError(`${name} is still being restored on ${there.node}`);
+    for (const task of restores)
+      if (await isRunning(context, api, task))
+        throw new BlockedError(`${name} is still being restored on ${there.node}`);
     const [last] = restores.toSorted((a, b) => b.startedAt - a.startedAt);
     const disks = last === undefined ? [] : disksLeftBy(await api.taskLog(last.upid, { signal }));
     if (disks.length === 0) return null;
@@ -180,7 +182,7 @@ async function assertUnused(
     );
 }
 
-function hasOwnVmid(
+export function hasOwnVmid(
   { container }: Pick<OperationContext, 'container'>,
   { cluster, vmid }: Pick<Copy, 'cluster' | 'vmid'>,
 ): boolean {

@@ -6,7 +6,7 @@ import { triesAnotherBackup } from '../backup/damaged.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { readCopy, restoreOnce, type Copy } from './copy.ts';
 import { isCutShort } from './cut-short.ts';
-import { removeRemains } from './remove.ts';
+import { hasOwnVmid, removeRemains } from './remove.ts';
 
 /**
  * Restores the chosen backup as `copy`, or the next usable one if it turns out to be damaged; with onboot=0 and the lineage
@@ -36,7 +36,7 @@ const CLEARED = 'clear restore';
  */
 async function clearRemains(context: OperationContext, copy: Copy): Promise<void> {
   const { op } = context;
-  if (copy.type !== 'qemu') return;
+  if (copy.type !== 'qemu' || hasOwnVmid(context, copy)) return;
   const steps = op.steps.filter(({ name }) => name.startsWith(CLEARED));
   // A deletion that was cut off has to end first. Otherwise its task would be taken for the deletion of later remains.
   const open = steps.find(({ status }) => status === 'started');

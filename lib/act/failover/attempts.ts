@@ -19,12 +19,20 @@ import {
   staysInHand,
   type Outcome,
 } from '../operation/outcome.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import {
+  hasRequestedStart,
+  quorateApi,
+  runStep,
+  type OperationContext,
+  type Step,
+} from '../operation/steps.ts';
 import { asideAt } from '../original/move-config.ts';
 import { takesTurnLater, takeTurn } from '../operation/restore-slot.ts';
 import { preflight, stillTakes } from './preflight.ts';
 import { StandbyGone, startsStandby, takeStandby } from '../copy/take-standby.ts';
-import { fenceSilent, isLeft, mayPowerOff, takeAway, undo } from './undo.ts';
+import { isLeft, leftBy } from '../copy/left.ts';
+import { pauseWithoutQuorum } from './quorum.ts';
+import { fenceSilent, mayPowerOff, takeAway, undo } from './undo.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(
@@ -54,7 +62,18 @@ export function attemptSteps(
 
 /** Checks the next target once more. It was good at the decision, but others may have taken its room since. */
 function anotherTarget(copy: Copy, action: FailoverAction, attempt: number): Step {
-  return { name: `target #${attempt + 1}`, run: (c) => stillTakes(c, action, copy) };
+  return {
+    name: `target #${attempt + 1}`,
+    async run(context) {
+      const { op, apis, signal } = context;
+      const { cluster, node } = action.from;
+      // The start gate would refuse the copy, but only after another restore.
+      const mayReturn = !action.sourceAlive && !hasRequestedStart(op);
+      if (mayReturn && (await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 1_000 })) === true)
+        throw new Cancelled(`${node} is back online, with newer data than the backup`);
+      return stillTakes(context, action, copy);
+    },
+  };
 }
 
 export function copyOf(action: FailoverAction, attempt: number, vmid: number, epoch: number): Copy {
@@ -138,8 +157,7 @@ export async function runAttempts(
     // A started copy is kept, and with it the vmid that the next copy would need.
     const kept = action.retire === 'config-moved' && started;
     const last = kept || standsElsewhere(error) || op.attempt + 1 === most;
-    if (last && !started && op.data.started.length === 0)
-      return undo(context, action, error, firstCopy(action, op));
+    if (last && !hasRequestedStart(op)) return undo(context, action, error, firstCopy(action, op));
     const served = servedFor(context, copy);
     if (served !== null)
       return {
@@ -166,7 +184,9 @@ export async function runAttempts(
   const text = allFailed(context, action);
   if (mayGoBack) return undo(context, action, new FailedError(text), firstCopy(action, op));
   // If the target has died, that says nothing about the copy.
-  return isLeft(context) ? { status: 'failed', text } : { status: 'error', whileAlive: true, text };
+  return leftBy(context).length > 0
+    ? { status: 'failed', text }
+    : { status: 'error', whileAlive: true, text };
 }
 
 function allFailed({ op }: OperationContext, { from }: FailoverAction, last?: string): string {
@@ -208,6 +228,7 @@ async function runAttempt(
     return null;
   } catch (error) {
     if (staysInHand(error, context) || !(error instanceof Error)) throw error;
+    if (!(error instanceof AnswersOtherwise)) await pauseWithoutQuorum(context, action, error);
     return error;
   }
 }
@@ -259,7 +280,7 @@ async function endAttempt(
   // A journal of an earlier version has only the step.
   if (op.data.failed !== null) over();
   // The copy's node has died, and the next copy may start only when this one is proven not to run.
-  if (!last && isLeft(context) && mayPowerOff(context, copy)) await fenceTarget(context, copy, suffix);
+  if (!last && isLeft(context, copy) && mayPowerOff(context, copy)) await fenceTarget(context, copy, suffix);
 }
 
 /** Powers off a silent target. The gate of the next start decides whether that is proof enough, so a failure here ends nothing. */

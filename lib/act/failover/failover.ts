@@ -16,6 +16,7 @@ import { fenceNode } from '../fence/fence.ts';
 import { lowerVotes } from '../fence/lower-votes.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { attemptSteps, copyOf, firstCopy, runAttempts } from './attempts.ts';
+import { asAttempt, isLeft, rememberAttempt } from '../copy/left.ts';
 import { lastSteps, runLastSteps } from '../copy/last-steps.ts';
 import { noteAnswer } from '../operation/end.ts';
 import { untilItIsNext } from '../backup/one-at-a-time.ts';
@@ -25,6 +26,7 @@ import { checkConfig, moveConfig } from '../original/move-config.ts';
 import { guardOriginal, guardSuperseded, retireAlive } from '../original/retire.ts';
 import { backUpSource, stillStopped, stopToMove } from '../original/source.ts';
 import { takeOverGuard } from '../original/ha-guard.ts';
+import { pauseWithoutQuorum } from './quorum.ts';
 import { preflight } from './preflight.ts';
 import { proofOfSource } from '../original/prove.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
@@ -44,7 +46,8 @@ function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void =
   const sameVmid = action.retire === 'config-moved';
   if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfig(c, action) });
   // Guards come before any stop: without them neither the copy nor the stopped source would be allowed to start.
-  const guard: Step[] = action.from.epoch > 0 ? [{ name: 'guard older copies', run: guardSuperseded }] : [];
+  const guard: Step[] =
+    action.from.epoch > 0 ? [{ name: 'guard older copies', run: (c) => guardSuperseded(c) }] : [];
   const { lowerVotes: alone } = action;
   if (alone === undefined) steps.push(...guard);
   for (const place of action.fence)
@@ -92,6 +95,7 @@ export function stepNames(action: FailoverAction): string[] {
 /** Runs the failover of `context.op` from the point that its journal has reached. Rejects only when the signal aborts, or on a bug. */
 export async function runFailover(context: OperationContext, action: FailoverAction): Promise<Outcome> {
   const { op } = context;
+  if (op.data.waited !== undefined && op.data.verifiedAt === null) await pauseWithoutQuorum(context, action);
   if (op.data.undoing !== null) return undo(context, action, causeOf(op.data.undoing), firstCopy(action, op));
   lookAgain(op);
   // If the cluster's word alone (P1) is not enough, these steps end only when the dead node is proven off.
@@ -210,6 +214,14 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
   // Another runner that restores a copy meanwhile gives way to the standby, and would remove the guard.
   if (action.standby !== undefined) await takeOverGuard(context, api, from, op.id);
   return said;
+}
+
+/** Records the unstarted copy of a failover that ends without a rollback. Its remains would otherwise pass for another host's. */
+export async function abandonCopy(context: OperationContext): Promise<void> {
+  const { op } = context;
+  if (op.kind !== 'failover' || op.action === null || op.data.startAsked) return;
+  const attempt = asAttempt(context, firstCopy(op.action, op), op.action);
+  if (attempt !== null && !isLeft(context, attempt)) await rememberAttempt(context, attempt);
 }
 
 /** The action of a journal; every failover has one. */

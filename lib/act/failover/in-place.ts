@@ -14,6 +14,7 @@ import { AnswersOtherwise, staysInHand, type Outcome } from '../operation/outcom
 import { waitForNeeds } from '../copy/needs.ts';
 import { keepingItsPlace, waitForEarlier } from '../copy/start-order.ts';
 import { runTask } from '../operation/task.ts';
+import { blockOlderCopies } from '../original/silent-copies.ts';
 import { stopSource } from '../original/source.ts';
 import { gatedStart, stopGate, type StartGateInput } from '../copy/start-gate.ts';
 
@@ -70,7 +71,10 @@ async function stopToRestart(
   record: StepRecord,
   at: Incarnation,
 ): Promise<string> {
-  if (record.task === null) await stopGate(context, context.container, at);
+  if (record.task === null) {
+    await blockOlderCopies(context, at);
+    await stopGate(context, context.container, at);
+  }
   if (await standsStill(context, record, at)) return letGoOn(context, record, at);
   return stopSource(context, record, { from: at, hangs: true });
 }
@@ -116,6 +120,7 @@ async function startAgain(
   const api = await quorateApi(context, cluster);
   if ((await api.guestDetail(node, vmid, { signal })).status === 'running')
     return `${ctOrVm(at)} runs on ${node}`;
+  if (record.task === null) await blockOlderCopies(context, at);
   await keepingItsPlace(context, at, () =>
     runTask(context, record, {
       cluster,

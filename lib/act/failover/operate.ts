@@ -16,9 +16,9 @@ import { keepingLease, watchOwner } from '../operation/heartbeat.ts';
 import { knownTimes } from '../operation/journals.ts';
 import { finishCut, goingOn } from '../operation/interrupted.ts';
 import { end } from '../operation/end.ts';
-import { actionOf, runFailover, stepNames } from './failover.ts';
+import { abandonCopy, actionOf, runFailover, stepNames } from './failover.ts';
 import { inPlaceSteps, runInPlace } from './in-place.ts';
-import type { OperationContext } from '../operation/steps.ts';
+import { NoQuorum, type OperationContext } from '../operation/steps.ts';
 import { newOperation } from '../operation/new.ts';
 import { NotYet, staysInHand, type Outcome } from '../operation/outcome.ts';
 import { NotItsTurn, takesTurnLater, waitingFor } from '../operation/restore-slot.ts';
@@ -69,6 +69,7 @@ export async function begin(context: ActContext, { container, decision }: Begin)
       const current = s.containers[container.name] ?? emptyContainerState();
       s.containers[container.name] = {
         ...current,
+        ...(current.restartedAt === null ? { calledOff: undefined } : {}),
         restartedAt: runtime.clock.now(),
         failures: 0,
         firstFailureAt: current.firstFailureAt,
@@ -128,7 +129,8 @@ export async function carryOut(context: ActContext, op: Operation): Promise<Outc
       forgetHandOver(operation, op);
     }
     if (staysInHand(error, context)) throw error;
-    outcome = { status: 'error', text: messageOf(error) };
+    await abandonCopy(operation);
+    outcome = { status: error instanceof NoQuorum ? 'failed' : 'error', text: messageOf(error) };
   }
   await end(operation, outcome);
   return outcome;
@@ -162,11 +164,13 @@ async function run(context: OperationContext): Promise<Outcome> {
   // A copy whose service has answered is a success, however late the remaining steps are done (rule 8). None of them starts
   // anything.
   const succeeded = op.kind === 'failover' && op.data.verifiedAt !== null;
-  if (ageOf(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded)
+  if (ageOf(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
+    await abandonCopy(context);
     return {
       status: 'error',
       text: `it was begun ${formatAgo(op.createdAt, runtime.clock.now())}, too long ago to go on with it: see what there is of ${op.container} now`,
     };
+  }
   return op.kind === 'failover' ? runFailover(context, actionOf(op)) : runInPlace(context, op.kind);
 }
 

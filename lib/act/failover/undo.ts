@@ -7,16 +7,20 @@ import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
-import { messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { isBare } from '../../decide/copies/half-restored.ts';
+import { turnOff } from '../../decide/nodes/say-off.ts';
+import { BlockedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
 import type { Target } from '../../model/inventory.ts';
-import { emptyContainerState } from '../../model/state.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { liftProtection } from '../backup/protect.ts';
 import { removeGuard } from '../original/ha-guard.ts';
 import { giveOnbootBack, startUnguarded } from '../original/onboot-back.ts';
 import { isOurs, readCopy, type Copy } from '../copy/copy.ts';
-import { removeRemains, removeUnstarted } from '../copy/remove.ts';
-import { isCutShort, restoreOf } from '../copy/cut-short.ts';
+import { hasOwnVmid, removeRemains, removeUnstarted } from '../copy/remove.ts';
+import { ownRestore } from '../copy/cut-short.ts';
+import { asAttempt, forgetAttemptAt, isLeft, leftBy, rememberAttempt } from '../copy/left.ts';
+import { silentCopies } from '../original/silent-copies.ts';
+import { pauseWithoutQuorum } from './quorum.ts';
 import { keepCopy } from '../copy/kept.ts';
 import { fenceNode } from '../fence/fence.ts';
 import {
@@ -50,8 +54,10 @@ export async function undo(
   const begun = hasBegunCopy(op) && (op.data.started.length === 0 || op.data.vmid !== null);
   op.data.undoing ??= asCause(cause);
   const retired = action.sourceAlive && op.steps.some((s) => s.name === 'retire');
+  let unproven: readonly Incarnation[] = [];
+  let proven: readonly Incarnation[] = [];
   // `needed` is called when its step comes, since it depends on what became of the copy.
-  const steps: readonly (Step & { readonly needed: () => boolean })[] = [
+  const steps: readonly (Step & { readonly needed: () => boolean | Promise<boolean> })[] = [
     {
       name: 'undo: copy',
       needed: () => begun,
@@ -69,8 +75,16 @@ export async function undo(
     },
     {
       name: 'undo: fence',
-      needed: () => op.data.weStopped && isLeft(context) && mayPowerOff(context, leftOf(context) ?? copy),
-      run: (c) => fenceSilent(c, leftOf(c) ?? copy),
+      async needed() {
+        if (!op.data.weStopped || (action.from.epoch === 0 && leftBy(context).length === 0)) return false;
+        ({ proven, unproven } = await silentCopies(context, action.from));
+        return unproven.some((one) => mayPowerOff(context, one));
+      },
+      async run(c) {
+        const said: string[] = [];
+        for (const one of unproven) if (mayPowerOff(c, one)) said.push(await fenceSilent(c, one));
+        return said.join('; ');
+      },
     },
     {
       name: 'undo: source',
@@ -81,11 +95,12 @@ export async function undo(
   ];
   const failures = new Map<string, unknown>();
   for (const step of steps) {
-    if (!step.needed()) continue;
+    if (!(await step.needed())) continue;
     try {
       await runStep(context, step);
     } catch (error) {
       if (staysInHand(error, context)) throw error;
+      await pauseWithoutQuorum(context, action, error);
       failures.set(step.name, error);
     }
   }
@@ -97,8 +112,10 @@ export async function undo(
       stays,
       'make that cluster reachable, or make sure that it is off and type `proxwarden fence confirm NODE`',
     );
-  if (stays instanceof ProxwardenError && isLeft(context))
-    throw notYet(context, action, stays, bringBack(context, leftOf(context) ?? copy));
+  const [obstacle] = [...unproven, ...proven, ...(stays instanceof NoQuorum ? leftBy(context) : [])];
+  // If the source's own node has failed meanwhile, the operation ends, so that a failover can follow.
+  if ((stays instanceof BlockedError || stays instanceof NoQuorum) && obstacle !== undefined)
+    throw notYet(context, action, stays, bringBack(context, obstacle));
   // The fence was to raise the proof. The source is started now, so the proof was good enough.
   failures.delete('undo: fence');
   if (failures.size > 0)
@@ -130,30 +147,33 @@ export async function takeAway(
   action: FailoverAction,
 ): Promise<string> {
   const { op } = context;
-  const stays = { ...copy, phase: 'restored', operation: op.id } as const;
+  const attempt = asAttempt(context, copy, action);
   try {
     const there = op.data.startAsked
       ? null
       : await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    if (await isCutShort(context, copy, there)) {
-      if (there?.lock === null) return await removeRemains(context, record, copy);
+    const restore = await ownRestore(context, copy, there);
+    if (there !== null && restore !== null && attempt !== null) {
+      if (restore === 'interrupted' && isBare(there) && !hasOwnVmid(context, copy))
+        return await removeRemains(context, record, copy);
       // The half-restored copy has the vmid, so the original can't have it back before a person has removed that copy.
       if (op.data.moved !== null) throw inItsPlace(context, copy);
-      await remember(context, { ...stays, since: restoreOf(context, copy)?.startedAt ?? 0 });
-      return `${ctOrVm(copy)} stays on ${copy.node}: its restore was cut short, and it is locked`;
+      await rememberAttempt(context, { ...attempt, unstarted: true });
+      return `${ctOrVm(copy)} stays on ${copy.node}: its restore was cut short${there.lock === null ? '' : ', and it is locked'}`;
     }
     const said = op.data.startAsked
       ? await stopSource(context, record, { from: copy, hard: true })
       : await removeUnstarted(context, record, copy);
-    if (isLeft(context, copy)) await remember(context, null);
+    if (isLeft(context, copy)) await forgetAttemptAt(context, copy);
     return said;
   } catch (error) {
-    const takenAt = copy.vmid === action.standby?.vmid ? op.data.takenAt : undefined;
-    const since = restoreOf(context, copy)?.startedAt ?? takenAt;
-    if (!isSilence(error) || since === undefined) throw error;
+    if (staysInHand(error, context)) throw error;
+    await pauseWithoutQuorum(context, action, error);
+    if (!isSilence(error)) throw error;
+    if (attempt === null) return `nothing was restored on ${copy.node}`;
     // Here, too, nothing else can be done before that node is back.
-    if (op.data.moved !== null) throw notYet(context, action, error, bringBack(context, copy));
-    await remember(context, { ...stays, since });
+    if (op.data.moved !== null) throw notYet(context, action, error, `bring ${copy.node} back`);
+    await rememberAttempt(context, attempt);
     return `${ctOrVm(copy)} stays for now, since ${copy.node} does not answer (${messageOf(error)}); ProxWarden removes it when that node is back`;
   }
 }
@@ -161,23 +181,6 @@ export async function takeAway(
 /** Whether nothing was heard of the copy's node, or of its whole cluster. */
 function isSilence(error: unknown): error is PveError | NoQuorum {
   return error instanceof NoQuorum || (error instanceof PveError && error.outcome !== 'refused');
-}
-
-async function remember({ state, op }: OperationContext, attempt: Incarnation | null): Promise<void> {
-  await state.update((s) => {
-    s.containers[op.container] = { ...(s.containers[op.container] ?? emptyContainerState()), attempt };
-  });
-}
-
-/** Whether a copy of this operation, or this very one, stays behind: its node is silent, or its restore was cut short. */
-export function isLeft(context: OperationContext, copy?: Copy): boolean {
-  const left = leftOf(context);
-  return left !== null && (copy === undefined || samePlace(left, copy));
-}
-
-function leftOf({ state, op }: OperationContext): Incarnation | null {
-  const attempt = state.read().containers[op.container]?.attempt ?? null;
-  return attempt?.operation === op.id ? attempt : null;
 }
 
 /**
@@ -201,10 +204,8 @@ export async function fenceSilent(context: OperationContext, { cluster, node }: 
     : fenceNode(context, container, { cluster, node });
 }
 
-function bringBack({ inventory }: OperationContext, at: Target): string {
-  const byWord = fencesOf(inventory, at).some((f) => f.driver === 'manual');
-  const word = `, or make sure that it is off and type \`proxwarden fence confirm ${at.cluster}/${at.node}\``;
-  return `bring ${at.node} back${byWord ? word : ''}`;
+function bringBack({ inventory }: OperationContext, { cluster, node }: Target): string {
+  return `bring ${node} back, or ${turnOff(inventory, `${cluster}/${node}`)}`;
 }
 
 /** `todo`: the next step for a person. */
@@ -239,7 +240,8 @@ async function undoGuard(
   copy: Copy,
 ): Promise<string> {
   // Another runner has found our guard, relies on it, and is making or running the copy.
-  const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
+  const isOwn = leftBy(context).some((left) => samePlace(left, copy) && left.unstarted === true);
+  const there = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
   if (there !== null && !isOurs(context, there, copy))
     return `the guard stays: ${ctOrVm(copy)} on ${there.node} is another runner's copy, and needs it`;
   if (action.standby !== undefined && (await isBeingCopied(context, action)))

@@ -62,7 +62,7 @@ async function giveQuorum(
   { node, other, host, bootedAt }: BootedAlone,
 ): Promise<void> {
   const { apis, inventory, runtime, signal } = context;
-  const resting = restingOn(context, { cluster, node });
+  const [resting] = restingOn(context, { cluster, node });
   if (resting !== undefined)
     throw new FailedError(
       `${node} gets no quorum yet: ${resting.container} is being moved away from it as from a dead node (${resting.id})`,

@@ -1,12 +1,13 @@
 /** Lets a person power a node off or on. Nothing automatic uses this, and nothing else ever powers a node on (rule 5). */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { BlockedError, FailedError, InputError, StateError } from '../../errors.ts';
+import { FailedError, InputError, StateError } from '../../errors.ts';
 import { apiAnswers } from '../../model/alive.ts';
 import { noteTakesDown } from '../../decide/nodes/takes-down.ts';
 import type { FenceConfig } from '../../model/fence.ts';
 import { fenceName, switchesPower } from '../../model/fence.ts';
 import { quorateWithout } from '../../decide/doctor/without-node.ts';
 import type { ClusterView } from '../../model/observation.ts';
+import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { listed } from '../../text.ts';
 import { powerSwitches } from '../../fence/driver.ts';
@@ -16,7 +17,7 @@ import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
 import type { Place } from './word.ts';
 import { fencesOf } from '../../model/node.ts';
-import { restingOn } from './resting.ts';
+import { toCancel, voidProof } from './resting.ts';
 import { switchPower } from './switch-power.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */
@@ -80,14 +81,24 @@ export async function powerOffByHand(context: ActContext, wanted: Wanted): Promi
 export async function powerOnByHand(context: ActContext, wanted: Wanted): Promise<string> {
   const { node } = wanted.place;
   if (!wanted.dryRun) mustBeTyped(wanted, 'on', []);
-  const resting = restingOn(context, wanted.place);
-  if (resting !== undefined)
-    throw new BlockedError(`${node} stays off: ${resting.id} of ${resting.container} rests on it`, {
-      hint: 'power it on when that has ended: `proxwarden status`',
-    });
+  const waiting = await toCancel(context, wanted.place);
   const failures: string[] = [];
   const able = chosen(context, wanted, null).filter(({ on }) => on !== null);
-  if (wanted.dryRun && able.length > 0) return preview(wanted, 'on', [], able);
+  if (wanted.dryRun && able.length > 0)
+    return preview(
+      wanted,
+      'on',
+      waiting.map((op) => `would cancel ${waitingText(op)}`),
+      able,
+    );
+  const cancelled = able.length === 0 ? [] : await voidProof(context, wanted.place, waiting);
+  for (const op of cancelled)
+    context.teller.tell({
+      kind: 'note',
+      level: 'warn',
+      container: op.container,
+      text: `cancelled ${waitingText(op)}`,
+    });
   for (const driver of able) {
     const { trouble, read } = await switchPower(context, driver, {
       give: async () => driver.on?.(context.signal),
@@ -102,6 +113,10 @@ export async function powerOnByHand(context: ActContext, wanted: Wanted): Promis
   throw new FailedError(
     `${node} could not be powered on: ${failures.join('; ') || 'no driver of it can switch on'}`,
   );
+}
+
+function waitingText({ id, container }: Operation): string {
+  return `the failover ${id} of ${container}, which is waiting for quorum`;
 }
 
 function preview(

@@ -1,20 +1,79 @@
-/** Finds operations that would go wrong if a dead node came back to life. */
+/** Finds and cancels operations that rely on a node being off. */
+import { BlockedError, StandbyError, StateError } from '../../errors.ts';
 import type { Target } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
+import { hasRequestedStart, lostQuorum } from '../operation/steps.ts';
 
-/** The operation under way that moves a container away from this node because the node is dead. */
+/** The running operations that move a guest away from this node because the node has failed. */
 export function restingOn(
   { operations }: Pick<ActContext, 'operations'>,
   { cluster, node }: Target,
-): Operation | undefined {
+): Operation[] {
   return operations
     .running()
-    .find(
+    .filter(
       ({ action }) =>
         action !== null &&
         !action.sourceAlive &&
         action.from.cluster === cluster &&
         action.from.node === node,
+    );
+}
+
+/**
+ * The operations to cancel before the node gets power: those that wait for quorum, which may need this very node. Throws
+ * BlockedError if one can continue, or has requested the start of a copy.
+ */
+export async function toCancel(context: ActContext, place: Target): Promise<Operation[]> {
+  const resting = restingOn(context, place);
+  for (const op of resting) refuseIfStarted(op, place);
+  const forward = resting.filter(({ data }) => data.undoing === null);
+  for (const { id, container, data, action } of forward) {
+    const { cluster } = data.target ?? action?.target ?? place;
+    if ((await lostQuorum(context, cluster)) === null)
+      throw new BlockedError(`${place.node} stays off: ${id} of ${container} rests on it`, {
+        hint: 'power it on when that has ended: `proxwarden status`',
+      });
+  }
+  return forward;
+}
+
+/**
+ * Turns the operations into rollbacks, which the next run with quorum carries out, and voids an operator's confirmation that the
+ * node is off. That confirmation would outweigh the fence's "on" while the node boots. Returns the cancelled operations.
+ */
+export async function voidProof(
+  { operations, state }: ActContext,
+  place: Target,
+  waiting: readonly Operation[],
+): Promise<readonly Operation[]> {
+  const key = `${place.cluster}/${place.node}`;
+  const isConfirmed = state.read().fenceConfirmed[key] !== undefined;
+  const undoing = { kind: 'cancelled', cause: `${place.node} was powered on with \`fence on\`` } as const;
+  try {
+    for (const { id } of waiting)
+      operations.seize(id, (op) => {
+        refuseIfStarted(op, place);
+        return { ...op, data: { ...op.data, undoing: op.data.undoing ?? undoing } };
+      });
+    if (isConfirmed) await state.update((s) => void delete s.fenceConfirmed[key]);
+    return waiting;
+  } catch (error) {
+    // A state in /etc/pve is read-only without quorum. The operations then cannot continue either, and read the fence again
+    // before any start. Only a confirmation would still mislead them.
+    const isReadOnly = error instanceof StandbyError || error instanceof StateError;
+    if (!isReadOnly || (isConfirmed && waiting.length > 0)) throw error;
+    return [];
+  }
+}
+
+function refuseIfStarted(op: Operation, { node }: Target): void {
+  if (hasRequestedStart(op))
+    throw new BlockedError(
+      `${node} stays off: ${op.id} has requested the start of a copy of ${op.container}`,
+      {
+        hint: 'power it on when that has ended (`proxwarden status`); if the cluster has no quorum, bring another node back first',
+      },
     );
 }

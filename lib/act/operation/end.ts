@@ -66,6 +66,18 @@ function isInVain(op: Operation): boolean {
   );
 }
 
+/** Whether a start or restart in place has ended before Proxmox accepted a task, other than a successful stop. */
+function isCalledOff({ kind, status, steps }: Operation): boolean {
+  return (
+    (kind === 'start' || kind === 'restart') &&
+    status === 'cancelled' &&
+    steps.every(
+      (step) =>
+        (step.name === 'stop' && step.status === 'done') || (step.name !== 'verify' && step.task === null),
+    )
+  );
+}
+
 function after(
   before: ContainerState,
   { op, outcome, now }: { op: Operation; outcome: Outcome; now: number },
@@ -73,6 +85,8 @@ function after(
   const { status, text, whileAlive } = outcome;
   const record = { ...before };
   if (isInVain(op)) record.undone = { times: (before.undone?.times ?? 0) + 1, at: now };
+  if (isCalledOff(op)) record.calledOff = (before.calledOff ?? 0) + 1;
+  else delete record.calledOff;
   if (status === 'error') {
     const only = whileAlive === undefined ? {} : { whileAlive };
     record.error = { at: now, reason: text, operation: op.id, ...only };

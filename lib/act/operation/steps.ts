@@ -32,6 +32,15 @@ export function hasBegunCopy({ steps }: Pick<Operation, 'steps'>): boolean {
   return steps.some(({ name }) => name.startsWith('restore'));
 }
 
+/** Whether the operation has requested the start of a copy, in this attempt or an earlier one. */
+export function hasRequestedStart({ data, steps }: Operation): boolean {
+  return (
+    data.startAsked ||
+    data.live !== null ||
+    steps.some(({ name, task }) => name.startsWith('start') && task !== null)
+  );
+}
+
 /** Runs one step unless the journal says that it is done. */
 export async function runStep(context: OperationContext, step: Step): Promise<void> {
   const { op, operations, runtime, teller, signal } = context;
@@ -107,4 +116,15 @@ export async function quorateApi(context: ActContext, cluster: string): Promise<
     );
   api.useEndpoint(quorate.endpoint);
   return api;
+}
+
+/** Why a cluster has no quorum; null: it has. */
+export async function lostQuorum(context: ActContext, cluster: string): Promise<NoQuorum | null> {
+  try {
+    await quorateApi(context, cluster);
+    return null;
+  } catch (error) {
+    if (!(error instanceof NoQuorum)) throw error;
+    return error;
+  }
 }

@@ -108,6 +108,7 @@ export async function awaitTask(
       said = readProgress(said, lines);
     },
     onProgress: ({ elapsedMs, silent }) => {
+      if (silent === null && isTask(task, 'restore')) task.ran = true;
       watch?.();
       context.teller.tell({
         kind: 'step-progress',

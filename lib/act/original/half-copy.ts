@@ -8,7 +8,7 @@ import { copyName } from '../../decide/copies/names.ts';
 import { apiAnswers } from '../../model/alive.ts';
 import { ourGuard } from '../../decide/nodes/ha-guard.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
-import type { Incarnations } from '../../decide/copies/incarnations.ts';
+import { isUnstarted, type Incarnations } from '../../decide/copies/incarnations.ts';
 import type { Incarnation, Proof } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
@@ -20,8 +20,8 @@ import type { Finding } from './finding.ts';
 type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
 
 /**
- * The unfinished copies that may still take over. A copy no longer can if this runner's own journal has ended and says that its
- * start was never asked for, and a fence or a person has proven its node off (P3).
+ * The unfinished copies that may still take over. A copy cannot if it is ProxWarden's own and its start was never requested. If
+ * another host may have restored it instead, its node must also be fenced.
  */
 export function countingCopies(
   context: Context,
@@ -29,9 +29,11 @@ export function countingCopies(
   { pending }: Incarnations,
   observation: Observation,
 ): readonly Incarnation[] {
-  return pending.filter(
-    (one) => !isGivenUp(context, one) || proofAt(context, container, one, observation).level < 3,
-  );
+  const record = context.state.read().containers[container.name];
+  return pending.filter((one) => {
+    if (isUnstarted(one, record)) return false;
+    return !isGivenUp(context, one) || proofAt(context, container, one, observation).level < 3;
+  });
 }
 
 /** Why an original stays down although its node is back, and the command that ends this; null: this copy is not the reason. */

@@ -1,8 +1,7 @@
 /** Finds the remains of ended operations: copies that were never started, and guards of a copy that is current. */
 import { ctOrVm, isTask, pctOrQm } from '../../model/guest-kind.ts';
-import type { Incarnations } from '../../decide/copies/incarnations.ts';
+import { attemptOf, type Incarnations } from '../../decide/copies/incarnations.ts';
 import { copyName, incarnationKey } from '../../decide/copies/names.ts';
-import { destroyHalfMade, isBare } from '../../decide/copies/half-restored.ts';
 import { isRetired, parseLineage, RETIRED_TAG } from '../../model/lineage.ts';
 import { parseOnbootNote } from '../../model/onboot-note.ts';
 import type { Observation } from '../../model/observation.ts';
@@ -11,8 +10,8 @@ import { ourGuard, type OurGuard } from '../../decide/nodes/ha-guard.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
-import { removeRemains, removeUnstarted } from '../copy/remove.ts';
-import { orderDiscard } from '../copy/half-made.ts';
+import { removeUnstarted } from '../copy/remove.ts';
+import { onRemovedNode, remainsFinding } from './remains.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { journalled } from '../operation/small.ts';
@@ -34,63 +33,29 @@ export function unfinished(
   const key = copyName(pending, container.cluster);
   const tell = (text: string): Finding => ({ container: container.name, text: `${key} ${text}`, act: null });
   const op = context.operations.list().operations.find((o) => o.id === pending.operation);
-  if (op === undefined || op.status === 'running')
-    return tell(`is an unfinished copy of ${pending.operation ?? '?'}, which is not known here`);
+  const attempt = attemptOf(pending, context.state.read().containers[container.name]);
+  const unknown = tell(`is an unfinished copy of ${pending.operation ?? '?'}, which is not known here`);
+  if (op === undefined ? attempt === undefined : op.status === 'running') return unknown;
+  const view = observation.clusters[pending.cluster];
   const detail = detailOfCopy(observation, pending);
-  const { node, vmid } = pending;
-  if (!apiAnswers(observation.clusters[pending.cluster], node))
+  const { node } = pending;
+  if (view?.quorate === true && !view.nodes.some(({ name }) => name === node))
+    return onRemovedNode(container, pending);
+  if (!apiAnswers(view, node))
     return {
       ...tell(
-        `is left over from ${op.id}, and ${node} does not answer: ProxWarden sees to it when that node is back`,
+        `is left over from ${pending.operation ?? '?'}, and ${node} does not answer: ProxWarden sees to it when that node is back`,
       ),
       later: true,
     };
   const byHand = 'keep it or destroy it by hand';
   if (detail !== undefined && isRetired(detail))
     return tell(
-      `was to be replaced by the restore of ${op.id}, which was cut short: when no restore of it runs any more, on ${node}: \`${pctOrQm(pending, 'unlock')}\``,
+      `was to be replaced by the restore of ${pending.operation ?? '?'}, which was cut short: when no restore of it runs any more, on ${node}: \`${pctOrQm(pending, 'unlock')}\``,
     );
-  // A restore writes the line at its end. Without one nothing proves that the copy is still ours.
-  if (detail !== undefined && parseLineage(detail.description) === null) {
-    const what = `is left over from the restore of ${op.id}, which was cut short`;
-    // Other disks with the container's own vmid may hold data that is nowhere else.
-    const isOwn = vmid === container.vmid;
-    const shell = context.inventory.clusters[pending.cluster]?.shell ?? null;
-    if (shell !== null && detail.lock === 'create' && !isOwn)
-      return {
-        container: container.name,
-        text: `${key} ${what}: it is deleted`,
-        act: (c) =>
-          journalled(c, container, `delete what is left of ${key}`, () => [
-            {
-              name: 'delete',
-              run: async (o) => {
-                await orderDiscard(o, await quorateApi(o, pending.cluster), {
-                  shell,
-                  node,
-                  vmid,
-                  type: pending.type,
-                });
-                return `${ctOrVm(pending)} on ${node} is deleted`;
-              },
-            },
-          ]),
-      };
-    if (isBare(detail) && !isOwn)
-      return {
-        container: container.name,
-        text: `${key} ${what}: it is deleted`,
-        act: (c) =>
-          journalled(c, container, `delete what is left of ${key}`, () => [
-            { name: 'delete', run: (o, r) => removeRemains(o, r, pending) },
-          ]),
-      };
-    const unlock = detail.lock === null ? '' : `\`${pctOrQm(pending, 'unlock')}\`, `;
-    const destroy = isOwn
-      ? `\`${pctOrQm(pending, 'destroy')}\`; the permissions of ${ctOrVm(pending)} and its place in a pool go with it`
-      : `\`${destroyHalfMade(pending)}\``;
-    return tell(`${what}: when no restore of it runs any more, on ${node}: ${unlock}${destroy}`);
-  }
+  if (detail !== undefined && parseLineage(detail.description) === null)
+    return remainsFinding(context, container, { remains: attempt ?? pending, detail, op });
+  if (op === undefined) return unknown;
   // Anybody can change lines in the GUI, and a person's start leaves them as they are.
   if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === pending.vmid))
     return tell(`was started by ${op.id}, but its line says that it never was: ${byHand}`);

@@ -1,4 +1,5 @@
 /** Notes which copies rest, and which one runs, as their own nodes have just said (decide/copies/resting.ts). */
+import { attemptsOf, withAttempts, type Attempt } from '../../model/attempt.ts';
 import { kindOnly } from '../../model/guest-kind.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Assessment } from '../../decide/case.ts';
@@ -37,15 +38,19 @@ export function restingOf(
   return after;
 }
 
-/** Forgets a copy that was given up but not deleted, as soon as its cluster no longer lists it. */
+/** Forgets copies that were given up but not deleted, as soon as their cluster no longer has them. */
 export function forgetAttempt(record: ContainerState, observation: Observation): ContainerState {
-  const { attempt } = record;
-  const seen = attempt !== null && observation.clusters[attempt.cluster]?.quorate === true;
-  if (!seen) return record;
-  const detail = detailOfCopy(observation, attempt);
-  // The copy that it was to replace is still there.
-  const inVain = detail !== undefined && isRetired(detail) && detail.lock === null;
-  return inVain || !isListed(attempt, observation) ? { ...record, attempt: null } : record;
+  const still = attemptsOf(record).flatMap((attempt): Attempt[] => {
+    if (observation.clusters[attempt.cluster]?.quorate !== true) return [attempt];
+    if (!isListed(attempt, observation)) return [];
+    const detail = detailOfCopy(observation, attempt);
+    if (detail?.lock !== null) return [attempt];
+    // The copy that it was to replace is still there, or another operation has used the vmid since.
+    const madeBy = parseLineage(detail.description)?.operation ?? attempt.operation;
+    if (isRetired(detail) || madeBy !== attempt.operation) return [];
+    return [detail.status === 'running' ? { ...attempt, unstarted: undefined } : attempt];
+  });
+  return withAttempts(record, still);
 }
 
 /** The current copy, while it runs and needs nothing. For an original the inventory says everything. */

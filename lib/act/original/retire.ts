@@ -92,12 +92,16 @@ export async function guardOriginal(
  * FailedError when one can't be guarded. These guards stay when the operation is undone; `reconcile` removes them when the node
  * is back.
  */
-export async function guardSuperseded(context: OperationContext): Promise<string> {
+export async function guardSuperseded(
+  context: OperationContext,
+  isMeant: (old: Incarnation) => boolean = () => true,
+): Promise<string> {
   const { container, state } = context;
   const observation = await observeClosely(context, container);
   const seen = incarnationsOf(container, observation, state.read().containers[container.name]);
   const said: string[] = [];
-  for (const old of seen.superseded) {
+  // A copy that is still in the phase `restored` has no autostart.
+  for (const old of seen.superseded.filter((one) => one.phase !== 'restored' && isMeant(one))) {
     const view = observation.clusters[old.cluster];
     if (view === undefined) throw new FailedError(`cluster ${old.cluster} can't be seen`);
     if (apiAnswers(view, old.node)) continue;

@@ -18,6 +18,7 @@ import { gatedStart, stopGate } from '../copy/start-gate.ts';
 import { probeOnce } from '../copy/verify.ts';
 import { anyAnswer } from '../../decide/health/answers.ts';
 import { fullStorage } from '../../decide/health/standstill.ts';
+import { blockOlderCopies } from './silent-copies.ts';
 import { takeBack } from './back.ts';
 import { orNeedsPerson } from '../backup/last-backup.ts';
 
@@ -189,6 +190,7 @@ export async function startSourceAgain(
   await unretire(context, api, action.from, { onboot: op.data.onboot, sentence });
   if (!op.data.weStopped) return `${ctOrVm(action.from)} on ${node} is as it was`;
   const copy = await takeBack(context, api, action);
+  await blockOlderCopies(context, copy);
   return startHere(context, record, api, { copy, ranHere: true });
 }
 

@@ -4,7 +4,8 @@
  * epoch is never started, a higher one never stopped.
  */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { incarnationsOf, type Incarnations } from '../../decide/copies/incarnations.ts';
+import { isHalfRestored } from '../../decide/copies/half-restored.ts';
+import { incarnationsOf, isAttempt, type Incarnations } from '../../decide/copies/incarnations.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { assess } from '../../decide/decide.ts';
 import { currentStatus, followedOf, isCertain, type Followed } from '../../decide/copies/left-inventory.ts';
@@ -44,7 +45,13 @@ export function findings(
     const op = busy.get(container.name);
     // An operation looks after the original itself until its copy is live. Its remaining steps may take long.
     if (op !== undefined && incarnations.current?.operation !== op) continue;
-    for (const old of incarnations.superseded) {
+    // The remains of a restore are not an older copy, even after a later copy has taken over.
+    const remains = incarnations.superseded.filter((old) => {
+      const detail = detailOfCopy(observation, old);
+      const isWhole = detail !== undefined && !isHalfRestored(detail);
+      return isAttempt(old, state.containers[container.name]) && !isWhole;
+    });
+    for (const old of incarnations.superseded.filter((one) => !remains.includes(one))) {
       const locked = lockLeft(context, container, old, observation);
       const back = locked?.act == null ? returned(container, incarnations, old, observation) : null;
       // The QEMU that a backup leaves of a virtual machine may hold all its memory.
@@ -63,7 +70,7 @@ export function findings(
     const counting = countingCopies(context, container, incarnations, observation);
     // Nobody can delete a copy that a backup has locked.
     const isFree = (one: Incarnation): boolean => detailOfCopy(observation, one)?.lock !== 'backup';
-    for (const one of pending.filter(isFree)) {
+    for (const one of [...pending, ...remains].filter(isFree)) {
       const down = counting.includes(one)
         ? keptDown(context, container, incarnations, one, observation)
         : null;
@@ -77,7 +84,7 @@ export function findings(
     if (guard !== null) found.push(guard);
     const config = configLeft(context, container, incarnations, observation);
     if (config !== null) found.push(config);
-    const marked = markedInVain(context, container, incarnations, observation);
+    const marked = markedInVain(context, container, { ...incarnations, pending: counting }, observation);
     if (marked !== null) found.push(marked);
     const onboot = startsByItself(container, incarnations, observation);
     if (onboot !== null) found.push(onboot);

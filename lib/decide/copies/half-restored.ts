@@ -1,15 +1,20 @@
 /** Recognises copies whose restore was cut short or still goes on. Pure. */
-import { type Guest, pctOrQm } from '../../model/guest-kind.ts';
+import { ctOrVm, type Guest, pctOrQm } from '../../model/guest-kind.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 
-/** Whether a virtual machine has no disk, notes or lock. It looks so during a restore, and after one that broke off. */
-export function isBare({ type, description, lock, config }: GuestDetail): boolean {
-  return type === 'qemu' && description === '' && lock === null && config.mounts.length === 0;
+/** Whether a guest has no disk, notes or lock. */
+function isEmpty({ description, lock, config }: GuestDetail): boolean {
+  return description === '' && lock === null && config.mounts.length === 0;
 }
 
-/** Whether the guest is being restored, or its restore was cut short. */
+/** Whether a virtual machine looks as it does during a restore, and after one that broke off. */
+export function isBare(detail: GuestDetail): boolean {
+  return detail.type === 'qemu' && isEmpty(detail);
+}
+
+/** Whether the guest is being restored, or its restore was cut short. An operator may have unlocked it since. */
 export function isHalfRestored(detail: GuestDetail): boolean {
-  return detail.lock === 'create' || isBare(detail);
+  return detail.lock === 'create' || isEmpty(detail);
 }
 
 /**
@@ -18,4 +23,13 @@ export function isHalfRestored(detail: GuestDetail): boolean {
  */
 export function destroyHalfMade(guest: Guest): string {
   return pctOrQm(guest, 'destroy', '--destroy-unreferenced-disks 1');
+}
+
+/** How an operator deletes such a copy. `isOwnVmid`: other disks with that vmid may contain data that exists nowhere else. */
+export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): string {
+  const unlock = detail.lock === null ? '' : `\`${pctOrQm(detail, 'unlock')}\`, `;
+  const destroy = isOwnVmid
+    ? `\`${pctOrQm(detail, 'destroy')}\`; the permissions of ${ctOrVm(detail)} and its place in a pool go with it`
+    : `\`${destroyHalfMade(detail)}\``;
+  return `when no restore of it runs any more, on ${detail.node}: ${unlock}${destroy}`;
 }

@@ -1,4 +1,5 @@
 /** Finds the copies of a container in the cluster views. Every run does this anew. Pure. */
+import { attemptsOf, type Attempt, type Attempts } from '../../model/attempt.ts';
 import { kindOnly } from '../../model/guest-kind.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { ContainerState } from '../../model/state.ts';
@@ -100,13 +101,13 @@ export function incarnationsOf(
     known.epoch > 0 &&
     original !== undefined &&
     samePlace(known, { ...original, cluster: container.cluster });
-  const attempt = cached?.attempt ?? null;
+  const attempts = attemptsOf(cached);
   const own =
     original === undefined ||
     taken ||
     knownThere ||
     (drift.length > 0 && found.length > 0) ||
-    (attempt !== null && samePlace(attempt, { ...original, cluster: container.cluster }))
+    attempts.some((attempt) => samePlace(attempt, { ...original, cluster: container.cluster }))
       ? null
       : onOwnVmid({
           container,
@@ -122,8 +123,8 @@ export function incarnationsOf(
     addUnread(container, known, observation.clusters[known.cluster], found, problems);
   }
   // The copy lacks its line since its restore was cut short, or its node is silent.
-  if (attempt !== null && isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch))
-    found.push(attempt);
+  for (const attempt of attempts)
+    if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
   for (const view of views)
     problems.push(
       ...unreadProblems(container, view, { observation, found, known, type }),
@@ -174,14 +175,24 @@ function holds(view: ClusterView, { node, vmid }: Pick<Incarnation, 'node' | 'vm
   return guestsAt(view, vmid).some((guest) => guest.node === node);
 }
 
-/** Whether this is a copy that an operation of ours restored, gave up and could not delete. The copy before it wins. */
-export function isAttempt(one: Incarnation, attempt: Incarnation | null | undefined): boolean {
-  return (
-    one.phase === 'restored' &&
-    one.operation === attempt?.operation &&
-    one.epoch === attempt.epoch &&
-    samePlace(one, attempt)
+/** The state's record of a copy that an operation of ours restored, gave up and could not delete. The copy before it wins. */
+export function attemptOf(one: Incarnation, record: Attempts | undefined): Attempt | undefined {
+  return attemptsOf(record).find(
+    (attempt) =>
+      one.phase === 'restored' &&
+      one.operation === attempt.operation &&
+      one.epoch === attempt.epoch &&
+      samePlace(one, attempt),
   );
+}
+
+export function isAttempt(one: Incarnation, record: Attempts | undefined): boolean {
+  return attemptOf(one, record) !== undefined;
+}
+
+/** Whether a copy's start was never requested. It has no autostart either, so it does not keep the current copy stopped. */
+export function isUnstarted(one: Incarnation, record: Attempts | undefined): boolean {
+  return attemptOf(one, record)?.unstarted === true;
 }
 
 /** Whether the copy's cluster lists a guest with its vmid on its node. */

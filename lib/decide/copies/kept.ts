@@ -7,7 +7,7 @@ import { volumeBytes } from '../../model/guest-config.ts';
 import type { Incarnation, Verdict } from '../../model/decision.ts';
 import { detailOf } from '../../model/lookup.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { Attempts } from '../../model/attempt.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { apiAnswers } from '../../model/alive.ts';
 import { isAttempt, type Incarnations } from './incarnations.ts';
@@ -20,10 +20,10 @@ export function keptHere({
 }: {
   readonly incarnations: Pick<Incarnations, 'kept'>;
   readonly observation: Observation;
-  readonly record: Pick<ContainerState, 'attempt'>;
+  readonly record: Attempts;
 }): readonly Incarnation[] {
   return incarnations.kept.filter(
-    (one) => isAttempt(one, record.attempt) && apiAnswers(observation.clusters[one.cluster], one.node),
+    (one) => isAttempt(one, record) && apiAnswers(observation.clusters[one.cluster], one.node),
   );
 }
 

@@ -1,5 +1,5 @@
 /** Finds problems with a container's copies: lines that contradict each other, and copies that nobody could read. Pure. */
-import { isHalfRestored } from './half-restored.ts';
+import { deletionAdvice, isHalfRestored } from './half-restored.ts';
 import { ctOrVm, type GuestKind } from '../../model/guest-kind.ts';
 import type { Container } from '../../model/inventory.ts';
 import { detailOf, detailsAt, detailsLike, guestsAt, guestsLike, lineagesAt } from '../../model/lookup.ts';
@@ -150,7 +150,9 @@ export function unlinedProblems(
     if (isHalfRestored(detail))
       return makers
         ? []
-        : [`${ctOrVm({ vmid, type })} is being made on ${node} right now, perhaps by another runner`];
+        : [
+            `${ctOrVm({ vmid, type })} is being made on ${node} right now, perhaps by another runner; ${deletionAdvice(detail, vmid === container.vmid)}`,
+          ];
     // In another cluster anybody may have the original's vmid, so only the MACs show that a guest there is a copy.
     if (known.size === 0 ? vmid === container.vmid : !macs.some((mac) => known.has(mac))) return [];
     return [

@@ -9,7 +9,7 @@ import type { Container } from '../../model/inventory.ts';
 import type { Observation, ProbeResult } from '../../model/observation.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { targetName, samePlace, viewsOf } from '../copies/clusters-and-vmids.ts';
-import { incarnationsOf, isAttempt } from '../copies/incarnations.ts';
+import { incarnationsOf, isAttempt, isUnstarted } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
 import { UNREAD } from '../copies/problems.ts';
 import { orphansOf } from '../copies/orphans.ts';
@@ -49,6 +49,8 @@ export interface Objection {
   readonly unheard: boolean;
   /** The next step for a person. */
   readonly next?: string | undefined;
+  /** Only an autostart block is missing, and an operation can set it. */
+  readonly blockable?: boolean;
 }
 
 const heard = (text: string): Objection => ({ text, unheard: false });
@@ -70,7 +72,12 @@ export function objections(input: StartInput): Objection[] {
   const seen = incarnationsOf(container, observation, state.containers[container.name], { makers });
   // Of the kept copies, only older ones have to be proven stopped. They never keep the original down.
   const kept = seen.kept.filter(({ epoch }) => epoch < copy.epoch);
-  const others = [...allCopies(seen), ...kept].filter((i) => !samePlace(i, copy));
+  // If its node responds, an unstarted copy is checked like any other: somebody may have started it.
+  const isHarmless = (i: Incarnation): boolean =>
+    from === null &&
+    isUnstarted(i, state.containers[container.name]) &&
+    !apiAnswers(observation.clusters[i.cluster], i.node);
+  const others = [...allCopies(seen), ...kept].filter((i) => !samePlace(i, copy) && !isHarmless(i));
   // The views that the proofs use: that of the copy, and those where another copy is or could be.
   const views = viewsOf(container, observation, state.containers[container.name]);
   // The original may be missing in the lists (its config was moved away), so the one that the journal names is
@@ -91,7 +98,7 @@ export function objections(input: StartInput): Objection[] {
         heard(`there is an HA entry ${e.sid} (${e.state}), so a start would hand it over to the HA manager`),
       ),
     ...others
-      .filter((i) => i.epoch > copy.epoch && !isAttempt(i, state.containers[container.name]?.attempt))
+      .filter((i) => i.epoch > copy.epoch && !isAttempt(i, state.containers[container.name]))
       .map((i) => heard(`there is a later copy: ${copyName(i, container.cluster)}`)),
     ...others.flatMap((other) => otherObjections(input, other)),
     ...wins(input).map(heard),
@@ -132,7 +139,7 @@ function rivalsOf({ container, copy, from, takenAt, observation, state }: StartI
   if (takenAt === undefined) return [];
   const cached = state.containers[container.name];
   return allCopies(incarnationsOf(container, observation, cached, { makers: true })).filter(
-    (one) => one.epoch > (from?.epoch ?? 0) && !samePlace(one, copy) && !isAttempt(one, cached?.attempt),
+    (one) => one.epoch > (from?.epoch ?? 0) && !samePlace(one, copy) && !isAttempt(one, cached),
   );
 }
 
@@ -193,6 +200,7 @@ function otherObjections(
       found.push({
         text: gate.ok ? `the guard that keeps ${key} from starting by itself is not in place` : gate.evidence,
         unheard: view.haProblem !== undefined,
+        blockable: gate.ok,
       });
   }
   return found;

@@ -96,6 +96,8 @@ async function changeCt(call: Call): Promise<void> {
         storedNet(value, () => world.core.newMac()),
       );
   await guests.write(node, vmid, changedConfig(before.config, keys, description), world.tasks.newPid(node));
+  // The remains of an interrupted restore, once unlocked. The change is written all the same.
+  if (!values.has('rootfs')) throw new ApiError(500, "missing 'arch' - internal error");
   guests.reconfigured(node, vmid);
 }
 

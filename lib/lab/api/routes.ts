@@ -116,7 +116,7 @@ export async function carryOut(
   if (fromPath.has('node')) {
     node = fromPath.get('node') ?? arrival;
     if (node === 'localhost') node = arrival;
-    if (world.nodes.find(node) === undefined)
+    if (world.nodes.find(node)?.removed ?? true)
       throw new ApiError(
         500,
         `hostname lookup '${node}' failed - failed to get address info for: ${node}: Name or service not known`,

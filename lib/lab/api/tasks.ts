@@ -35,6 +35,17 @@ export function visibleTasks(world: World, caller: Caller): Task[] {
     .filter((task) => task.owner === caller.id || caller.may(`/nodes/${task.node}`, 'Sys.Audit'));
 }
 
+/** From power-on until the task list is corrected, which is about 5 s after the API is up (measured on 9.2). */
+const STALE_LIST_MS = 14_000;
+
+/** Right after a boot the list still shows interrupted tasks as running. Their own status is already correct. */
+function isListedAsRunning({ tasks, nodes, core }: World, task: Task): boolean {
+  return (
+    tasks.isRunning(task) ||
+    (tasks.wasLost(task) && core.since(nodes.get(task.node).bootedAt) < STALE_LIST_MS)
+  );
+}
+
 function list({ world, caller, node, params }: Call): unknown {
   const source = params.text('source') ?? 'archive';
   const vmid = params.text('vmid');
@@ -44,7 +55,7 @@ function list({ world, caller, node, params }: Call): unknown {
   const user = params.text('userfilter');
   const states = params.has('statusfilter') ? splitList(params.must('statusfilter')) : null;
   const matching = visibleTasks(world, caller).filter((task) => {
-    const running = world.tasks.isRunning(task);
+    const running = isListedAsRunning(world, task);
     return (
       task.node === node &&
       (source === 'all' || (source === 'active') === running) &&
@@ -60,7 +71,7 @@ function list({ world, caller, node, params }: Call): unknown {
   const start = params.integer('start') ?? 0;
   const limit = params.integer('limit') ?? 50;
   const shown = matching.slice(start, start + limit).map((task) => {
-    const running = world.tasks.isRunning(task);
+    const running = isListedAsRunning(world, task);
     const entry = { ...taskEntry(task, running), pstart: task.pstart };
     return running ? { ...entry, status: 'RUNNING', saved: '0' } : entry;
   });

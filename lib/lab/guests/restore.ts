@@ -89,8 +89,9 @@ export async function runRestore(
     const name = config.values.get('hostname') ?? '';
     core.event(`${node}: CT ${vmid} (${name}) restored from ${request.archive}`);
   } catch (error) {
-    // A failed restore leaves nothing, not even the old container.
+    // A failed restore leaves nothing, not even the old container. Without quorum the locked config cannot be removed.
     for (const disk of disks) storages.removeDisk(disk.volid, node);
+    if (!world.nodes.quorate(node)) throw error;
     if (cfs.read(node, vmid) !== null) cfs.remove(node, vmid);
     world.attached.firewalls.delete(vmid);
     throw error;

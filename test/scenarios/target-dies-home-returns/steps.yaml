@@ -9,12 +9,9 @@
 - revive pve1
 - join
 - cron
-- 'expect said /stays down, although pve1 is back/'
-- run status
-- run fence off pve2 --yes pve2
 - cron 4
 - expect running web on pve1
-- plug pve2 on
+- revive pve2
 - wait 2m
 - cron 2
 - expect running web on pve1

@@ -1,15 +1,16 @@
 - cron
-- 'after /POST .nodes.pve3.lxc vmid/: in 1s: kill pve3'
-- run failover web --planned --to pve3
+- run failover web --planned --to pve2
+- 'after /POST .nodes.pve2.vzdump/: kill pve1'
+- run failover web --planned --to pve1
 - expect exit 4
 - expect nothing runs of web
 - cron
 - expect nothing runs of web
-- expect said /fence confirm home.pve3/
+- expect said /fence confirm home.pve1/
 - wait 5s
 - run status
-- run fence confirm home/pve3
+- run fence confirm home/pve1
 - cron
-- expect running web on pve1
-- expect onboot 101 on
+- expect running web on pve2
+- expect onboot 1000101 on
 - expect 0 protected backups

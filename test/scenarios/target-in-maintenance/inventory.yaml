@@ -28,7 +28,7 @@ defaults:
 containers:
   web:
     vmid: 101
-    nodes: [pve2, pve3]
+    nodes: [pve2, pve1]
     checks: [http: 'http://10.0.0.101/']
 
   db:

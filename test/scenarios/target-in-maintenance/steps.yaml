@@ -1,14 +1,15 @@
 - cron
-- 'after /POST .nodes.pve3.lxc vmid/: run maintenance begin --node pve3 --for 2h --reason firmware &'
-- 'before /GET .nodes.pve3.tasks.*status/: kill pve3'
-- run failover web --planned --to pve3
+- run failover web --planned --to pve2
+- 'after /POST .nodes.pve1.lxc vmid/: run maintenance begin --node pve1 --for 2h --reason firmware &'
+- 'before /GET .nodes.pve1.tasks.*status/: kill pve1'
+- run failover web --planned --to pve1
 - expect exit 4
-- expect power pve3 off
+- expect power pve1 off
 - expect nothing runs of web
 - cron
 - expect nothing runs of web
-- revive pve3
+- revive pve1
 - wait 60s
 - cron
-- expect running web on pve1
+- expect running web on pve2
 - expect answers web

@@ -7,14 +7,14 @@ api:
   token: env:PROXWARDEN_TOKEN
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
-  pve3: { fence: [manual] }
+  pve1: { fence: [manual] }
 defaults:
   backup: { storage: nas }
   failover: { auto: true, restoreStorage: local }
 containers:
   web:
     vmid: 101
-    nodes: [pve2, pve3]
+    nodes: [pve2, pve1]
     checks: [http: 'http://10.0.0.101/']
 
   db:

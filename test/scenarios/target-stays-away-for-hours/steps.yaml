@@ -1,6 +1,7 @@
 - cron
-- 'after /POST .nodes.pve3.lxc vmid/: in 1s: kill pve3'
-- run failover web --planned --to pve3
+- run failover web --planned --to pve2
+- 'after /POST .nodes.pve2.vzdump/: kill pve1'
+- run failover web --planned --to pve1
 - expect exit 4
 - wait 9m
 - cron
@@ -29,10 +30,10 @@
 - wait 9m
 - cron
 - expect nothing runs of web
-- revive pve3
+- revive pve1
 - wait 60s
 - cron 2
-- expect running web on pve1
-- expect onboot 101 on
+- expect running web on pve2
+- expect onboot 1000101 on
 - cron 2
 - expect no error of web

@@ -1,0 +1,12 @@
+- cron
+- run failover web --planned --to pve2
+- run failover web --planned --to pve3
+- 'after /POST .nodes.pve3.vzdump/: cut pve1'
+- run failback web
+- cron
+- expect nothing runs of web
+- expect said /proxwarden fence off home.pve1 --yes pve1/
+- run fence off home/pve1 --yes pve1
+- cron
+- expect running web on pve3
+- expect onboot 2000101 on

@@ -1,0 +1,17 @@
+- cron
+- kill pve1
+- cron 3
+- expect running app on pve2
+- revive pve1
+- wait 40s
+- cron 2
+- 'after /POST .nodes.pve1.qemu /: in 1s: kill pve1'
+- run failback app
+- expect running app on pve2
+- expect onboot 1000201 on
+- revive pve1
+- wait 40s
+- cron 3
+- expect running app on pve2
+- expect no vmid 2000201
+- expect exit 0

@@ -1,0 +1,19 @@
+- cron
+- 'after /POST .nodes.pve3.lxc vmid/: in 1s: kill pve3'
+- 'after /POST .nodes.pve3.lxc vmid/: in 25s: revive pve3'
+- run failover web --planned --to pve3
+- expect running web on pve1
+- wait 60s
+- cron
+- 'after /POST .nodes.pve2.lxc vmid/: in 1s: kill pve2'
+- 'after /POST .nodes.pve2.lxc vmid/: in 25s: revive pve2'
+- run failover web --planned --to pve2
+- expect running web on pve1
+- wait 60s
+- cron
+- kill pve1
+- cron 3
+- expect answers web
+- cron
+- expect said /pct destroy 1000101/
+- expect said /pct destroy 2000101/

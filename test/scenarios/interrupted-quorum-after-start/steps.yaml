@@ -1,0 +1,13 @@
+- cron
+- kill pve1
+- 'after /POST .*status.start/: kill pve2'
+- cron 5
+- expect no error of web
+- run fence on pve1 --yes pve1
+- expect exit 4
+- expect power pve1 off
+- revive pve2
+- wait 40s
+- cron 2
+- expect running web on pve3
+- expect no error of web

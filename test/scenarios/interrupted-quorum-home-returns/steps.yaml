@@ -1,0 +1,25 @@
+- cron
+- kill pve1
+- 'after /POST .nodes.pve2.lxc /: in 1s: kill pve3'
+- cron 5
+- expect no error of web
+- run fence confirm pve1
+- run fence on pve1 --yes pve1
+- expect exit 0
+- expect power pve1 on
+- run fence status pve1
+- expect not said /confirmed by/
+- wait 40s
+- cron 5
+- expect running web on pve1
+- expect onboot 101 on
+- expect no error of web
+- expect 0 protected backups
+- expect 1 calls of /POST .nodes.pve..lxc vmid/
+- expect said /pct unlock 1000101/
+# Unlocked, the remains are still recognized.
+- unlock 1000101 by hand
+- crash 101
+- cron 4
+- expect running web on pve1
+- expect said /pct destroy 1000101/

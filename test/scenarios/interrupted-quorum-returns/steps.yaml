@@ -1,0 +1,11 @@
+- cron
+- kill pve1
+- 'after /POST .nodes.pve2.lxc /: in 1s: kill pve3'
+- cron 5
+- expect no error of web
+- revive pve3
+- wait 40s
+- cron 3
+- expect running web on pve3
+- expect no error of web
+- expect no vmid 1000101

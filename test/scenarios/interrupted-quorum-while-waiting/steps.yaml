@@ -1,0 +1,17 @@
+- cron
+- kill pve1
+- cron 2
+- 'after /POST .nodes.pve2.lxc /: plugs silent'
+- 'after /POST .nodes.pve2.lxc /: in 20s: kill pve3'
+- wait 55s
+- run check-and-failover &
+- wait 90s
+- plugs well
+- run fence on pve1 --yes pve1
+- expect said /cancelled the failover/
+- expect exit 0
+- join
+- wait 40s
+- cron 5
+- expect running web on pve1
+- expect 0 calls of /1000101.status.start/

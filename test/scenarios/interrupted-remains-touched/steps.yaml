@@ -1,0 +1,14 @@
+- cron
+- 'after /POST .nodes.pve3.qemu vmid/: in 3s: kill pve3'
+- run failover app --planned --to pve3
+- expect running app on pve1
+- revive pve3
+- wait 60s
+- start 1000201 by hand
+- stop 1000201 by hand
+- cron 2
+- expect vmid 1000201 on pve3
+- expect said /qm destroy 1000201/
+- crash 201
+- cron 4
+- expect running app on pve1

@@ -1,0 +1,10 @@
+- cron
+- crash 101
+- cron 2
+- 'after /GET .nodes.pve1.lxc.101.status.current/: always /GET .cluster.status/ answers 500 oops'
+- cron
+- expect 0 calls of /status.start/
+- no faults
+- cron 4
+- expect running web on pve1
+- expect 0 calls of /POST .*vzdump/

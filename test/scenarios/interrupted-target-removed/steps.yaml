@@ -1,0 +1,17 @@
+- cron
+- 'after /POST .nodes.pve3.lxc vmid/: in 1s: kill pve3'
+- 'after /POST .nodes.pve3.lxc vmid/: in 20s: pvecm delnode pve3'
+- run failover web --planned --to pve3
+- expect running web on pve1
+- cron
+- expect said /rm .etc.pve.nodes.pve3.lxc.1000101.conf/
+- crash 101
+- cron 4
+- expect running web on pve1
+# A node that is missing from the list is not proven off, so no other copy starts.
+- run failover web --planned --to pve2
+- expect exit 4
+- expect running web on pve1
+- run fence confirm pve3
+- run failover web --planned --to pve2
+- expect running web on pve2
