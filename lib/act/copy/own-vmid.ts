@@ -35,17 +35,17 @@ export async function ownVmidAt(
   const comesHome = home !== null && home.cluster === to.cluster && home.node === to.node;
   if (!comesHome || failover.identity === 'same-vmid' || view === undefined || view.via === null) return null;
   if (incarnations.current?.cluster === cluster && incarnations.current.vmid === vmid) return null;
+  const what = ctOrVm({ vmid, type: incarnations.current?.type });
   const cannot = (why: string, flip: string | null = null): { own: null; gate: Gate } => ({
     own: null,
-    gate: { gate: 'vmid', ok: true, evidence: `a new one, not ${ctOrVm(container)}: ${why}`, flip },
+    gate: { gate: 'vmid', ok: true, evidence: `a new one, not ${what}: ${why}`, flip },
   });
   const entry = haEntryOf(view, vmid, 'ignored');
   if (entry !== null) return cannot(entry);
   const [guest] = guestsAt(view, vmid);
-  if (guest === undefined)
-    return { own: { over: null }, gate: pass('vmid', `${ctOrVm(container)} again, which is free`) };
+  if (guest === undefined) return { own: { over: null }, gate: pass('vmid', `${what} again, which is free`) };
   const over = incarnations.superseded.find((i) => samePlace(i, { ...guest, cluster }));
-  if (over === undefined) return cannot(`${ctOrVm(container)} on ${guest.node} is no older copy of ${name}`);
+  if (over === undefined) return cannot(`${what} on ${guest.node} is no older copy of ${name}`);
   const why =
     over.node === to.node
       ? await whyNotReplaced(context, container, { incarnations, observation }, over)
@@ -55,7 +55,7 @@ export async function ownVmidAt(
         own: { over },
         gate: pass(
           'vmid',
-          `${ctOrVm(container)} again: the older one holds nothing of its own and is replaced; its permissions, pool and jobs stay`,
+          `${what} again: the older one holds nothing of its own and is replaced; its permissions, pool and jobs stay`,
         ),
       }
     : cannot(

@@ -10,6 +10,8 @@ import type { Container, Target } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { busyContainers } from '../operation/running.ts';
 import type { ActContext } from '../operation/context.ts';
+import { withDroppedSettings } from '../../decide/copies/dropped-settings.ts';
+import { incarnationsOf } from '../../decide/copies/incarnations.ts';
 import { ownVmidAt } from '../copy/own-vmid.ts';
 import { foldObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
@@ -132,7 +134,7 @@ async function decideOn(
     request: asked.request,
   });
   if (decision === undefined) throw new InputError(`${request.container} is mode: off`);
-  return withGate(decision, asked.gate);
+  return completed(context, decision, asked.gate, seen);
 }
 
 /** The decisions on the same request for several containers, by priority. Throws InputError for a container that is `mode: off`. */
@@ -164,7 +166,9 @@ async function decideAll(
   return decideSeveral(
     { inventory, observation, state, now: runtime.clock.now(), busy, underWay },
     new Map([...asked].map(([name, { request }]) => [name, request])),
-  ).map((decision) => withGate(decision, asked.get(decision.container)?.gate ?? null));
+  ).map((decision) =>
+    completed(context, decision, asked.get(decision.container)?.gate ?? null, { observation, state }),
+  );
 }
 
 /** The containers that are down on a node, by a fresh look. */
@@ -197,8 +201,16 @@ async function withOwnVmid(
   return { request: home.own === null ? request : { ...request, ownVmid: home.own }, gate: home.gate };
 }
 
-function withGate(decision: Decision, gate: Gate | null): Decision {
-  return gate === null || decision.kind !== 'failover'
-    ? decision
-    : { ...decision, gates: [...decision.gates, gate] };
+/** Adds the gate about its vmid to a move, and the settings that the new copy will lack. */
+function completed(
+  { inventory }: ActContext,
+  decision: Decision,
+  gate: Gate | null,
+  { observation, state }: Seen,
+): Decision {
+  const container = inventory.containers[decision.container];
+  if (container === undefined || decision.kind !== 'failover') return decision;
+  const incarnations = incarnationsOf(container, observation, state.containers[container.name]);
+  const gates = gate === null ? decision.gates : [...decision.gates, gate];
+  return withDroppedSettings({ ...decision, gates }, container, incarnations, observation);
 }

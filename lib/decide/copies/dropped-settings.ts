@@ -1,0 +1,79 @@
+/**
+ * Finds the settings that tie a guest to its node, such as a USB device. A copy on another node does without them, so they are
+ * missing when the guest returns, and only root may set them again. Pure.
+ */
+import type { Decision, FailoverAction } from '../../model/decision.ts';
+import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
+import { configPath, ctOrVm, pctOrQm, type Guest } from '../../model/guest-kind.ts';
+import type { Container } from '../../model/inventory.ts';
+import { detailOfCopy } from '../../model/lookup.ts';
+import { isStick } from '../../model/mappings.ts';
+import type { Observation } from '../../model/observation.ts';
+import type { Incarnations } from './incarnations.ts';
+
+interface Setting {
+  readonly key: string;
+  readonly value: string;
+}
+
+/** Adds to a planned move which settings of the last copy on its target the new copy will lack, with the commands that set them. */
+export function withDroppedSettings(
+  decision: Decision,
+  container: Container,
+  { superseded }: Pick<Incarnations, 'superseded'>,
+  observation: Observation,
+): Decision {
+  const { action } = decision;
+  if (action?.mode !== 'planned') return decision;
+  const { target, from } = action;
+  const last = superseded.find(({ cluster, node }) => cluster === target.cluster && node === target.node);
+  const before = last && detailOfCopy(observation, last)?.config;
+  const now = detailOfCopy(observation, from)?.config;
+  if (before === undefined || now === undefined) return decision;
+  const dropped = droppedSettings(before, now, container.failover.restoreVia === 'shell');
+  if (dropped.length === 0) return decision;
+  return { ...decision, why: `${decision.why}; ${adviceOn(dropped, action)}` };
+}
+
+/** `now`: the config that will be restored. `asRoot`: only root's restore keeps raw lines. */
+function droppedSettings(before: ArchivedConfig, now: ArchivedConfig, asRoot: boolean): Setting[] {
+  const keptRaw = asRoot ? now.raw : [];
+  const taken = new Set([...now.mounts, ...(now.vm?.media ?? [])].map(({ key }) => key));
+  return [
+    ...before.devices
+      .filter(
+        (device) => isStick(device) && !now.devices.some((one) => one.key === device.key && !isStick(one)),
+      )
+      .map(({ key, path }) => ({ key, value: path })),
+    ...(before.vm?.media ?? [])
+      .filter(({ key }) => !taken.has(key))
+      .map(({ key, source }) => ({ key, value: `${source},media=cdrom` })),
+    ...before.mounts
+      .filter(({ key, kind }) => kind !== 'volume' && !taken.has(key))
+      .map((mount) => ({ key: mount.key, value: mountValue(mount) })),
+    ...before.raw.filter(({ key, value }) => !keptRaw.some((one) => one.key === key && one.value === value)),
+  ];
+}
+
+function mountValue({ source, path, options }: Mount): string {
+  const named = Object.entries(options).map(([name, value]) => `${name}=${value}`);
+  return [source, path === '' ? 'backup=0' : `mp=${path}`, ...named].join(',');
+}
+
+function adviceOn(dropped: readonly Setting[], { target: { node }, from, vmid }: FailoverAction): string {
+  const guest: Guest = { vmid, type: from.type };
+  const isRaw = ({ key }: Setting): boolean => key.startsWith('lxc.');
+  const options = dropped.filter((one) => !isRaw(one)).map(({ key, value }) => `--${key} ${word(value)}`);
+  const lines = dropped.filter(isRaw).map(({ key, value }) => word(`${key}: ${value}`));
+  const commands = [
+    ...(options.length === 0 ? [] : [pctOrQm(guest, 'set', options.join(' '))]),
+    ...lines.map((line) => `echo ${line} >> /etc/pve/${configPath(node, guest)}`),
+  ];
+  const keys = [...new Set(dropped.map(({ key }) => key))].join(', ');
+  return `${ctOrVm(guest)} will lack ${keys}: afterwards, run \`${commands.join(' && ')}\` on ${node} and restart it`;
+}
+
+/** One word for a shell. */
+function word(text: string): string {
+  return /^[\w=:,./@+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}

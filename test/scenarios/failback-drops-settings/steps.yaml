@@ -1,0 +1,14 @@
+- cron
+- run failover app web --planned --to pve2
+- expect exit 0
+- expect not said /will lack/
+- cron
+- run failback app --dry-run
+- expect said /qm set 201 --usb0 host=10c4:ea60 --ide2 local:iso.haos.iso,media=cdrom/
+- run failback app web
+- expect exit 0
+- expect vmid 201 on pve1
+- expect running app on pve1
+- expect running web on pve1
+- expect said /qm set 201 --usb0 host=10c4:ea60[^]*stop source/
+- expect said /echo .lxc.cgroup2.devices.allow. c 188:. rwm. >> .etc.pve.nodes.pve1.lxc.101.conf/
