@@ -6,8 +6,8 @@ import { containerIn } from '../decide/copies/clusters-and-vmids.ts';
 import { dueForRefresh, needsClearing, withoutTouched } from '../decide/standby/due.ts';
 import { messageOf, PveError } from '../errors.ts';
 import type { Container } from '../model/inventory.ts';
-import { STANDBY_TAG } from '../model/standby.ts';
 import type { BackupView } from '../model/storage.ts';
+import { roleIn } from '../model/role.ts';
 import { listThrough, nodesThatSee } from '../observe/backups.ts';
 import { changeStandbys, readStandbys } from '../state/standbys.ts';
 import { folderFlags } from './folders.ts';
@@ -20,8 +20,8 @@ const LOOK_EVERY_MS = 10 * 60_000;
 export async function beginDueStandbys(session: Session, result: RunResult): Promise<string[] | null> {
   const { inventory, state, runtime, args, invocation } = session;
   const wanted = Object.values(inventory.containers).filter(({ standby }) => standby !== undefined);
-  const tagged = Object.values(result.observation.clusters).flatMap(({ guests }) =>
-    guests.flatMap(({ vmid, tags }) => (tags.includes(STANDBY_TAG) ? [vmid] : [])),
+  const tagged = Object.values(result.observation.clusters).flatMap((view) =>
+    view.guests.flatMap((guest) => (roleIn(view, guest) === 'standby' ? [guest.vmid] : [])),
   );
   // A refresh deletes the old standby.
   if (inventory.standIn !== undefined) return null;

@@ -40,7 +40,7 @@ export interface Drilled {
 
 export const DRILL_TAG = 'proxwarden-drill';
 
-/** Test copies have the vmids 999000000 to 999999999, which no copy of a container takes (vmid-pool.ts). */
+/** Test copies and standbys get the vmids 999000000 to 999999999. A standby keeps its vmid when it takes over: see role.ts. */
 const FIRST = 999 * POOL_STEP;
 const PREFIX = 'proxwarden-drill:';
 
@@ -75,6 +75,10 @@ export function drillDescription(what: string, operation: string, volid: string 
     `ProxWarden: ${what}${from}. It has no network, and is deleted after the test.`,
     `${PREFIX} ${operation}`,
   ].join('\n\n');
+}
+
+export function hasDrillLine(description: string): boolean {
+  return description.split(/\r?\n/).some((line) => line.startsWith(PREFIX));
 }
 
 /** Whether this operation made the copy with these notes. */

@@ -97,12 +97,14 @@ export function withTest(description: string, line: Standby, tested: string): st
   return replaceLine(description, STANDBY_PREFIX, formatStandby({ ...line, tested }));
 }
 
+export const STANDBY_STEP = 100_000;
+
 /**
  * The vmids for standbys of CT 101: 999100101, 999200101 and so on to 999900101. Two of them are used in turn; the
  * others are there in case somebody has taken these.
  */
 export function standbyVmids(vmid: number): readonly number[] {
-  return Array.from({ length: 9 }, (_, turn) => inDrillRange(vmid + (turn + 1) * 100_000));
+  return Array.from({ length: 9 }, (_, turn) => inDrillRange(vmid + (turn + 1) * STANDBY_STEP));
 }
 
 /** The vmid for the next standby; null: none is free. */

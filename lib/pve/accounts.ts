@@ -10,7 +10,7 @@ import { taskEntries } from './guest.ts';
 import { UsersReply } from './inspect-schemas.ts';
 import { listOf, omitted } from './reply.ts';
 import type { Rotation } from './rotation.ts';
-import { flag, text } from './scalars.ts';
+import { flag, number, text } from './scalars.ts';
 import { TasksReply } from './schemas.ts';
 import type { Call, CallOptions } from './transport.ts';
 
@@ -39,6 +39,8 @@ export interface Accounts {
   users(options?: CallOptions): Promise<ReadonlyMap<string, readonly Token[]>>;
   acl(options?: CallOptions): Promise<AclEntry[]>;
   pools(options?: CallOptions): Promise<string[]>;
+  /** The vmids of a pool's guests. */
+  poolGuests(pool: string, options?: CallOptions): Promise<number[]>;
   /** The newest tasks of all users. */
   tasks(options?: CallOptions): Promise<TaskListEntry[]>;
   addRole(role: string, privileges: readonly string[], options?: CallOptions): Promise<void>;
@@ -53,6 +55,8 @@ export interface Accounts {
   removeRole(role: string, options?: CallOptions): Promise<void>;
   removeUser(user: string, options?: CallOptions): Promise<void>;
   removeToken(user: string, name: string, options?: CallOptions): Promise<void>;
+  /** Takes a guest out of a pool. Needs Pool.Allocate on the pool. */
+  leavePool(pool: string, vmid: number, options?: CallOptions): Promise<void>;
   removePool(pool: string, options?: CallOptions): Promise<void>;
   /** Makes or changes a backup job. Needs Sys.Modify on `/`, and Datastore.Allocate on its storage. */
   setBackupJob(change: JobChange, options?: CallOptions): Promise<void>;
@@ -61,6 +65,10 @@ export interface Accounts {
 const RolesReply = listOf(z.looseObject({ roleid: text, privs: omitted(text, '') }));
 export const AclReply = listOf(z.looseObject({ path: text, roleid: text, ugid: text, propagate: flag }));
 export const PoolsReply = listOf(z.looseObject({ poolid: text }));
+/** Storages are members, too, and have no vmid. */
+export const MembersReply = listOf(
+  z.looseObject({ members: listOf(z.looseObject({ vmid: omitted(number) })) }),
+);
 const TokenReply = z.looseObject({ value: z.string().min(1) });
 
 export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>): Accounts {
@@ -123,6 +131,14 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
       const reply = await read(get('reading the pools', null, '/pools'), PoolsReply, options);
       return reply.map(({ poolid }) => poolid);
     },
+    async poolGuests(poolid, options) {
+      const reply = await read(
+        get(`reading the pool ${poolid}`, null, '/pools', { poolid }),
+        MembersReply,
+        options,
+      );
+      return reply.flatMap(({ members }) => members.flatMap(({ vmid }) => vmid ?? []));
+    },
     async tasks(options) {
       const asked = get('reading the cluster’s list of tasks', null, '/cluster/tasks');
       return taskEntries(await read(asked, TasksReply, options), '');
@@ -164,6 +180,15 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
     removeToken: (user, name, options) =>
       done(
         call('DELETE', `removing the token ${user}!${name}`, path('access', 'users', user, 'token', name)),
+        options,
+      ),
+    leavePool: (poolid, vmid, options) =>
+      done(
+        call('PUT', `taking guest ${vmid} out of the pool ${poolid}`, path('pools'), {
+          poolid,
+          vms: vmid,
+          delete: true,
+        }),
         options,
       ),
     removePool: (pool, options) =>

@@ -13,8 +13,11 @@ import { BlockedError, InputError } from '../../lib/errors.ts';
 import { readMade } from '../../lib/install/rights/made.ts';
 import { rightsCommands } from '../../lib/install/rights/text.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
+import { drillDescription } from '../../lib/model/drill.ts';
+import { formatLineage } from '../../lib/model/lineage.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
-import { grantsFor, privilegesOf } from '../../lib/roles.ts';
+import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/roles.ts';
+import { lineOf } from '../decide/parts.ts';
 import { ROOT } from './init-cluster.ts';
 import { rootStage } from './init-stage-root.ts';
 import { person } from './init-person.ts';
@@ -154,7 +157,8 @@ test('uninstall --cluster takes away what init has made, and only when nothing i
   const { root, sit, passwordFile, tokenFile } = await rootStage(t, (world) => {
     const [first] = world.containers;
     assert.ok(first !== undefined);
-    const copy = { ...first, vmid: 999_000_101, running: false, services: [] };
+    const description = drillDescription('a test copy of dns', 'op', null);
+    const copy = { ...first, vmid: 999_000_101, running: false, services: [], description };
     return { ...world, containers: [...world.containers, copy] };
   });
   const context = sit('first', { passwordFile, yes: true });
@@ -187,6 +191,38 @@ test('uninstall --cluster takes away what init has made, and only when nothing i
     return true;
   });
   assert.equal((await root.accounts.users()).get('proxwarden@pve')?.length, 1);
+});
+
+test('a standby that has taken over does not hold up uninstall --cluster: it leaves the pool, and stays', async (t) => {
+  const vmid = 999_100_101;
+  const { root, sit, passwordFile } = await rootStage(t, (world) => ({
+    ...world,
+    storages: [...world.storages, { id: 'images', path: '/z', content: ['images'] }],
+  }));
+  const context = sit('first', { passwordFile, yes: true });
+  await init(context);
+  const description = formatLineage(lineOf({ node: 'pve1', vmid }));
+  const disk = { storage: 'images', diskMiB: 8 };
+  const upid = await root.createVm('pve1', {
+    vmid,
+    name: 'dns',
+    description,
+    pool: DRILL_POOL,
+    nets: {},
+    ...disk,
+  });
+  while ((await root.taskStatus(upid)).running) await context.invocation.runtime.clock.sleep(50);
+  assert.deepEqual(await root.accounts.poolGuests(DRILL_POOL), [vmid]);
+  const inventory = loadInventory(context.dir, { env: {} });
+  const removed = await leaveCluster({
+    ...context,
+    cluster: '',
+    inventory,
+    flags: { passwordFile, yes: true },
+  });
+  assert.ok(removed.includes('pool proxwarden-drill'));
+  assert.deepEqual(await root.accounts.pools(), []);
+  assert.equal((await root.guestDetail('pve1', vmid)).config.mounts.length, 1);
 });
 
 test('what was there before init stays after uninstall --cluster', async (t) => {

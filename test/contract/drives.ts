@@ -25,6 +25,8 @@ export const DRIVES: {
     (api) => api.accounts.users(),
     (api) => api.accounts.acl(),
     (api) => api.accounts.pools(),
+    (api) => api.accounts.poolGuests('proxwarden-drill'),
+    (api) => api.accounts.leavePool('proxwarden-drill', 999_100_101),
     (api) => api.accounts.tasks(),
     (api) => api.accounts.addRole('ProxWarden', ['VM.Audit', 'VM.Backup']),
     (api) => api.accounts.extendRole('ProxWarden', ['VM.Allocate']),

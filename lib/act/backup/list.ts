@@ -4,6 +4,7 @@ import type { BackupView } from '../../model/storage.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { Lineage } from '../../model/lineage.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { standbyVmids } from '../../model/standby.ts';
 import { poolSize, vmidOfEpoch } from '../../model/vmid-pool.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { FailedError } from '../../errors.ts';
@@ -47,16 +48,22 @@ export async function containerBackups(context: ActContext, container: Container
     vmidOfEpoch(container, index + 1),
   );
   const vmids = new Set([vmid, current.vmid, ...container.failover.vmids, ...pool, ...elsewhere]);
-  const { backups, node, problem } = await readStore({
+  const {
+    backups: found,
+    node,
+    problem,
+  } = await readStore({
     api,
     view,
     storage: containerIn(container, cluster).backup.storage,
-    wanted: new Map([...vmids].map((one) => [one, macs])),
+    wanted: new Map([...vmids, ...standbyVmids(vmid)].map((one) => [one, macs])),
     damaged: context.state.read().damagedBackups,
     all: true,
     signal: context.signal,
   });
   if (node === null) throw new FailedError(`${name}: ${problem ?? 'its backups could not be listed'}`);
+  // A backup job may also have backed up a standby while it waited, which is no backup of the guest.
+  const backups = found.filter((one) => vmids.has(one.vmid) || one.archived?.lineage?.container === name);
   const line = lineagesAt(view, current.vmid).find((l) => l.node === current.node)?.line ?? null;
   return { current, problems, macs, line, backups: backups.toSorted((a, b) => b.at - a.at), node };
 }

@@ -2,9 +2,10 @@
 import { kindOnly, taskType } from '../../model/guest-kind.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { messageOf, ProxwardenError } from '../../errors.ts';
-import { DRILL_TAG, isDrillVmid, readDrillNotes } from '../../model/drill.ts';
+import { readDrillNotes } from '../../model/drill.ts';
 import { connected } from '../../model/nets.ts';
 import type { GuestView, Observation } from '../../model/observation.ts';
+import { roleIn } from '../../model/role.ts';
 import type { ActContext } from '../operation/context.ts';
 import { newOperation } from '../operation/new.ts';
 import { drillsOf } from '../operation/journals.ts';
@@ -17,11 +18,11 @@ const GONE_MS = 86_400_000;
  * off. If a copy can't be read now, the next run reads it.
  */
 export async function adoptLostDrills(context: ActContext, { clusters }: Observation): Promise<void> {
-  const copies = Object.values(clusters).flatMap(({ cluster, quorate, nodes, guests }) =>
-    guests
-      .filter(({ vmid, tags, lock }) => isDrillVmid(vmid) && tags.includes(DRILL_TAG) && lock === null)
-      .filter(({ node }) => quorate && nodes.find(({ name }) => name === node)?.apiAnswers === true)
-      .map((guest) => ({ cluster, guest })),
+  const copies = Object.values(clusters).flatMap((view) =>
+    view.guests
+      .filter((guest) => guest.lock === null && roleIn(view, guest) === 'test')
+      .filter(({ node }) => view.quorate && view.nodes.find(({ name }) => name === node)?.apiAnswers === true)
+      .map((guest) => ({ cluster: view.cluster, guest })),
   );
   if (copies.length === 0) return;
   const known = new Set(

@@ -3,9 +3,10 @@ import { ctOrVm } from '../../model/guest-kind.ts';
 import pLimit from 'p-limit';
 import { whyStandbyStays } from '../../decide/standby/kept.ts';
 import { messageOf, PveError } from '../../errors.ts';
-import { DRILL_TAG, isDrillVmid } from '../../model/drill.ts';
+import { isDrillVmid } from '../../model/drill.ts';
 import { volumeBytes } from '../../model/guest-config.ts';
 import type { StandbySeen } from '../../model/standby.ts';
+import { roleOf } from '../../model/role.ts';
 import { CONCURRENCY } from '../../observe/view.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { changeStandbys, readStandbys, type KnownStandby } from '../../state/standbys.ts';
@@ -63,7 +64,8 @@ async function lookThrough({ signal }: ActContext, api: PveApi): Promise<Looked>
   try {
     const limit = pLimit(CONCURRENCY);
     const { guests } = await api.resources({ signal });
-    const own = guests.filter(({ vmid, tags }) => isDrillVmid(vmid) && !tags.includes(DRILL_TAG));
+    // A standby may have the tags of its backup, so only its notes can tell it from a copy.
+    const own = guests.filter((guest) => isDrillVmid(guest.vmid) && roleOf(guest) !== 'test');
     await Promise.all(
       own.map(({ node, vmid, type }) =>
         limit(async () => {

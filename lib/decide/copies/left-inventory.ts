@@ -9,10 +9,10 @@ import type { Container, Inventory } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { incarnationsOf, type Incarnations } from './incarnations.ts';
 import { parseIncarnationKey } from './names.ts';
-import { isDrillVmid } from '../../model/drill.ts';
-import { isAtHome, TAG, type Lineage } from '../../model/lineage.ts';
+import { TAG, type Lineage } from '../../model/lineage.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Incarnation } from '../../model/decision.ts';
+import { roleOf } from '../../model/role.ts';
 import { clustersOf, isCopyVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { addTo, own } from '../../lists.ts';
 import { allCopies } from './incarnations.ts';
@@ -131,8 +131,12 @@ function remembered(inventory: Pick<Inventory, 'containers'>, state: Known): Con
 function linesOf(observation: Observation): Map<string, Lineage[]> {
   const found = new Map<string, Lineage[]>();
   for (const view of Object.values(observation.clusters))
-    for (const { node, vmid, line } of view.lineages.filter((one) => !isDrillVmid(one.vmid)))
-      if (line.phase === 'live' && line.epoch > 0 && isAtHome(line, { cluster: view.cluster, node, vmid }))
+    for (const { node, vmid, line } of view.lineages)
+      if (
+        line.phase === 'live' &&
+        line.epoch > 0 &&
+        roleOf({ node, vmid, tags: [] }, { cluster: view.cluster, line }) === 'copy'
+      )
         addTo(found, line.container, line);
   return found;
 }

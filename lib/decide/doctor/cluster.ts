@@ -1,8 +1,7 @@
 /** Checks each cluster as a whole: versions, clocks, nodes. For its votes see votes.ts. Pure. */
 import { ctOrVm, wordFor } from '../../model/guest-kind.ts';
+import { roleIn } from '../../model/role.ts';
 import { formatDuration } from '../../units.ts';
-import { isDrillVmid } from '../../model/drill.ts';
-import { TAG } from '../../model/lineage.ts';
 import { leastEpochOf } from '../copies/next-copy.ts';
 import { guardMeasured } from '../nodes/ha-guard.ts';
 import { requiredLevel } from '../proof/proof.ts';
@@ -38,11 +37,11 @@ export function checkClusters(look: Look): Finding[] {
 /** Guests that were made since the inventory was written. */
 function unlisted({ name, view }: ClusterLook, { inventory }: Look, about: Subject): Finding[] {
   const listedHere = Object.values(inventory.containers).filter((c) => c.cluster === name);
-  const others = (view?.guests ?? []).filter(
+  if (view === null) return [];
+  const others = view.guests.filter(
     (g) =>
       !g.template &&
-      !g.tags.includes(TAG) &&
-      !isDrillVmid(g.vmid) &&
+      roleIn(view, g) === 'other' &&
       !listedHere.some((c) => leastEpochOf(c, name, g.vmid) !== null),
   );
   if (others.length === 0) return [];

@@ -1,6 +1,6 @@
 /** Checks test restores: may they be made, what were their results, and are there remains. Pure. */
 import { ctOrVm, pctOrQm } from '../../model/guest-kind.ts';
-import { DRILL_TAG, isDrillVmid } from '../../model/drill.ts';
+import { roleIn } from '../../model/role.ts';
 import { DRILL_POOL } from '../../roles.ts';
 import { listed } from '../../text.ts';
 import { drilledText } from '../drill/verdict.ts';
@@ -62,8 +62,9 @@ function failed({ name: cluster, containers }: ClusterLook, { facts }: Look): Fi
  * with them.
  */
 function left({ name, view }: ClusterLook, { facts }: Look): Finding[] {
-  return (view?.guests ?? [])
-    .filter(({ vmid, tags }) => isDrillVmid(vmid) && tags.includes(DRILL_TAG))
+  if (view === null) return [];
+  return view.guests
+    .filter((guest) => guest.lock !== 'create' && roleIn(view, guest) === 'test')
     .filter(({ vmid }) => facts.drilling?.includes(vmid) !== true)
     .map(({ vmid, node, type }) =>
       finding(
@@ -81,8 +82,9 @@ function left({ name, view }: ClusterLook, { facts }: Look): Finding[] {
  * full size.
  */
 function cutShort({ name, view }: ClusterLook, { facts }: Look): Finding[] {
-  return (view?.guests ?? [])
-    .filter(({ vmid, lock }) => isDrillVmid(vmid) && lock === 'create')
+  if (view === null) return [];
+  return view.guests
+    .filter((guest) => guest.lock === 'create' && !['copy', 'other'].includes(roleIn(view, guest)))
     .filter(({ vmid }) => facts.drilling?.includes(vmid) !== true)
     .map(({ vmid, node, type }) =>
       finding(

@@ -4,8 +4,8 @@ import { claimsOf } from '../copies/trusted-lines.ts';
 import { leastEpochOf } from '../copies/next-copy.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
-import { TAG } from '../../model/lineage.ts';
 import { standbyVmids } from '../../model/standby.ts';
+import { roleIn } from '../../model/role.ts';
 
 /** A container on `node` that answers, with its probe; null: all of them are silent, or answer from elsewhere. */
 export function guestThatAnswers(
@@ -18,10 +18,10 @@ export function guestThatAnswers(
   for (const container of Object.values(inventory.containers)) {
     if (!clustersOf(container, undefined).includes(view.cluster)) continue;
     const epochs = guests
-      .map(({ vmid, tags }) => {
-        const was = tags.includes(TAG) && standbyVmids(container.vmid).includes(vmid);
-        // A standby that has taken over has a copy's tag; one that still waits says nothing.
-        return leastEpochOf(container, view.cluster, vmid) ?? (was ? 1 : null);
+      .map((guest) => {
+        const wasStandby =
+          standbyVmids(container.vmid).includes(guest.vmid) && roleIn(view, guest) === 'copy';
+        return leastEpochOf(container, view.cluster, guest.vmid) ?? (wasStandby ? 1 : null);
       })
       .filter((epoch) => epoch !== null);
     if (epochs.length === 0) continue;

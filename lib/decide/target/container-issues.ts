@@ -2,11 +2,11 @@
  * Finds problems of a restore on a node before anything is stopped for it. Pure. Where Proxmox's answer is not in the
  * recordings it is taken from its source (pve-container: API2/LXC.pm, LXC/Create.pm), unmeasured.
  */
-import { DRILL_TAG, isDrillVmid } from '../../model/drill.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { StorageView } from '../../model/storage.ts';
+import { roleIn } from '../../model/role.ts';
 import { blocks, loses, type RestoreIssue, type RestoreRights, type RestoreTarget } from './issue.ts';
 import { mountsToName } from './mounts.ts';
 import { dataOfEntry, isDisk } from './node-data.ts';
@@ -51,10 +51,10 @@ const SYSTEM_BYTES = 1024 ** 3;
  * Memory that stays taken. Most of what a node shows as used may be a cache (ZFS takes half of it all), so only its guests
  * count. A test copy makes way as soon as a failover begins, so it must not prevent one.
  */
-function heldMemory({ nodes, guests }: ClusterView, name: string): number {
+function heldMemory(view: ClusterView, name: string): number {
+  const { nodes, guests } = view;
   const here = guests.filter(
-    ({ node, status, vmid, tags }) =>
-      node === name && status === 'running' && !(isDrillVmid(vmid) && tags.includes(DRILL_TAG)),
+    (guest) => guest.node === name && guest.status === 'running' && roleIn(view, guest) !== 'test',
   );
   const guestsUse = here.reduce((sum, { memUsed }) => sum + (memUsed ?? 0), SYSTEM_BYTES);
   return Math.min(guestsUse, nodes.find((n) => n.name === name)?.memUsed ?? guestsUse);

@@ -5,10 +5,10 @@
 import { detailOf } from '../../model/lookup.ts';
 import type { Target } from '../../model/inventory.ts';
 import type { ClusterView, GuestView, Observation } from '../../model/observation.ts';
-import { STANDBY_TAG } from '../../model/standby.ts';
 import type { StorageView } from '../../model/storage.ts';
 import type { Takes } from '../../model/decision.ts';
 import type { Reservations, UnderWay } from '../../model/under-way.ts';
+import { roleIn } from '../../model/role.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
 const SETTLED_MS = 3_600_000;
@@ -87,8 +87,9 @@ function isYoungCopy(view: ClusterView, { node, vmid, status }: GuestView): bool
 }
 
 /** Whether a stopped guest on a node that has just booted may be about to start. Only its config could exclude that. */
-function mayBeStarting(view: ClusterView, { node, vmid, status, template, tags }: GuestView): boolean {
-  if (tags.includes(STANDBY_TAG)) return false;
+function mayBeStarting(view: ClusterView, guest: GuestView): boolean {
+  const { node, vmid, status, template } = guest;
+  if (roleIn(view, guest) === 'standby') return false;
   const uptime = view.nodes.find((n) => n.name === node)?.uptimeSeconds ?? null;
   const detail = detailOf(view, { node, vmid });
   return (

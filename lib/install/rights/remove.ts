@@ -1,8 +1,11 @@
 /** Removes what `init` has made in a cluster, if nothing of ProxWarden's is left there that needs it. */
 import { isMarked } from '../../decide/nodes/ha-guard.ts';
+import { PveError } from '../../errors.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { isDrillVmid } from '../../model/drill.ts';
 import type { State } from '../../model/state.ts';
+import type { GuestView } from '../../model/observation.ts';
+import { notesFrom, roleOf, type GuestRole } from '../../model/role.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { DRILL_POOL } from '../../roles.ts';
 import { listed } from '../../text.ts';
@@ -22,7 +25,7 @@ export interface Kept {
 
 /** Reasons why nothing can be removed yet, one sentence each. Throws PveError. */
 export async function obstacles(
-  root: Pick<PveApi, 'haResources' | 'resources' | 'accounts'>,
+  root: Pick<PveApi, 'haResources' | 'resources' | 'accounts' | 'guestDetail'>,
   { user, tokens }: Made,
   { cluster, state, running, journals, now }: Kept & { readonly cluster: string },
   signal: AbortSignal,
@@ -33,9 +36,16 @@ export async function obstacles(
     root.accounts.tasks({ signal }),
   ]);
   const guards = entries.filter(isMarked).map(({ sid }) => sid);
-  const copies = guests
-    .filter(({ vmid }) => isDrillVmid(vmid))
-    .map((guest) => `${ctOrVm(guest)} on ${guest.node}`);
+  const reserved = await Promise.all(
+    guests
+      .filter(({ vmid }) => isDrillVmid(vmid))
+      .map(async (guest) => ({ guest, role: await readRole(root, cluster, guest, signal) })),
+  );
+  const named = (...roles: GuestRole[]): string[] =>
+    reserved.flatMap(({ guest, role }) =>
+      roles.includes(role) ? [`${ctOrVm(guest)} on ${guest.node}`] : [],
+    );
+  const [copies, unknown] = [named('standby', 'test'), named('unknown')];
   const kept = Object.entries(state.containers).flatMap(([name, record]) =>
     (record.kept ?? [])
       .filter((one) => one.cluster === cluster && one.refused === undefined)
@@ -55,6 +65,11 @@ export async function obstacles(
     ...(running.length === 0 ? [] : [`operations are under way: ${listed(running)}`]),
     ...(guards.length === 0 ? [] : [`guards keep originals down: ${listed(guards)}`]),
     ...(copies.length === 0 ? [] : [`standbys or test copies are there: ${listed(copies)}`]),
+    ...(unknown.length === 0
+      ? []
+      : [
+          `the notes of ${listed(unknown)} are missing or unreadable, so it is not known whether that is a test copy or a guest in use`,
+        ]),
     ...(kept.length === 0
       ? []
       : [
@@ -66,6 +81,21 @@ export async function obstacles(
           `another machine uses the token: ${formatAgo(stranger.startedAt, now)} it began a ${stranger.type} on ${stranger.node} that no journal here knows`,
         ]),
   ];
+}
+
+async function readRole(
+  root: Pick<PveApi, 'guestDetail'>,
+  cluster: string,
+  guest: GuestView,
+  signal: AbortSignal,
+): Promise<GuestRole> {
+  try {
+    const { description } = await root.guestDetail(guest.node, guest.vmid, { signal, statusMs: 0 });
+    return roleOf(guest, notesFrom(cluster, description));
+  } catch (error) {
+    if (signal.aborted || !(error instanceof PveError)) throw error;
+    return roleOf(guest);
+  }
 }
 
 /** Removes everything that still exists, except for a role that another user has. Returns what was removed. Throws PveError. */
@@ -94,6 +124,9 @@ export async function removeMade(
     removed.push(`user ${user}`);
   }
   if (made.pool && (await accounts.pools(options)).includes(DRILL_POOL)) {
+    // Only an empty pool can be removed. Standbys that have taken over may still be in it.
+    for (const vmid of await accounts.poolGuests(DRILL_POOL, options))
+      await accounts.leavePool(DRILL_POOL, vmid, options);
     await accounts.removePool(DRILL_POOL, options);
     removed.push(`pool ${DRILL_POOL}`);
   }

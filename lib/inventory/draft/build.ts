@@ -2,9 +2,8 @@
 import { ctOrVm, diskContent, kindOnly, wordFor } from '../../model/guest-kind.ts';
 import { isIP } from 'node:net';
 import type { StorageView } from '../../model/storage.ts';
-import { isDrillVmid } from '../../model/drill.ts';
 import { ONLY_RUNS } from '../../model/only-runs.ts';
-import { TAG } from '../../model/lineage.ts';
+import { roleOf } from '../../model/role.ts';
 import { plainText } from '../../text.ts';
 import { isWritable, namesFor, ownPools } from './names.ts';
 import type {
@@ -19,7 +18,7 @@ import type {
 /** Why a guest does not belong into the file, or null. */
 export function whyLeftOut(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
   if (guest.template) return 'it is a template';
-  if (guest.tags.includes(TAG) || isDrillVmid(guest.vmid)) return 'it is a copy that ProxWarden has made';
+  if (roleOf(guest) !== 'other') return 'it is a copy that ProxWarden has made';
   if (guest.managedByHa)
     return "Proxmox's own HA manages it; take it out of HA first if ProxWarden is to protect it";
   if (guest.problem !== null)
@@ -75,7 +74,7 @@ function chooseContainers(
     kept.map(({ vmid }) => vmid),
     // Copies of ours may have vmids that derive from their original's.
     surveyed.vmids.filter(
-      (vmid) => !surveyed.guests.some((guest) => guest.vmid === vmid && guest.tags.includes(TAG)),
+      (vmid) => !surveyed.guests.some((guest) => guest.vmid === vmid && roleOf(guest) === 'copy'),
     ),
   );
   const nodes = writableNodes(surveyed);

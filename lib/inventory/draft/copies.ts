@@ -1,5 +1,7 @@
 /** Finds containers that ProxWarden has moved. The current copy represents such a container, under the vmid of the original. Pure. */
 import type { Lineage } from '../../model/lineage.ts';
+import { REHEARSAL } from '../../model/rehearsal.ts';
+import { STANDBY_STEP } from '../../model/standby.ts';
 import { derivedIndex, POOL_STEP } from '../../model/vmid-pool.ts';
 import type { SurveyedGuest } from './draft.ts';
 
@@ -10,11 +12,12 @@ export function withMoved<T extends SurveyedGuest>(guests: readonly T[]): T[] {
     const { lineage } = guest;
     // A copy that has never been started doesn't count, and its original wins.
     if (lineage == null || lineage.phase !== 'live' || lineage.kept !== undefined) continue;
+    if (lineage.container === REHEARSAL) continue;
     if ((current.get(lineage.container)?.lineage.epoch ?? -1) < lineage.epoch)
       current.set(lineage.container, { guest, lineage });
   }
   const moved = [...current.values()].map(({ guest, lineage }): T => {
-    const vmid = originOf(lineage);
+    const vmid = originOf(lineage, guests);
     const [before = ''] = lineage.supersedes.split('/');
     const there = guests.find((one) => one.vmid === vmid && one !== guest);
     return {
@@ -32,9 +35,15 @@ export function withMoved<T extends SurveyedGuest>(guests: readonly T[]): T[] {
 }
 
 /** The vmid of the original, which may have been deleted. */
-function originOf({ vmid, supersedes }: Lineage): number {
-  const [, before = '', epoch] = /\/(\d+)@(\d+)$/.exec(supersedes) ?? [];
-  if (epoch === '0') return Number(before);
-  const known = [vmid, Number(before)].find((one) => one < POOL_STEP || derivedIndex(one) !== null) ?? vmid;
-  return known % POOL_STEP;
+function originOf(current: Lineage, guests: readonly SurveyedGuest[]): number {
+  const older = guests.flatMap(({ lineage }) => (lineage?.container === current.container ? [lineage] : []));
+  const copies = [current, ...older].flatMap(({ vmid, epoch, supersedes }) => {
+    const [, before = '', earlier = ''] = /\/(\d+)@(\d+)$/.exec(supersedes) ?? [];
+    return [{ vmid, epoch }, ...(before === '' ? [] : [{ vmid: Number(before), epoch: Number(earlier) }])];
+  });
+  const original = copies.find(({ epoch }) => epoch === 0);
+  if (original !== undefined) return original.vmid;
+  const derived = copies.find(({ vmid }) => vmid < POOL_STEP || derivedIndex(vmid) !== null);
+  // Otherwise only former standbys are left, whose vmids end like that of the original.
+  return derived === undefined ? current.vmid % STANDBY_STEP : derived.vmid % POOL_STEP;
 }

@@ -109,17 +109,14 @@ export const accountRoutes: readonly Route[] = [
   { endpoint: 'DELETE /access/users/{userid}/token/{tokenid}', demands: USERS, answer: removeToken },
   { endpoint: 'GET /access/acl', answer: listAcl },
   { endpoint: 'PUT /access/acl', answer: changeAcl },
-  { endpoint: 'GET /pools', answer: listPools },
-  { endpoint: 'POST /pools', answer: addPool },
-  { endpoint: 'DELETE /pools/{poolid}', demands: ['/pool/{poolid}', 'Pool.Allocate'], answer: removePool },
 ];
 
 function permissions({ world, caller, params }: Call): unknown {
-  return world.auth.permissions(caller, params.text('userid'), params.text('path'));
+  return world.auth.permissions(caller, params.text('userid'), params.text('path'), world.attached.pools);
 }
 
 /** Throws if the cluster's file can't be written, which holds all users and permissions. `what`: `create role`. */
-function demandWritable({ world, node }: Call, what: string): void {
+export function demandWritable({ world, node }: Call, what: string): void {
   if (!world.nodes.quorate(node))
     throw new ApiError(500, `${what} failed: cfs-lock 'file-user_cfg' error: no quorum!`);
 }
@@ -270,33 +267,5 @@ function changeAcl(call: Call): unknown {
       accounts.change({ path, ...who, roleid, propagate }, params.flag('delete'));
     }
   }
-  return null;
-}
-
-function listPools({ world, caller }: Call): unknown {
-  return world.attached
-    .allPools()
-    .filter((poolid) => caller.may(`/pool/${poolid}`, 'Pool.Audit'))
-    .map((poolid) => ({ poolid }));
-}
-
-function addPool(call: Call): unknown {
-  const { world, caller, params } = call;
-  const id = params.must('poolid');
-  caller.demand(`/pool/${id}`, 'Pool.Allocate');
-  demandWritable(call, 'create pool');
-  if (world.attached.hasPool(id)) throw new ApiError(500, `create pool failed: pool '${id}' already exists`);
-  world.attached.named.add(id);
-  return null;
-}
-
-function removePool(call: Call): unknown {
-  const { attached } = call.world;
-  const id = call.params.must('poolid');
-  demandWritable(call, 'delete pool');
-  if (!attached.hasPool(id)) throw new ApiError(500, `delete pool failed: pool '${id}' does not exist`);
-  if ([...attached.pools.values()].includes(id))
-    throw new ApiError(500, `delete pool failed: pool '${id}' is not empty`);
-  attached.named.delete(id);
   return null;
 }

@@ -64,12 +64,18 @@ export class Caller {
   permissions(
     known: readonly string[],
     only: string | undefined,
-    granted: readonly string[] = [],
+    granted: readonly string[],
+    pools: ReadonlyMap<number, string>,
   ): Record<string, Record<string, number>> {
+    // The members of pools are listed, too, with the privileges on their pool.
+    const members = new Map([...pools].map(([vmid, pool]) => [`/vms/${vmid}`, `/pool/${pool}`]));
     const paths =
-      only === undefined ? [...STANDARD_PATHS, ...Object.keys(this.#spec.privileges), ...granted] : [only];
+      only === undefined
+        ? [...STANDARD_PATHS, ...Object.keys(this.#spec.privileges), ...granted, ...members.keys()]
+        : [only];
     const listed = [...new Set(paths)].flatMap((path) => {
-      const names = this.privilegesAt(path);
+      const pool = members.get(path);
+      const names = [...this.privilegesAt(path), ...(pool === undefined ? [] : this.privilegesAt(pool))];
       const below = this.privilegesAt(path, true);
       const all = names.includes('*') ? known : names;
       const held = all.map((name) => [name, names.includes('*') || below.includes(name) ? 1 : 0] as const);
@@ -125,10 +131,15 @@ export class Auth {
   }
 
   /** GET /access/permissions, also for another user or token: `proxwarden@pve`, or one of its tokens. */
-  permissions(caller: Caller, id: string | undefined, path: string | undefined): unknown {
+  permissions(
+    caller: Caller,
+    id: string | undefined,
+    path: string | undefined,
+    pools: ReadonlyMap<number, string>,
+  ): unknown {
     const about =
       id === undefined ? caller : this.#caller(this.accounts.tokens.get(id) ?? { id, privileges: {} });
-    return about.permissions(this.#known, path, this.accounts.pathsOf(about.id));
+    return about.permissions(this.#known, path, this.accounts.pathsOf(about.id), pools);
   }
 
   /**

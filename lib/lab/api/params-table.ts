@@ -158,6 +158,8 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
     tokens:pve-tokenid-list users:pve-userid-list`,
   'GET /pools': 'poolid:pve-poolid type^poolid:enum(qemu|lxc|storage)',
   'POST /pools': 'comment:str poolid!:pve-poolid',
+  'PUT /pools': `
+    allow-move:bool comment:str delete:bool poolid!:pve-poolid storage:pve-storage-id-list vms:pve-vmid-list`,
   'DELETE /pools/{poolid}': 'poolid!:pve-poolid',
   'GET /cluster/backup': '',
   'POST /cluster/backup': `${JOB} id:pve-configid`,

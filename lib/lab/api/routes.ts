@@ -15,6 +15,7 @@ import { lxcRoutes } from './lxc.ts';
 import { migrateRoutes } from './migrate.ts';
 import { networkRoutes } from './network.ts';
 import { nodeRoutes } from './node.ts';
+import { poolRoutes } from './pools.ts';
 import { qemuRoutes } from './qemu.ts';
 import { storageRoutes } from './storage.ts';
 import { volumeRoutes } from './volumes.ts';
@@ -39,6 +40,7 @@ const ROUTES: readonly (Route & { method: string; segments: readonly string[] })
   ...inspectRoutes,
   ...backupJobRoutes,
   ...accountRoutes,
+  ...poolRoutes,
 ].map((route) => {
   const [method = '', path = ''] = route.endpoint.split(' ');
   return { ...route, method, segments: path.split('/').filter((part) => part !== '') };

@@ -1,0 +1,15 @@
+- cron 2
+- kill pve1
+- cron 4
+- expect running app on pve3
+- expect vmid 999100201 on pve3
+- revive pve1
+- wait 40s
+- cron 2
+- run failback app
+- expect exit 0
+- run standby refresh
+- back up 999200201 on nas
+- run backup list app
+- expect said /999100201/
+- expect not said /999200201/
