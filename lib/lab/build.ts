@@ -175,6 +175,7 @@ function addBackup(world: World, backup: BackupSpec): void {
     unfinished: backup.unfinished ?? false,
     truncated: backup.truncated ?? false,
     chunk: null,
+    firewall: guest?.firewall,
     config: archivedConfig(
       kind,
       backup.foreign === undefined ? text : foreignConfig(kind, text, backup.foreign),

@@ -20,6 +20,7 @@ import * as pbs from './replay-pbs.ts';
 import * as storage from './replay-storage.ts';
 import * as vms from './replay-vm.ts';
 import * as vmFaults from './replay-vm-faults.ts';
+import * as vmIncidents from './replay-vm-incidents.ts';
 import { oneVote9, qdevice9, twoNodes9 } from './replay-votes.ts';
 import { lifecycle, privileges, restoreOptions, standalone } from './replay-life.ts';
 
@@ -80,4 +81,5 @@ export const PARTS: Readonly<Record<string, Part>> = {
   ...storage,
   ...vms,
   ...vmFaults,
+  ...vmIncidents,
 };

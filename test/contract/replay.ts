@@ -46,6 +46,8 @@ const SPEED = 10;
 const TICKET_MS = 3_600_000 / SPEED;
 export const TICKET = 'ticket root@pam';
 const LoggedIn = z.object({ data: z.object({ ticket: z.string(), CSRFPreventionToken: z.string() }) });
+/** The guest agent's answer to `exec`. */
+const Started = z.object({ data: z.strictObject({ pid: z.number() }) });
 /** Headers of entries that test bad headers, which were not recorded. */
 const SPOILT: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'bad cookie': { cookie: 'PVEAuthCookie=PVE:root@pam:6B034E70::bad' },
@@ -91,6 +93,15 @@ export class Replay {
     const answer = await this.#ask(arrival, { method, path: `/api2/json${path}`, headers, body: '' });
     assert.equal(answer.status, 200, `${method} ${path}: ${answer.statusText}`);
     await this.pass(10);
+  }
+
+  /** Starts a task whose request was not recorded. Later entries refer to it by `recordedUpid`. */
+  async begins(recordedUpid: string | undefined, path: string, authorization: string): Promise<void> {
+    const request = { method: 'POST', path: `/api2/json${path}`, headers: { authorization }, body: '' };
+    const answer = await this.#ask('pve1', request);
+    const upid = upidIn(bodyOf(answer));
+    assert.ok(upid !== null, `POST ${path}: ${answer.statusText}`);
+    if (recordedUpid !== undefined) this.#names.set(recordedUpid, upid);
   }
 
   async run(): Promise<readonly Outcome[]> {
@@ -206,6 +217,11 @@ export class Replay {
       ].map((match) => match[1] ?? match[2] ?? '');
     const digests = [digestIn(entry.body), digestIn(bodyOf(answer))] as const;
     if (digests[0] !== null && digests[1] !== null) this.#names.set(digests[0], digests[1]);
+    const [recordedPid, labPid] = [entry.body, bodyOf(answer)].map(
+      (body) => Started.safeParse(body).data?.data.pid,
+    );
+    if (recordedPid !== undefined && labPid !== undefined)
+      this.#names.set(`exec-status?pid=${recordedPid}`, `exec-status?pid=${labPid}`);
     const theirs = archives(entry.body);
     for (const [index, name] of archives(bodyOf(answer)).entries()) {
       const original = theirs[index];

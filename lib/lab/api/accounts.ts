@@ -245,7 +245,8 @@ function removeToken(call: Call): unknown {
 }
 
 function listAcl({ world, caller }: Call): unknown {
-  return world.auth.accounts.acl.filter(({ path }) => caller.may(path, 'Permissions.Modify'));
+  const all = [...world.auth.accounts.acl, ...world.attached.acl];
+  return all.filter(({ path }) => caller.may(path, 'Permissions.Modify'));
 }
 
 /** Changes permissions, also for a storage that doesn't exist. */

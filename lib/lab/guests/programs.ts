@@ -22,6 +22,8 @@ export function runProgram(command: readonly string[], inside: Inside): Ended | 
     case 'true':
     case 'cat':
       return ended(0);
+    case 'id':
+      return ended(0, 'uid=0(root) gid=0\n');
     case 'false':
       return ended(1);
     case 'sh':

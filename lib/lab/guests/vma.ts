@@ -58,6 +58,8 @@ export function readFile(world: World, worker: Worker, request: RestoreVmRequest
       await sleep(archive.truncated === 'header' ? HEADER_MS : 300);
       if (archive.truncated === 'header') throw failed('got timeout reading VMA header - corrupted?');
       worker.log(`CFG: size: ${archive.config.length} name: qemu-server.conf`);
+      if (archive.firewall !== undefined)
+        worker.log(`CFG: size: ${archive.firewall.length} name: qemu-server.fw`);
       for (const [index, [key, mib]] of drives.entries())
         worker.log(`DEV: dev_id=${index + 1} size: ${Math.floor(mib * 1_048_576)} devname: drive-${key}`);
       worker.log(`CTIME: ${new Date(archive.at).toUTCString()}`);
