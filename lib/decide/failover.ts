@@ -24,6 +24,7 @@ import { busyGate } from './backups/one-at-a-time.ts';
 import { standbyName, usableStandbys, type Standbys } from './standby/choose.ts';
 import { madeByOurs } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
+import { unreadableOn } from './backups/unreadable.ts';
 import type { StandbySeen } from '../model/standby.ts';
 import {
   notLookedAt,
@@ -161,6 +162,7 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
       home === null
         ? undefined
         : wayHome(home, { ...input, sourceAlive: source.alive, asked: input.request !== undefined }),
+    unreadable: unreadableOn(input, current, backup.choice?.chosen ?? null),
     only: input.request?.to ?? input.target,
   };
   const there: PlacementInput =

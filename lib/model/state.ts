@@ -264,6 +264,10 @@ export const State = z.object({
   maintenance: z.record(z.string(), Brake).default({}),
   /** By archive (a volid without its storage): backups in which two restores have broken off, and why. */
   damagedBackups: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
+  /** By archive: the nodes (`cluster/node`) that failed twice to read it while no other node or backup could be tried. */
+  unreadableBackups: z
+    .record(z.string(), z.object({ at: z.number(), nodes: z.array(z.string()) }))
+    .optional(),
   /**
    * The last message about each subject, so that people are only told of changes. `kept NAME` repeats the container's `kept`,
    * since older versions that share the state drop that field, but leave this one alone.

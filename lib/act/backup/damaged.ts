@@ -3,7 +3,7 @@
  * archive, it is marked as damaged, and the next usable backup is taken. If only one node is left, the next backup is taken,
  * too, but nothing is marked.
  */
-import { chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
+import { acceptance, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
 import { withDamage } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
@@ -21,7 +21,6 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 const TIMES = 2;
 /** Older marks are about archives that retention has removed. */
 const MARKS_MAX = 200;
-const HOUR_MS = 3_600_000;
 
 /**
  * After a failed restore, tells whether to try again on the same node, with the same archive or with the next usable one, which
@@ -63,7 +62,10 @@ export async function triesAnotherBackup(
     say(`the restore has broken off inside ${volid} on ${node} (${why}): it is tried once more`);
   else {
     const is = `${node} can't read ${volid} (${why}), and no other node is left to try it`;
-    await replace(context, action, { volid, is }, say);
+    await replace(context, action, { volid, is }, say).catch(async (ended: unknown) => {
+      if (ended instanceof Cancelled) await noteUnreadable(context, volid, `${cluster}/${node}`);
+      throw ended;
+    });
   }
   record.task = null;
   return true;
@@ -74,13 +76,30 @@ function hasAnotherNode({ op, container }: OperationContext, { alternatives }: F
   return op.attempt + 1 < Math.min(1 + alternatives.length, container.failover.maxAttempts);
 }
 
+/** Later failovers leave this node out for the archive, instead of repeating the same restore forever. */
+async function noteUnreadable(
+  { state, runtime }: OperationContext,
+  volid: string,
+  node: string,
+): Promise<void> {
+  const archive = archiveOf(volid);
+  await state.update((s) => {
+    const nodes = [...new Set([...(s.unreadableBackups?.[archive]?.nodes ?? []), node])];
+    s.unreadableBackups = newest({ ...s.unreadableBackups, [archive]: { at: runtime.clock.now(), nodes } });
+  });
+}
+
+function newest<Mark extends { readonly at: number }>(marks: Record<string, Mark>): Record<string, Mark> {
+  const all = Object.entries(marks).toSorted(([, a], [, b]) => b.at - a.at);
+  return Object.fromEntries(all.slice(0, MARKS_MAX));
+}
+
 /** Marks a backup as damaged, in the state and, if possible, in the backup's own notes. */
 export async function markDamaged(context: OperationContext, volid: string, why: string): Promise<void> {
   const { state, runtime, teller, op, signal } = context;
   const now = runtime.clock.now();
   await state.update((s) => {
-    const all = Object.entries({ ...s.damagedBackups, [archiveOf(volid)]: { at: now, why } });
-    s.damagedBackups = Object.fromEntries(all.toSorted(([, a], [, b]) => b.at - a.at).slice(0, MARKS_MAX));
+    s.damagedBackups = newest({ ...s.damagedBackups, [archiveOf(volid)]: { at: now, why } });
   });
   const target = op.data.target ?? op.action?.target;
   if (target === undefined) return;
@@ -135,9 +154,7 @@ async function replace(
   if (chosen === null) {
     const none = `${is}, and there is no other usable one within backup.maxAge`;
     throw new Cancelled(
-      tooOld === null
-        ? none
-        : `${none}. This uses an older one: \`proxwarden failover ${op.container} --backup ${tooOld.volid} --accept-data-loss ${Math.ceil((now - tooOld.at) / HOUR_MS)}h\``,
+      tooOld === null ? none : `${none}. This uses an older one: ${acceptance(container, tooOld, rules)}`,
     );
   }
   try {

@@ -213,3 +213,14 @@ export function ageText(
   const long = rules.now - (rules.wroteUntil ?? rules.now) >= TOLD_MS;
   return long ? `${age} old (${then} when its node fell silent)` : `${age} old`;
 }
+
+/** The command with which an operator accepts this backup, whatever would be lost. */
+export function acceptance(
+  { name }: Container,
+  backup: BackupView,
+  rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
+): string {
+  // Adds a minute, since `doctor` names the command before the node has died.
+  const hours = Math.ceil((lossOf(backup, rules) + 60_000) / 3_600_000);
+  return `\`proxwarden failover ${name} --backup ${backup.volid} --accept-data-loss ${hours}h\``;
+}

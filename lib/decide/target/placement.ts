@@ -43,6 +43,8 @@ export interface PlacementInput {
   readonly isMade?: boolean;
   /** The container's home: used when no node of its list can take the copy, or as one of them. Undefined: home doesn't matter here. */
   readonly home?: WayHome | undefined;
+  /** Nodes that have failed to read the backup, by `cluster/node`. */
+  readonly unreadable?: ReadonlyMap<string, Bar>;
   /** Allows only this node: a person's choice, or an earlier one. */
   readonly only?: Target | undefined;
 }
@@ -87,7 +89,7 @@ export function place(input: PlacementInput): Placement {
       (isHome(target, input) ? input.home?.bar : null) ??
       kept(target, input) ??
       issues.find((issue) => issue.severity === 'blocks') ??
-      (input.isMade === true ? null : taken(target, input));
+      (input.isMade === true ? null : (input.unreadable?.get(what) ?? taken(target, input)));
     if (barred === null) found.push({ target, issues, free: memoryFree(target, input) });
     else {
       const { what: why, fix, waits } = barred;

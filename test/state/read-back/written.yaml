@@ -56,7 +56,7 @@
 'notes: the failover * of * was undone; this is the current copy.': started-by-hand-mid-restore
 'prune: lift protection': protection-lifted
 'prune: remove *': backup-prune
-'reconcile: bring its line up to date': lib/act/run/reconcile.ts
+'reconcile: bring its line up to date': lib/act/original/migrated.ts
 'reconcile: delete': cut-restore-cleared
 'reconcile: lxc-stop * on *': orphan-stopped
 'reconcile: move config back': lib/act/original/leftovers.ts

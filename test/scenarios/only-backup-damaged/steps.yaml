@@ -1,0 +1,16 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- revive pve1
+- wait 40s
+- cron 10
+- a chunk of BACKUP(1000101,1) is corrupt
+- kill pve2
+- cron 30
+- expect 2 calls of /POST .nodes.pve3.lxc /
+- expect 1 calls of /POST .nodes.pve1.lxc /
+- 'expect notes of BACKUP(1000101,1) with /^ProxWarden: damaged/'
+- expect said /failover web --backup pbs:\S*101\S* --accept-data-loss 25h/
+- run failover web --backup BACKUP(101,1) --accept-data-loss 25h
+- expect running web on pve3
