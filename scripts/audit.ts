@@ -9,7 +9,7 @@ import { EXIT, FailedError } from '../lib/errors.ts';
 import { loadInventory } from '../lib/inventory/load.ts';
 import { readVersion } from '../lib/inventory/version.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../lib/tell/audit/changes.ts';
-import { auditOf, staysDown, stepsToLess } from '../lib/tell/audit/model.ts';
+import { auditOf, bootRisks, staysDown, stepsToLess } from '../lib/tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../lib/tell/audit/text.ts';
 import { toJson } from '../lib/tell/json.ts';
 
@@ -62,12 +62,13 @@ export const audit = defineCommand({
       return changes.some(({ kind }) => kind === 'worse') ? EXIT.unhealthy : EXIT.ok;
     }
     const steps = stepsToLess(diagnosis.findings);
+    const risks = bootRisks(diagnosis.findings);
     io.out(
       args.json
-        ? toJson({ at: facts.at, nodes, toLoseLess: steps })
+        ? toJson({ at: facts.at, nodes, toLoseLess: steps, risks })
         : args.markdown
-          ? auditMarkdown(nodes, steps)
-          : auditText(nodes, io.tty ? io.columns : Infinity, steps),
+          ? auditMarkdown(nodes, steps, risks)
+          : auditText(nodes, io.tty ? io.columns : Infinity, steps, risks),
     );
     return staysDown(nodes).length === 0 ? EXIT.ok : EXIT.unhealthy;
   },

@@ -5,7 +5,8 @@ import { counted } from '../lib/text.ts';
 import { defineCommand, type Io } from '../lib/cli/command.ts';
 import { toJson } from '../lib/tell/json.ts';
 import { init as runInit } from '../lib/cli/init/init.ts';
-import { commandsToBegin, commandsToComplete, completeCluster } from '../lib/cli/init/complete.ts';
+import { installHold } from '../lib/cli/init/boot-hold.ts';
+import { clusterOf, commandsToBegin, commandsToComplete, completeCluster } from '../lib/cli/init/complete.ts';
 import { letAct } from '../lib/cli/init/auto.ts';
 import { existingInventory } from '../lib/cli/init/target.ts';
 import { initJson, initSummary } from '../lib/cli/init/summary.ts';
@@ -103,11 +104,16 @@ export const init = defineCommand({
         default: false,
         describe: 'give the token of a cluster in the inventory what it lacks, and do nothing else',
       })
+      .option('boot-hold', {
+        type: 'boolean',
+        default: false,
+        describe: 'install the boot hold through the root shell, or print its command, and do nothing else',
+      })
       .option('print', {
         type: 'boolean',
         default: false,
         describe:
-          'print the commands for a node that make the user and the token (or --rights), and do nothing',
+          'print the commands for a node that make the user and the token (or --rights, --boot-hold), and do nothing',
       })
       .option('dry-run', {
         type: 'boolean',
@@ -131,6 +137,10 @@ export const init = defineCommand({
       asker,
       tell: (text: string) => say(io, text),
     };
+    if (args.bootHold) {
+      if (args.rights) throw new InputError('--boot-hold and --rights are separate steps: run one at a time');
+      return installHold(clusterOf(existingInventory(context), args.cluster), context, args.print);
+    }
     if (args.print) {
       const { commands, about } = args.rights ? await commandsToComplete(context) : commandsToBegin(context);
       for (const text of about) say(io, text);

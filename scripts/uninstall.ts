@@ -19,7 +19,8 @@ export const uninstall = defineCommand({
     kindFlags(commonFlags(y))
       .option('cluster', {
         type: 'string',
-        describe: 'instead, take away what `init` has made in this cluster: user, token, roles, pool',
+        describe:
+          'instead, take away what `init` has made in this cluster: user, token, roles, pool, boot hold',
       })
       .option('password-file', {
         type: 'string',

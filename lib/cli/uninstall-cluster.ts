@@ -6,10 +6,14 @@ import { forgetMade, readMade, type Made } from '../install/rights/made.ts';
 import { obstacles, removeMade } from '../install/rights/remove.ts';
 import { DEFAULT_DIR, NAMES } from '../install/places.ts';
 import { own } from '../lists.ts';
-import type { Inventory } from '../model/inventory.ts';
+import { removeHoldCommand } from '../model/boot-hold.ts';
+import type { Cluster, Inventory } from '../model/inventory.ts';
+import type { PveReads } from '../pve/api.ts';
 import { openOperations } from '../state/operations.ts';
 import { openState } from '../state/store.ts';
 import { listed } from '../text.ts';
+import { changeHold, leftLines } from './boot-hold.ts';
+import { connectTo } from './connect.ts';
 import type { InitContext } from './init/types.ts';
 import { asRoot } from './init/complete.ts';
 
@@ -28,13 +32,19 @@ export async function leaveCluster(leaving: Leaving): Promise<readonly string[]>
   const [only = '', another] = Object.keys(made);
   const name = leaving.cluster === '' && another === undefined ? only : leaving.cluster;
   const [mine, cluster] = [own(made, name), own(inventory.clusters, name)];
+  // With a token that the owner made, the boot hold is all that `init` can have installed.
+  if (mine === undefined && cluster?.shell != null) {
+    await mustAgree(leaving, `This will be removed from ${name}: the boot hold.`);
+    const { api } = await connectTo(cluster, invocation);
+    return removeHold(leaving, cluster, api).finally(() => api.close());
+  }
   if (mine === undefined || cluster === undefined)
     throw new InputError(
       `it is not noted in ${stateDir} that init has made anything in ${name === '' ? 'a cluster' : name}`,
       {
         hint:
           another === undefined
-            ? '--state names another folder'
+            ? `--state names another folder. To remove a boot hold, run \`${removeHoldCommand()}\` on each node`
             : `--cluster ${Object.keys(made).join(', or --cluster ')}`,
       },
     );
@@ -52,12 +62,12 @@ export async function leaveCluster(leaving: Leaving): Promise<readonly string[]>
       throw new BlockedError(`${name} still needs the token; nothing was removed: ${inTheWay.join('; ')}`, {
         hint: '`proxwarden status` and `proxwarden standby` show what is there',
       });
-    tell(
-      `This will be removed from ${name}: ${describe(mine)}. A ProxWarden on another machine that has this token ends with it.`,
+    await mustAgree(
+      leaving,
+      `This will be removed from ${name}: ${describe(mine)}${cluster.shell === null ? '' : '; also the boot hold'}. A ProxWarden on another machine that has this token ends with it.`,
     );
-    if (!flags.yes && !(await asker?.confirm('Remove it?')))
-      throw new InputError('nothing was removed', asker === null ? { hint: '--yes agrees to it' } : {});
-    const removed = await removeMade(root, mine, signal);
+    const holds = await removeHold(leaving, cluster, root);
+    const removed = [...(await removeMade(root, mine, signal)), ...holds];
     forgetMade(stateDir, runtime.clock, name);
     // The owner's data depend on the job.
     for (const { id } of (await root.inspect.backupJobs({ signal })).filter(isOwnJob))
@@ -66,6 +76,22 @@ export async function leaveCluster(leaving: Leaving): Promise<readonly string[]>
       );
     return removed;
   });
+}
+
+async function mustAgree({ asker, flags, tell }: Leaving, what: string): Promise<void> {
+  tell(what);
+  if (!flags.yes && !(await asker?.confirm('Remove it?')))
+    throw new InputError('nothing was removed', asker === null ? { hint: '--yes agrees to it' } : {});
+}
+
+/** Returns what was removed, and prints the command for nodes that no root shell reaches. */
+async function removeHold({ invocation, tell }: Leaving, cluster: Cluster, api: PveReads): Promise<string[]> {
+  const change = await changeHold('remove-hold', cluster, api, invocation);
+  if (change.left.length > 0) {
+    for (const line of leftLines(change, 'To remove the boot hold, if it is installed')) tell(line);
+    invocation.io.err(change.command);
+  }
+  return change.done.length === 0 ? [] : [`boot hold on ${listed(change.done)}`];
 }
 
 function keptHere({ invocation, stateDir }: Leaving) {

@@ -110,6 +110,12 @@ export class Lab implements LabControl {
     this.#world.nodes.get(node).bootHold = installed;
   }
 
+  /** Puts pmxcfs into local mode, also for later boots. Only for a node whose peers are off. */
+  setSeparated(node: string, separated: boolean): void {
+    this.#world.nodes.get(node).separated = separated;
+    if (separated) this.expectOne(node);
+  }
+
   /** The guests whose configs the cluster doesn't show: only an absent node has them, or they were lost with a database. */
   missingConfigs(): { readonly node: string; readonly vmid: number }[] {
     const { databases } = this.#world;

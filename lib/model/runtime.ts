@@ -176,9 +176,12 @@ export type ShellOrder =
   | { readonly kind: 'forget-vm'; readonly vmid: number }
   /** Powers the node off, in order, right after it has answered. */
   | { readonly kind: 'power-off' }
+  /** Installs or removes the boot hold (boot-hold.ts). */
+  | { readonly kind: 'install-hold' }
+  | { readonly kind: 'remove-hold' }
   /**
    * Changes nothing: finds out whether a root shell can be had at all. Prints `two_node: 1` where corosync is
-   * configured so, and `DEAF`.
+   * configured so, `DEAF`, and `HOLD_INSTALLED`.
    */
   | { readonly kind: 'greet' };
 

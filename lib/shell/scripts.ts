@@ -2,6 +2,7 @@
  * The scripts that a root shell runs on a node. Their texts are fixed: everything else is an argument. The last line of the
  * output says how it went: `not begun` (certainly nothing was done), `begun`, or `ended` with an exit code.
  */
+import { HOLD_FILE, HOLD_INSTALLED, installHoldCommand, removeHoldCommand } from '../model/boot-hold.ts';
 import { DEAF, SAME_BOOT_MS } from '../model/left-alone.ts';
 import { ONBOOT_MARK } from '../model/onboot-note.ts';
 import type { ShellOrder } from '../model/runtime.ts';
@@ -232,11 +233,15 @@ setsid sh -c 'sleep 2; systemctl poweroff' </dev/null >/dev/null 2>&1 &
 ended 0
 `;
 
+const ETC = '"${root%/*}"';
+const changeHold = (command: string): string => `{ ${command}; } 2>&1\nended $?\n`;
+
 const GREET = `
 [ -d "$root/nodes" ] || refuse "there is no $root/nodes on $node"
 command -v pct >/dev/null || refuse "there is no pct on $node, or it is not in the PATH of this user"
 grep -Eqs '^[[:space:]]*two_node:[[:space:]]*1' "$root/corosync.conf" && echo 'two_node: 1'
 grep -Eqs '^[[:space:]]*device[[:space:]]*[{]' "$root/corosync.conf" && ! systemctl is-active --quiet corosync-qdevice && echo '${DEAF}'
+grep -qs '^ExecStartPre=-' ${ETC}/${HOLD_FILE} && echo '${HOLD_INSTALLED}'
 ended 0
 `;
 
@@ -281,6 +286,10 @@ export function scriptOf(order: ShellOrder, node: string, root: string): string[
       return call(FORGET_VM, String(order.vmid));
     case 'power-off':
       return call(POWER_OFF);
+    case 'install-hold':
+      return call(changeHold(installHoldCommand(ETC)));
+    case 'remove-hold':
+      return call(changeHold(removeHoldCommand(ETC)));
     case 'greet':
       return call(GREET);
   }

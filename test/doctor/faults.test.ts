@@ -1,11 +1,12 @@
 /** Plants nothing, then one fault after the other, and then all of them together: doctor has to find each, and must not invent any. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { BOOT_RISKS } from '../../lib/decide/doctor/boot-hold.ts';
 import { FINDINGS, type FindingId } from '../../lib/decide/doctor/facts.ts';
 import { doctorReport } from '../../lib/tell/doctor.ts';
 import { visit, type Visit } from './clinic.ts';
 import { FAULTS } from './faults.ts';
-import { small } from './plants.ts';
+import { small, withHoldOn } from './plants.ts';
 import { WORLDS } from './worlds.ts';
 
 /** Warnings and failures; notes are no findings in this sense. */
@@ -13,13 +14,17 @@ function found({ diagnosis }: Visit): FindingId[] {
   return [...new Set(diagnosis.findings.filter((f) => f.level !== 'note').map((f) => f.id))].toSorted();
 }
 
-/** Findings, notes included. */
+/** Findings, notes included. The risks at boot, which almost every cluster has, are tested in boot-hold.test.ts. */
 function all({ diagnosis }: Visit): FindingId[] {
-  return [...new Set(diagnosis.findings.map((f) => f.id))].toSorted();
+  return [...new Set(diagnosis.findings.map((f) => f.id))]
+    .filter((id) => !BOOT_RISKS.includes(id))
+    .toSorted();
 }
 
 test('on a clean lab doctor finds nothing, and writes nothing', async () => {
-  const { diagnosis, writes, facts } = await visit();
+  const { diagnosis, writes, facts } = await visit(
+    withHoldOn('pve1', 'pve2', 'pve3', 'pve4', 'pve5', 'pve6', 'pve7'),
+  );
   assert.deepEqual(diagnosis.findings, [], doctorReport(diagnosis, 120, facts.at));
   assert.equal(
     diagnosis.lines.every((line) => line.level === 'ok'),
@@ -55,7 +60,10 @@ describe('other worlds, and what is only worth a note', () => {
   });
 
   test('every finding that there is has a test', () => {
-    const tested = new Set<string>([...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]));
+    const tested = new Set<string>([
+      ...BOOT_RISKS,
+      ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),
+    ]);
     assert.deepEqual(
       Object.keys(FINDINGS).filter((id) => !tested.has(id)),
       [],

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { FindingId } from '../../lib/decide/doctor/facts.ts';
 import type { ContainerSpec, StorageSpec } from '../../lib/lab/spec.ts';
 import type { LabResponse } from '../../lib/lab/types.ts';
+import { HOLD_INSTALLED } from '../../lib/model/boot-hold.ts';
 import { printOf } from '../../lib/decide/nodes/takes-down.ts';
 import type { Trap } from '../scenarios/harness/staged-lab.ts';
 import { healthyInventory, healthyWorld, print, type Patient } from './clinic.ts';
@@ -172,5 +173,17 @@ export function reply(data: unknown, status = 200, statusText = 'OK'): LabRespon
     statusText,
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ data }),
+  };
+}
+
+/** A root shell, which finds the boot hold on these nodes. */
+export function withHoldOn(...names: string[]): (patient: Patient) => void {
+  return (patient) => {
+    withShell(patient);
+    patient.shell = (name) => ({
+      kind: 'ended',
+      exitCode: 0,
+      output: names.includes(name) ? HOLD_INSTALLED : '',
+    });
   };
 }

@@ -43,6 +43,8 @@ const ORDERS: { readonly [Kind in ShellOrder['kind']]: Extract<ShellOrder, { kin
   },
   'forget-vm': { kind: 'forget-vm', vmid: 999_000_201 },
   'power-off': { kind: 'power-off' },
+  'install-hold': { kind: 'install-hold' },
+  'remove-hold': { kind: 'remove-hold' },
   greet: { kind: 'greet' },
 };
 

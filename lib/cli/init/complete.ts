@@ -77,7 +77,7 @@ export async function completeCluster(context: InitContext): Promise<string> {
 }
 
 /** Chooses the cluster. Throws InputError unless the choice is clear. */
-function clusterOf(inventory: Inventory | null, named: string | undefined): Cluster {
+export function clusterOf(inventory: Inventory | null, named: string | undefined): Cluster {
   const clusters = inventory?.clusters ?? {};
   const names = Object.keys(clusters);
   const [only = '', another] = names;

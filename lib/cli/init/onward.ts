@@ -11,6 +11,7 @@ import { listed } from '../../text.ts';
 import { rewriteFile } from '../../write.ts';
 import { agreed } from '../ask.ts';
 import { lookClosely } from '../examine.ts';
+import { offerHold } from './boot-hold.ts';
 import type { InitResult } from './init.ts';
 import type { InitContext } from './types.ts';
 
@@ -47,6 +48,7 @@ export async function goOn(onward: Onward): Promise<string[]> {
       seen = await look(context);
     }
   }
+  await offerHold(context, seen.inventory, seen.diagnosis.findings);
   const isInstalled = await install(onward);
   const auto = await askForAuto(onward);
   return [

@@ -7,6 +7,7 @@ import { exposures } from '../proof/exposure.ts';
 import { kindOnly } from '../../model/guest-kind.ts';
 import { fenceName } from '../../model/fence.ts';
 import { checkBackups } from './backups.ts';
+import { checkBootHold, hasBootRisk } from './boot-hold.ts';
 import { checkClusters } from './cluster.ts';
 import { consequences, type Consequence } from './consequences.ts';
 import { checkContainers } from './containers.ts';
@@ -56,6 +57,7 @@ export function diagnose(inventory: Inventory, facts: Facts, only?: ReadonlySet<
     ...checkEndpoints(look),
     ...checkClusters(look),
     ...checkFences(look),
+    ...checkBootHold(look),
     ...checkPlaces(look),
     ...checkRestores(look),
     ...checkShells(look),
@@ -212,6 +214,12 @@ function containerSummary(
     ...(drilled === undefined || drilled.last.failure !== null ? [] : [drilledText(drilled, facts.at)]),
     ...(at === null || cluster.view === null
       ? []
-      : [exposureText(exposures(container, at, cluster.view, detail?.onboot), at.node)]),
+      : [
+          exposureText(
+            exposures(container, at, cluster.view, detail?.onboot),
+            at.node,
+            hasBootRisk(cluster, one),
+          ),
+        ]),
   ].join(', ');
 }

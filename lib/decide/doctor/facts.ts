@@ -76,6 +76,7 @@ export interface ClusterFacts {
         readonly hint: string | null;
         /** Corosync has `two_node: 1`. */ readonly twoNode?: boolean;
         /** Its corosync-qdevice has ended. */ readonly isDeaf?: boolean;
+        /** Absent: not verified. */ readonly hasHold?: boolean;
       }[]
     | null;
   /** By node: settings with which its plugs switch it on by themselves after a power cut. Only read in clusters of one or two nodes. */
@@ -199,6 +200,9 @@ export const FINDINGS = {
   'qdevice-lost': ['fail', 'the QDevice is configured and does not vote'],
   'qdevice-unheard': ['fail', 'a node does not hear the QDevice, since its corosync-qdevice has ended'],
   'two-node': ['warn', 'both of two nodes go on alone, and changes are lost when only their link is cut'],
+  'boot-hold-missing': ['note', 'a node lacks the boot hold, and can start originals after a power cut'],
+  'boot-hold-unverified': ['note', 'whether a node has the boot hold is not verified'],
+  'boot-qdevice': ['note', 'with a QDevice, a node that missed a failover gets quorum alone'],
   'ha-resets-node': ['warn', 'Proxmox VE’s own HA resets the node that is left when another one dies'],
   'watchdog-armed': [
     'warn',

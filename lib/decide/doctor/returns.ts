@@ -94,11 +94,12 @@ function lost({ container: { name }, at, detail }: ContainerLook, state: State, 
 }
 
 /** The text for a container's line. */
-export function exposureText(found: readonly Exposure[], node: string): string {
+export function exposureText(found: readonly Exposure[], node: string, hasBootRisk: boolean): string {
   const texts = found.map(({ when, ms }) =>
     when === 'returns'
       ? `two copies for at most about ${formatDuration(ms)} when ${node} returns`
       : `two copies while ${node} is cut off, and at most about ${formatDuration(ms)} more`,
   );
-  return texts.length === 0 ? 'never two copies' : texts.join(', ');
+  if (texts.length > 0) return texts.join(', ');
+  return hasBootRisk ? `two copies only if ${node} boots with outdated configs` : 'never two copies';
 }

@@ -28,6 +28,8 @@ export interface NodeState {
   removed: boolean;
   /** The node has the boot hold: `startall` begins only after 15 s of unbroken quorum. */
   bootHold: boolean;
+  /** pmxcfs runs in local mode, in which it is writable without other nodes. */
+  separated: boolean;
 }
 
 /** All nodes in the state that they have after a quiet day. */
@@ -50,6 +52,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     reporting: true,
     removed: false,
     bootHold: false,
+    separated: false,
   }));
 }
 

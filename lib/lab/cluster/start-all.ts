@@ -13,12 +13,13 @@ const TIMES = { poll: 1_000, hold: 15_000 } as const;
 export function startGuests(world: World, node: string): void {
   const { core, nodes } = world;
   const state = nodes.get(node);
+  if (state.separated) nodes.expectOne(node);
   if (!state.bootHold || nodes.standalone) return startAll(world, node);
   const { bootedAt } = state;
   const hold = (quorateMs: number): void => {
     if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;
     const quorate = nodes.quorate(node);
-    if (quorate && quorateMs >= TIMES.hold) startAll(world, node);
+    if (state.separated || (quorate && quorateMs >= TIMES.hold)) startAll(world, node);
     else core.after(TIMES.poll, () => hold(quorate ? quorateMs + TIMES.poll : 0));
   };
   hold(0);

@@ -102,6 +102,8 @@ function orderOf(kind: string, args: readonly string[]): ShellOrder | null {
     case 'disarm':
     case 'list-onboot':
     case 'power-off':
+    case 'install-hold':
+    case 'remove-hold':
     case 'greet':
       return { kind };
     default:

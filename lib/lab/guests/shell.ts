@@ -29,7 +29,17 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
   const nameOfGuest = (vmid: number): string => `${KINDS[guests.kindOf(vmid)].word} ${vmid}`;
   switch (order.kind) {
     case 'greet':
-      return ended(0, nodes.device !== null && !nodes.hearsDevice(node) ? 'corosync-qdevice: ended' : '');
+      return ended(
+        0,
+        [
+          ...(nodes.device !== null && !nodes.hearsDevice(node) ? ['corosync-qdevice: ended'] : []),
+          ...(nodes.get(node).bootHold ? ['boot hold: installed'] : []),
+        ].join('\n'),
+      );
+    case 'install-hold':
+    case 'remove-hold':
+      nodes.get(node).bootHold = order.kind === 'install-hold';
+      return ended(0);
     case 'list-onboot': {
       const configs = cfs.list(node).map((vmid) => {
         const text = world.databases.fileOn(node, configPath(guests.kindOf(vmid), node, vmid));

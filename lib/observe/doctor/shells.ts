@@ -1,5 +1,6 @@
 /** Tries whether ProxWarden can get a root shell on the nodes. It only greets the shell. */
 import type { ClusterFacts } from '../../decide/doctor/facts.ts';
+import { HOLD_INSTALLED } from '../../model/boot-hold.ts';
 import type { Cluster } from '../../model/inventory.ts';
 import { DEAF } from '../../model/left-alone.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -34,6 +35,7 @@ export async function greetShells({
             hint: null,
             twoNode: result.exitCode === 0 && result.output.includes('two_node: 1'),
             isDeaf: result.exitCode === 0 && result.output.includes(DEAF),
+            ...(result.exitCode === 0 ? { hasHold: result.output.includes(HOLD_INSTALLED) } : {}),
           };
         case 'not-sent':
         case 'unknown':

@@ -1,5 +1,6 @@
 /** Prepares “If this node dies now”: the findings of `doctor` by node, with the worst first. Pure. */
 import type { Back } from '../../decide/doctor/back.ts';
+import { BOOT_RISKS } from '../../decide/doctor/boot-hold.ts';
 import type { Consequence } from '../../decide/doctor/consequences.ts';
 import type { Finding } from '../../decide/doctor/facts.ts';
 import { isLeftAlone } from '../../decide/health/stopped-by-hand.ts';
@@ -136,8 +137,17 @@ function audited(one: Consequence, now: number): AuditedContainer {
   };
 }
 
+export type Advice = Pick<Finding, 'text' | 'fix' | 'commands'>;
+
+/** The ways in which an original can still start beside its copy after a boot. */
+export function bootRisks(findings: readonly Finding[]): Advice[] {
+  return findings.flatMap(({ id, text, fix, commands }) =>
+    BOOT_RISKS.includes(id) ? [{ text, fix, commands }] : [],
+  );
+}
+
 /** The advice to lose less data: for each backup job that could run more often, its command. */
-export function stepsToLess(findings: readonly Finding[]): Pick<Finding, 'text' | 'fix' | 'commands'>[] {
+export function stepsToLess(findings: readonly Finding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
     id === 'backup-more-often' ? [{ text, fix, commands }] : [],
   );

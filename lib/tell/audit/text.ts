@@ -3,7 +3,7 @@ import { table } from '../tables.ts';
 import { fill, hanging } from '../wrap.ts';
 import { capital } from '../../text.ts';
 import { code, list, plain, table as markdownTable } from '../markdown.ts';
-import type { NodeAudit, stepsToLess } from './model.ts';
+import type { Advice, NodeAudit } from './model.ts';
 import {
   columnsOf,
   emptyText,
@@ -21,10 +21,22 @@ import {
 
 const INDENT = '  ';
 
-type Steps = ReturnType<typeof stepsToLess>;
+type Steps = readonly Advice[];
+
+function titled(steps: Steps, risks: Steps): (readonly [string, Steps])[] {
+  return [
+    ['To lose less', steps],
+    ['Risk', risks],
+  ];
+}
 
 /** `columns`: Infinity means that no line is broken. */
-export function auditText(audit: readonly NodeAudit[], columns: number, steps: Steps = []): string {
+export function auditText(
+  audit: readonly NodeAudit[],
+  columns: number,
+  steps: Steps = [],
+  risks: Steps = [],
+): string {
   const blocks = withContainers(audit).map((node) => {
     const rows = rowsOf(node, audit);
     const others = othersText(node);
@@ -44,14 +56,16 @@ export function auditText(audit: readonly NodeAudit[], columns: number, steps: S
     ].join('\n');
   });
   const end = [emptyText(audit) ?? [], offTexts(audit), verdictText(audit), timesText(audit) ?? []].flat();
-  const less = steps.map(({ text, fix, commands }) =>
-    [
-      ...hanging(`To lose less: ${text}`, columns, ''),
-      ...(fix === null ? [] : hanging(`→ ${fix}`, columns, INDENT)),
-      ...commands.map((command) => `${INDENT}$ ${command}`),
-    ].join('\n'),
+  const advice = titled(steps, risks).flatMap(([title, all]) =>
+    all.map(({ text, fix, commands }) =>
+      [
+        ...hanging(`${title}: ${text}`, columns, ''),
+        ...(fix === null ? [] : hanging(`→ ${fix}`, columns, INDENT)),
+        ...commands.map((command) => `${INDENT}$ ${command}`),
+      ].join('\n'),
+    ),
   );
-  return [...blocks, ...less, end.flatMap((line) => fill(line, columns, '')).join('\n')].join('\n\n');
+  return [...blocks, ...advice, end.flatMap((line) => fill(line, columns, '')).join('\n')].join('\n\n');
 }
 
 /** The heading, `pve1 dies`; for a node that is down already, the present fate of its containers. */
@@ -60,7 +74,7 @@ function deathText(node: NodeAudit, audit: readonly NodeAudit[]): string {
 }
 
 /** The audit for a wiki, an issue, or the summary of a CI job. */
-export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = []): string {
+export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], risks: Steps = []): string {
   const [times, empty] = [timesText(audit), emptyText(audit)];
   return [
     `**${plain(verdictText(audit))}**`,
@@ -89,16 +103,18 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = []): s
             ]),
       ];
     }),
-    ...(steps.length === 0
-      ? []
-      : [
-          '### To lose less',
-          list(
-            steps.map(({ text, fix, commands }) =>
-              [plain(text), ...(fix === null ? [] : [`→ ${plain(fix)}`]), ...commands.map(code)].join(' '),
+    ...titled(steps, risks).flatMap(([title, all]) =>
+      all.length === 0
+        ? []
+        : [
+            `### ${title}`,
+            list(
+              all.map(({ text, fix, commands }) =>
+                [plain(text), ...(fix === null ? [] : [`→ ${plain(fix)}`]), ...commands.map(code)].join(' '),
+              ),
             ),
-          ),
-        ]),
+          ],
+    ),
   ].join('\n\n');
 }
 

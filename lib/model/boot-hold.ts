@@ -1,0 +1,42 @@
+/**
+ * The boot hold: a systemd drop-in that delays a node's `onboot` guests. A node that boots before the others gets quorum about
+ * two seconds before it gets their configs, and would start originals that were failed over while it was off (PROXMOX.md,
+ * “Outdated config database”).
+ */
+export const HOLD_SECONDS = 15;
+
+/** What a root shell prints on a node that has the hold. */
+export const HOLD_INSTALLED = 'boot hold: installed';
+
+const DIRECTORY = 'systemd/system/pve-guests.service.d';
+export const HOLD_FILE = `${DIRECTORY}/proxwarden-boot-hold.conf`;
+
+/**
+ * Contains no quotes, since it is quoted once for systemd and once for a shell. Quorum is read as `startall` reads it, from the
+ * mode of /etc/pve/local. While pmxcfs restarts, /etc/pve is empty, which must not be taken for a node without a cluster.
+ */
+const SCRIPT = [
+  'n=0; last=;',
+  'say() { [ x$1 = x$last ] || echo boot hold: $*; last=$1; };',
+  `while [ $n -lt ${HOLD_SECONDS} ]; do`,
+  'd=/etc/pve; [ -L $d/local ] || d=/etc/corosync;',
+  '[ -e $d/corosync.conf ] || { say no corosync.conf; exit; };',
+  'pgrep -ax pmxcfs | grep -q -e -l -e -fl && { say local mode; exit; };',
+  'if ls -ld /etc/pve/local 2>&1 | grep -q ^lrw;',
+  `then say quorate, waiting ${HOLD_SECONDS} s for current configs; n=$((n+1));`,
+  'else say waiting for quorum, configs may be outdated; n=0; fi;',
+  'sleep 1; done; say starting guests',
+].join(' ');
+
+/** With `-`, a failure of the hold never keeps guests stopped. The unit's own ExecStartPre stays, and runs first. */
+const LINES = ['[Service]', `ExecStartPre=-/bin/sh -c "${SCRIPT.replaceAll('$', '$$$$')}"`];
+
+/** The shell command that installs the hold on a node. `etc`: a shell word for /etc. */
+export function installHoldCommand(etc = '/etc'): string {
+  const lines = LINES.map((line) => `'${line}'`).join(' ');
+  return `mkdir -p ${etc}/${DIRECTORY} && printf '%s\\n' ${lines} >${etc}/${HOLD_FILE} && systemctl daemon-reload`;
+}
+
+export function removeHoldCommand(etc = '/etc'): string {
+  return `rm -f ${etc}/${HOLD_FILE} && systemctl daemon-reload`;
+}

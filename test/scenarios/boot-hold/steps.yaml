@@ -1,0 +1,24 @@
+- run init --boot-hold
+- expect exit 0
+- run doctor
+- expect not said /boot hold/
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- kill pve2
+- kill pve3
+- plug pve1 on
+- wait 3m
+- revive pve2
+- revive pve3
+- wait 1m
+- expect running web on pve2
+- expect running db on pve2
+- expect two copies for 0s to 0s
+- kill pve3
+- wait 20s
+- run uninstall --cluster home --yes
+- expect said /run this as root on pve3/
+- run audit
+- expect said /boot hold is not installed on pve1 and pve2/
