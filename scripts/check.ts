@@ -51,7 +51,7 @@ export const check = defineCommand({
       const rows = statusRows(inventory, shown, observation, cut, now).filter(
         (r) => only?.has(r.container) ?? true,
       );
-      const problems = viewProblems(observation);
+      const problems = viewProblems({ inventory, observation, state: folded });
       const endpoints = endpointProblems(observation);
       invocation.io.out(
         args.json

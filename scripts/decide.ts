@@ -71,7 +71,7 @@ export const decideCommand = defineCommand({
       }
       if (acts) show(io, planLine(plan, 'NAME'));
     }
-    const unseen = viewProblems(observation);
+    const unseen = viewProblems({ inventory, observation, state: state.read() });
     warn(io, [...pauseLines(state.read(), now), ...unseen]);
     if (decisions.some((d) => d.kind === 'blocked')) return EXIT.blocked;
     if (acts) return EXIT.unhealthy;

@@ -1,5 +1,6 @@
 import { decideRequest, decideRequests, findDownOn } from '../lib/act/run/request.ts';
 import { defineCommand } from '../lib/cli/command.ts';
+import { decideWithConfirmation, type ConfirmArgs } from '../lib/cli/confirm-off.ts';
 import { commonFlags, dryRunFlag, yesFlag } from '../lib/cli/options.ts';
 import { finish, move, type MoveArgs } from '../lib/cli/move.ts';
 import { moveSeveral } from '../lib/cli/move-several.ts';
@@ -70,13 +71,27 @@ export const failover = defineCommand({
         default: false,
         describe: 'do it although ProxWarden is paused',
       })
+      .option('confirm-off', {
+        type: 'string',
+        requiresArg: true,
+        describe: 'confirm without a question that this node is powered off',
+      })
+      .option('despite-power', {
+        type: 'boolean',
+        default: false,
+        describe: 'accept that confirmation although its plug or BMC reports on',
+      })
+      .conflicts('confirm-off', ['planned', 'plan', 'resume'])
       .conflicts('plan', ['to', 'resume', 'backup'])
       .conflicts('resume', ['to', 'planned', 'backup'])
       .conflicts('node', ['planned', 'plan', ...FOR_ONE])
       .example('$0 failover dns --dry-run', 'show every gate, do nothing; prints the id of a plan')
       .example('$0 failover dns --planned --to pve2', 'move it while its node is alive; nothing is lost')
       .example('$0 failover db web', 'one plan for both; by priority, and as many at a time as `limits` say')
-      .example('$0 failover --node pve1', 'after the death of a node: all that was there')
+      .example(
+        '$0 failover --node pve1',
+        'all guests of a failed node; asks whether it is powered off, if nothing proves that',
+      )
       .example(
         '$0 failover dns --backup nas:backup/vzdump-lxc-101-….tar.zst --accept-data-loss 26h',
         'use a backup that is older than `maxAge` allows',
@@ -91,13 +106,20 @@ export const failover = defineCommand({
     const one = FOR_ONE.find((flag) => args[flag] !== undefined);
     if (second !== undefined && one !== undefined)
       throw new InputError(`--${one} is for one guest, and you have named ${listed(names)}`);
+    if (args.confirmOff !== undefined && args.dryRun)
+      throw new InputError('--confirm-off records a confirmation, so it cannot be combined with --dry-run');
     const session = await openSession(args, invocation, {
       steps: true,
       // A run that uses the last valid inventory has handed this operation over.
       despiteBroken: args.resume !== undefined,
     });
     try {
-      if (name === undefined || second !== undefined) return await several(session, names, args);
+      const confirmOff =
+        args.confirmOff === undefined
+          ? null
+          : nodeNamed(session.inventory, session.state.read(), args.confirmOff);
+      const confirming = { ...args, confirmOff };
+      if (name === undefined || second !== undefined) return await several(session, names, confirming);
       const container = containerNamed(session.inventory, name);
       if (args.resume !== undefined) {
         const op = session.operations.load(args.resume);
@@ -114,7 +136,12 @@ export const failover = defineCommand({
         return await move(session, { container, decision }, args);
       }
       const request = requestOf(args, container);
-      const decision = await decideRequest(session, container, request);
+      const {
+        decisions: [decision],
+      } = await decideWithConfirmation(session, confirming, async () => [
+        await decideRequest(session, container, request),
+      ]);
+      if (decision === undefined) throw new Error('bug: a request has no decision');
       const plan = args.dryRun ? planOf(session, [decision], [request]) : null;
       return await move(session, { container, decision, plan }, args);
     } finally {
@@ -129,7 +156,7 @@ const FOR_ONE = ['resume', 'backup', 'accept-data-loss'] as const;
 async function several(
   session: Session,
   names: readonly string[],
-  args: Wish & MoveArgs & { readonly node?: string | undefined },
+  args: Wish & MoveArgs & ConfirmArgs & { readonly node?: string | undefined },
 ): Promise<ExitCode> {
   const { inventory, state } = session;
   const place = args.node === undefined ? null : nodeNamed(inventory, state.read(), args.node);
@@ -141,10 +168,12 @@ async function several(
     if (args.plan !== undefined)
       return moveSeveral(session, { decisions: await fromPlan(session, args.plan, containers, args) }, args);
     const wishes = containers.map((container) => [container, requestOf(args, container)] as const);
-    const decisions = await decideRequests(session, wishes);
+    const { decisions, isAgreed } = await decideWithConfirmation(session, args, () =>
+      decideRequests(session, wishes),
+    );
     const requests = wishes.map(([, request]) => request);
     const plan = args.dryRun ? planOf(session, decisions, requests) : null;
-    return moveSeveral(session, { decisions, plan }, args);
+    return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });
   }
   await session.teller.end();
   const said = `nothing that could be moved is down on ${place ?? ''}`;

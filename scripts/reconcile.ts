@@ -33,7 +33,7 @@ export const reconcileCommand = defineCommand({
       if (!args.dryRun) await clearDrills(session);
       await session.teller.end();
       const old = args.disks ? await readOldDisks({ ...session, observation, state: state.read() }) : null;
-      const unseen = viewProblems(observation);
+      const unseen = viewProblems({ inventory, observation, state: state.read() });
       if (args.json) {
         const told = found.map(({ container, text, act }) => ({
           container,

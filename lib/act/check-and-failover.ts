@@ -26,6 +26,7 @@ import { removeSpare } from './original/spare.ts';
 import { endCutRehearsals } from './rehearsal/put-back.ts';
 import { findings, reconcile } from './run/reconcile.ts';
 import type { Finding } from './original/finding.ts';
+import { watchPlugs } from './fence/watch-plugs.ts';
 import { fault, sightProblems, type Problem } from '../decide/view-problems.ts';
 
 export interface RunOptions {
@@ -111,6 +112,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     }
     for (const { why: text } of await endCutRehearsals(context))
       context.teller.tell({ kind: 'note', level: 'info', container: null, text });
+    await watchPlugs(context, observation);
     noteDay(context, seen.value.observation, seen.value.decisions, options.answeredAt ?? null);
   }
   const state = context.state.read();

@@ -8,6 +8,7 @@ import type { BackupView } from '../model/storage.ts';
 import type { Case } from './case.ts';
 import { fail, notYet, pass } from './gate.ts';
 import { mayHaveWrittenUntil } from './nodes/silent-since.ts';
+import { withConfirmation } from './nodes/confirmation.ts';
 import { fenceable, fenceBackoff } from './nodes/may-fence.ts';
 import { copyName } from './copies/names.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
@@ -130,11 +131,15 @@ export function proofGate(
   const due = watchdogDue(view, other.node);
   if (due !== null && isEnough(prove(withWatchdogOff(observation, view, other.node)), container.failover))
     return notYet('proof', `${doubt}; ${due.detail}`, 'wait, or power it off by hand');
-  return fail(
+  const gate = fail(
     'proof',
     `${doubt}; ${fenced}${watchdogText(view, other.node)}`,
     waysUp(proof, container.failover).join('; '),
   );
+  const confirmed = withConfirmation(input, other);
+  return confirmed !== null && isEnough(prove(confirmed), container.failover)
+    ? { ...gate, confirms: where }
+    : gate;
 }
 
 /** Advice for a container that no node can take, by the reasons of its nodes. */

@@ -9,6 +9,7 @@ import { FREE_TRIES, pauseAfter } from './nodes/may-fence.ts';
 import { isHalfRestored } from './copies/half-restored.ts';
 import { isAttempt } from './copies/incarnations.ts';
 import { detailOf } from '../model/lookup.ts';
+import { withConfirmation } from './nodes/confirmation.ts';
 import { whyNotAlone } from './nodes/left-alone.ts';
 import { lookFirst } from './nodes/say-off.ts';
 import type { ClusterView } from '../model/observation.ts';
@@ -245,12 +246,17 @@ function silentGate({ cluster, standalone, remembered = 0 }: ClusterView, now: n
 /** The gate for the last of two nodes: it goes on alone once the other one is proven off. */
 function aloneGate(view: ClusterView, { node, other }: LeftAlone, input: Case): Gate {
   const not = whyNotAlone(view, input);
-  return not === null
-    ? pass(
-        'quorum',
-        `${node} has no quorum without ${other}; once ${other} is proven off, the votes that ${node} expects are lowered`,
-      )
-    : fail('quorum', `${node} has no quorum without ${other}, and ${not.why}`, not.flip);
+  if (not === null)
+    return pass(
+      'quorum',
+      `${node} has no quorum without ${other}; once ${other} is proven off, the votes that ${node} expects are lowered`,
+    );
+  const gate = fail('quorum', `${node} has no quorum without ${other}, and ${not.why}`, not.flip);
+  const { cluster } = view;
+  const confirmed = withConfirmation(input, { cluster, node: other })?.clusters[cluster];
+  return confirmed !== undefined && whyNotAlone(confirmed, input) === null
+    ? { ...gate, confirms: `${cluster}/${other}` }
+    : gate;
 }
 
 function nodesGate(input: Case): Gate {

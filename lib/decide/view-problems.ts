@@ -3,13 +3,11 @@ import type { Decision } from '../model/decision.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
 import { allSilent, type Known } from './nodes/all-silent.ts';
+import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
 
-/** Advice when only a minority of the nodes is left. */
-const WAY_BACK =
-  ': bring the silent nodes back (power, switch, cable); when most of them answer, it goes on by itself';
-/** Two nodes have a way on without the dead one. It has conditions, so a page explains it. */
-const WAY_ON =
-  ': bring the other node back (power, switch, cable), and it goes on by itself. If that node is dead: .github/RUNBOOK.md, “One of two nodes is dead”';
+const POWER_ON = 'power on the nodes that do not respond, or check their network';
+/** Two nodes have a way on without the failed one. It has conditions, so a page explains it. */
+const WAY_ON = '. If the other node has failed for good, see .github/RUNBOOK.md, “One of two nodes is dead”';
 
 /** `sight`: a cluster can't be seen, or not as a whole; `fault`: something of ProxWarden's own has failed. */
 export interface Problem {
@@ -30,27 +28,41 @@ export function problemText({ text, next }: Problem): string {
   return next === undefined ? text : `${text} → ${next}`;
 }
 
-/** Why views are incomplete, in sentences; a node that is simply down is no problem of its own. */
-export function viewProblems(observation: Observation, decisions: readonly Decision[] = []): string[] {
-  return incomplete(observation, decisions).flatMap((view) => problemsOf(view, WAY_BACK));
+type Sight = Known & { readonly state: Pick<State, 'clusters' | 'silent'> };
+
+/** Whether an incomplete view has a message of its own. */
+export function hasViewProblems(observation: Observation): boolean {
+  return incomplete(observation, []).some(({ problems }) => problems.length > 0);
 }
 
-/** The same problems, with the remembered nodes of clusters that are silent as a whole. */
-export function sightProblems(
-  known: Known & { readonly state: Pick<State, 'clusters'> },
-  decisions: readonly Decision[],
-): Problem[] {
-  return incomplete(known.observation, decisions).flatMap((view): Problem[] => {
+/** Why views are incomplete, in sentences; a node that is simply down is no problem of its own. */
+export function viewProblems(known: Sight): string[] {
+  return sightProblems(known, []).map(problemText);
+}
+
+export function sightProblems(known: Sight, decisions: readonly Decision[]): Problem[] {
+  return incomplete(known.observation, decisions).flatMap((view) => {
     const silent = allSilent(known, view);
-    const isPair = known.state.clusters[view.cluster]?.nodes.length === 2;
-    return silent === null
-      ? problemsOf(view, isPair ? WAY_ON : WAY_BACK).map((text) => ({
-          kind: 'sight',
-          cluster: view.cluster,
-          text,
-        }))
-      : [{ kind: 'sight', cluster: view.cluster, text: ofCluster(view, silent.text), next: silent.next }];
+    const order = bootOrder(known.state, view);
+    const next = silent === null ? nextStep(known, view, order) : (order?.text ?? silent.next);
+    return (silent === null ? view.problems : [silent.text]).map((text, index, all): Problem => ({
+      kind: 'sight',
+      cluster: view.cluster,
+      text: ofCluster(view, text),
+      ...(index === all.length - 1 && next !== null ? { next } : {}),
+    }));
   });
+}
+
+/** The advice for a cluster without quorum in which some nodes have power; null: power is not the problem. */
+function nextStep({ state }: Sight, view: ClusterView, order: BootOrder | null): string | null {
+  const { via, endpoints, bootedAlone, cluster } = view;
+  if (via !== null || bootedAlone?.mayGoOn === true) return null;
+  if (!endpoints.some(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true)))
+    return null;
+  if (order !== null) return order.text;
+  if (!endpoints.some(({ silent }) => silent === true)) return null;
+  return `${POWER_ON}${state.clusters[cluster]?.nodes.length === 2 ? WAY_ON : ''}`;
 }
 
 function incomplete({ clusters }: Observation, decisions: readonly Decision[]): ClusterView[] {
@@ -61,10 +73,6 @@ function incomplete({ clusters }: Observation, decisions: readonly Decision[]): 
   return Object.values(clusters).filter(
     (view) => view.via === null || (view.leftAlone !== undefined && !mended.has(view.cluster)),
   );
-}
-
-function problemsOf(view: ClusterView, way: string): string[] {
-  return view.problems.map((p) => `${ofCluster(view, p)}${p.endsWith(' has quorum') ? way : ''}`);
 }
 
 /** Problems with single endpoints of clusters that are seen through others. They are worth a line to a person, and no more. */

@@ -60,6 +60,8 @@ export const Gate = z.object({
   level: z.number().int().optional(),
   /** The gate passes by itself after a while. */
   waits: z.literal(true).optional(),
+  /** The gate passes once an operator confirms that this node (`cluster/node`) is powered off. */
+  confirms: z.string().optional(),
 });
 export type Gate = z.infer<typeof Gate>;
 

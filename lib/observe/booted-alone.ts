@@ -59,12 +59,10 @@ export async function bootedAlone(
   if (starts === null)
     return {
       ...blind,
-      problems: [
-        `${up.name} refuses connections, as a node does that has booted without quorum: bring ${other.name} back, or see .github/RUNBOOK.md, “One of two nodes is dead”`,
-      ],
+      problems: [`${up.name} refuses connections, as a node does that has booted without quorum`],
     };
   if (otherOf(known) !== other.name)
-    return { ...blind, problems: [`${alone}, ${oldConfigs(up.name, other.name, starts)}`] };
+    return { ...blind, problems: [`${alone}, ${oldConfigs(up.name, starts)}`] };
   const problems = [`${alone}, ${newestConfigs(up.name, other.name, starts)}`];
   if (boot === undefined) return { ...blind, problems };
   const otherAnswers = (await pingNode(deps.runtime, other.ip, deps.signal)) === true;

@@ -116,7 +116,7 @@ async function throughIt(
       };
     const booted = not.old ? await bootedAlone(blind, deps, state) : blind;
     if (booted.bootedAlone !== undefined) return booted;
-    const more = not.old ? `, ${oldConfigs(node, other.name, await startsOn(deps, { node, host }))}` : '';
+    const more = not.old ? `, ${oldConfigs(node, await startsOn(deps, { node, host }))}` : '';
     return { ...blind, problems: [`${node} has no quorum without ${other.name}, and ${not.why}${more}`] };
   } catch (error) {
     if (!(error instanceof PveError)) throw error;

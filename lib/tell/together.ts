@@ -43,13 +43,15 @@ export function headline({ subject, said }: Pick<Together<Said>, 'subject' | 'sa
 }
 
 /** The reasons, for each container if they differ, and the next step, once if it is the same for all. */
-export function details({ all }: Pick<Together<Said>, 'all'>): string[] {
+export function details({ all, subject }: Pick<Together<Said>, 'all'> & Partial<Together<Said>>): string[] {
+  // A title about a node does not name the guests.
+  const areNamed = subject !== null || all.every(({ container }) => container === null);
   const whys = new Map<string, string[]>();
   for (const { text, container } of all)
     if (text !== '') whys.set(text, [...(whys.get(text) ?? []), container ?? '']);
   return [
     ...[...whys].map(([text, names]) =>
-      whys.size === 1 || names.some((name) => text.startsWith(`${name} `))
+      (whys.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
         ? text
         : `${listed(names)}: ${text}`,
     ),
@@ -74,7 +76,8 @@ function nextsOf(all: readonly Said[]): string[] {
 }
 
 function saidOf({ container, title }: Said): string {
-  return container !== null && title.startsWith(container) ? title.slice(container.length) : title;
+  const rest = container !== null && title.startsWith(container) ? title.slice(container.length) : '';
+  return /^[ :]/.test(rest) ? rest : title;
 }
 
 function ofMany(said: string): string {

@@ -172,7 +172,7 @@ test('one that answers without quorum is there, and the others are not known', (
   );
   assert.match(pve1(w).detail, /^it has no quorum/);
   w.view.problems.push('no endpoint of cluster home has quorum');
-  assert.match(viewProblems(w.observation).join(), /^cluster home: no endpoint has quorum: bring .* back/);
+  assert.match(viewProblems(w).join(), /^cluster home: no endpoint has quorum/);
 });
 
 test('without quorum the last of two nodes has a way on, and that of three has none', () => {
@@ -182,13 +182,25 @@ test('without quorum the last of two nodes has a way on, and that of three has n
       x.state.clusters['home'] = { at: NOW - HOUR, standalone: false, nodes };
       const problems = ['no endpoint of cluster home has quorum'];
       Object.assign(x.view, { via: null, quorate: false, nodes: [], guests: [], problems });
+      const up = {
+        endpoint: 'https://pve1:8006',
+        ok: true,
+        error: null,
+        node: 'pve1',
+        quorate: false,
+        online: [],
+      };
+      x.view.endpoints = [
+        up,
+        { ...up, endpoint: 'https://pve2:8006', ok: false, node: null, failure: 'network', silent: true },
+      ];
     });
     return sightProblems(w, [])
-      .map(({ text }) => text)
+      .map(({ next }) => next)
       .join();
   };
   assert.match(advice(2), /RUNBOOK\.md, “One of two nodes is dead”$/);
-  assert.match(advice(3), /when most of them answer, it goes on by itself$/);
+  assert.match(advice(3), /^power on the nodes that do not respond, or check their network$/);
 });
 
 test('of some containers only their nodes; of all those of a cluster every node', () => {

@@ -13,6 +13,7 @@ import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { Gate, Incarnation } from '../../model/decision.ts';
 import { orphansOf, withoutConfig } from '../../decide/copies/orphans.ts';
 import { BlockedError, LockedError, messageOf } from '../../errors.ts';
+import { groupBy } from '../../lists.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
@@ -191,6 +192,8 @@ function orphans(context: ActContext, observation: Observation, view: ClusterVie
   });
 }
 
+const PARALLEL_STOPS = 16;
+
 /** Acts on a finding, unless another runner is at it already. */
 async function actUnlessHeld(
   context: ActContext,
@@ -214,14 +217,14 @@ export async function reconcile(
   found: readonly Finding[],
   brakeOf: (container: string) => Gate | null = () => null,
 ): Promise<Finding[]> {
-  const left: Finding[] = [];
-  for (const finding of found) {
+  const left = new Set<Finding>();
+  const handle = async (finding: Finding): Promise<void> => {
     const brake = finding.act === null || finding.neverTwo === true ? null : brakeOf(finding.container);
     if (brake !== null) {
       const text = `${finding.text}: not done, ${brake.evidence}`;
       context.teller.tell({ kind: 'note', level: 'info', container: finding.container, text });
-      if (brake.gate === 'pause') left.push(finding);
-      continue;
+      if (brake.gate === 'pause') left.add(finding);
+      return;
     }
     context.teller.tell({
       kind: 'note',
@@ -229,7 +232,16 @@ export async function reconcile(
       container: finding.container,
       text: finding.text,
     });
-    if (finding.act === null || !(await actUnlessHeld(context, finding.act))) left.push(finding);
-  }
-  return left;
+    if (finding.act === null || !(await actUnlessHeld(context, finding.act))) left.add(finding);
+  };
+  // Second copies that run are stopped first, and in parallel. A guest has only one operation at a time.
+  const urgent = found.filter(({ neverTwo, loud }) => neverTwo === true && loud === true);
+  const guests = groupBy(urgent, ({ container }) => container).values();
+  const stopNext = async (): Promise<void> => {
+    for (const own of guests) for (const finding of own) await handle(finding);
+  };
+  for (const lane of await Promise.allSettled(Array.from({ length: PARALLEL_STOPS }, stopNext)))
+    if (lane.status === 'rejected') throw lane.reason;
+  for (const finding of found) if (!urgent.includes(finding)) await handle(finding);
+  return found.filter((finding) => left.has(finding));
 }

@@ -18,7 +18,7 @@ import { copyName } from '../../decide/copies/names.ts';
 import { noteStops } from '../../decide/nodes/shutdown.ts';
 import { noteSights, noteSilentNode } from '../../decide/nodes/silent-since.ts';
 import { isSilentNode } from '../../decide/nodes/silent-cluster.ts';
-import { viewProblems } from '../../decide/view-problems.ts';
+import { hasViewProblems } from '../../decide/view-problems.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { emptyContainerState, type State } from '../../model/state.ts';
@@ -120,7 +120,7 @@ export async function foldObservation(
     if (reminders.includes(name)) tellStillStopped(context, name, record, now);
   }
   // A cluster without quorum has a message of its own.
-  const isExplained = hearsSomebody(observation) && viewProblems(observation).length > 0;
+  const isExplained = hearsSomebody(observation) && hasViewProblems(observation);
   if (
     after.inconclusive !== null &&
     !after.inconclusive.told &&

@@ -1,12 +1,12 @@
 /** Finds the commands with which a person makes a blocked failover go on, by trying them on a supposed observation. Pure. */
-import type { Container, Inventory } from '../../model/inventory.ts';
+import type { Container } from '../../model/inventory.ts';
 import type { Decision, Gate, Request } from '../../model/decision.ts';
 import { decide } from '../decide.ts';
 import type { DecideInput } from '../case.ts';
 import type { Consequence } from './consequences.ts';
 import type { Facts } from './facts.ts';
 import type { Supposed } from './suppose.ts';
-import { fencesOf } from '../../model/node.ts';
+import { withConfirmation } from '../nodes/confirmation.ts';
 
 export type Mended = Pick<
   Consequence,
@@ -36,9 +36,10 @@ export function mend(
     if (request === undefined && (stuck === undefined || AUTOMATIC.includes(stuck.gate)))
       request = { container: container.name, mode: 'by-hand' };
     else if (stuck === undefined) break;
-    else if (wantsWord(stuck) && !confirmed && takesWord(inventory, cluster, node)) {
+    else if (stuck.confirms === `${cluster}/${node}` && !confirmed) {
       confirmed = true;
-      observation = confirmedOff(observation, cluster, node, facts.at);
+      observation =
+        withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;
     } else if (stuck.gate === 'backup' && acceptedLoss(stuck) !== null && request?.backup === undefined)
       request = { container: container.name, mode: 'by-hand', backup: acceptedLoss(stuck) ?? undefined };
     else break;
@@ -74,30 +75,6 @@ export function mend(
 
 /** Gates that only hold for automatic actions. */
 const AUTOMATIC = ['auto', 'error', 'cooldown', 'battery', 'boot', 'limits', 'nodes', 'target'];
-
-/** Whether the gate needs a person's word. The last of two nodes gets quorum only when the other one is proven off. */
-function wantsWord({ gate, flip }: Gate): boolean {
-  return gate === 'proof' || (gate === 'quorum' && flip?.includes('fence confirm') === true);
-}
-
-function takesWord(inventory: Inventory, cluster: string, node: string): boolean {
-  return fencesOf(inventory, { cluster, node }).some((f) => f.driver === 'manual');
-}
-
-function confirmedOff(
-  observation: Supposed['observation'],
-  cluster: string,
-  node: string,
-  at: number,
-): Supposed['observation'] {
-  const view = observation.clusters[cluster];
-  if (view === undefined) return observation;
-  const word = { node, driver: 'manual', power: 'off' as const, at, detail: 'confirmed by a person' };
-  return {
-    ...observation,
-    clusters: { ...observation.clusters, [cluster]: { ...view, fences: [...view.fences, word] } },
-  };
-}
 
 /** The backup in the gate's own advice, and the age that a person would have to accept. */
 function acceptedLoss(gate: Gate): { volid: string; acceptAgeMs: number } | null {

@@ -5,7 +5,7 @@ import { leastEpochOf } from '../copies/next-copy.ts';
 import type { Finding, Subject } from './facts.ts';
 import { devicesOf, switchesPower } from '../../model/fence.ts';
 import { untried } from '../nodes/takes-down.ts';
-import { waitsForRehearsal } from '../nodes/wrong-plug.ts';
+import { hasMisreported, waitsForRehearsal } from '../nodes/wrong-plug.ts';
 import { isArmed } from '../nodes/watchdog.ts';
 import { byNode, finding, type ClusterLook, type Look } from './look.ts';
 import { listed } from '../../text.ts';
@@ -207,7 +207,9 @@ function doubted({ name, config }: ClusterLook, { facts }: Look): Finding[] {
           finding(
             'fence-untried',
             onNode(name, node),
-            'its fence may be that of another machine: one went down within a minute of a fence, and nobody has rehearsed it since',
+            hasMisreported(facts.state, `${name}/${node}`)
+              ? 'its fence reported off while the node responded, and nobody has rehearsed it since'
+              : 'its fence may be that of another machine: one went down within a minute of a fence, and nobody has rehearsed it since',
             'until then, what runs there waits for your word when it dies; some evening:',
             [`proxwarden rehearse ${node}`],
           ),

@@ -49,8 +49,6 @@ export function allSilent(
   }
   const power = givePower(inventory, { cluster, node: first.name }).replace('give it', `give ${first.name}`);
   const see = `see to the power and the switch of ${listed(others)}`;
-  // The other one of two nodes has gone on alone since, and this one has no quorum without it.
-  if (nodes.length === 2)
-    return { text, next: others.length === 0 ? power : `${see}; when it answers, ${power}` };
-  return { text, next: others.length === 0 ? power : `${power}, then ${see}` };
+  // The node that was switched off has the oldest configs, so it boots last.
+  return { text, next: others.length === 0 ? power : `${see}; after the boot has finished, ${power}` };
 }

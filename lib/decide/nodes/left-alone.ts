@@ -60,7 +60,7 @@ export function whyNotLowered(
     /** Of the two nodes. */ readonly addresses: readonly string[];
   },
 ): { readonly why: string; readonly old: boolean } | null {
-  const { node, other, guests } = left;
+  const { node, guests } = left;
   const { machine, addresses } = known;
   if (left.device === 'unheard')
     return {
@@ -69,10 +69,10 @@ export function whyNotLowered(
     };
   if (left.device === 'silent')
     return {
-      why: 'the QDevice does not vote either: bring one of the two back (.github/RUNBOOK.md, “One of two nodes is dead”)',
+      why: 'the QDevice does not vote either',
       old: false,
     };
-  if (left.votes !== 2) return { why: `they have not one vote each: bring ${other} back`, old: false };
+  if (left.votes !== 2) return { why: 'they have not one vote each', old: false };
   const own = guests.find(({ macs }) => macs.some((mac) => machine.macs.includes(mac)));
   if (own !== undefined || machine.addresses.some((address) => addresses.includes(address)))
     return {
@@ -84,9 +84,9 @@ export function whyNotLowered(
 }
 
 /** Tells people which guests a node with old configs would start. `starts` null: the node could not be asked. */
-export function oldConfigs(node: string, other: string, starts: readonly string[] | null): string {
+export function oldConfigs(node: string, starts: readonly string[] | null): string {
   const what = starts === null ? 'whatever has onboot=1' : listed(starts, LIST_MAX) || 'nothing';
-  return `so its configs may be old: bring ${other} back. \`pvecm expected 1\` on ${node} would start there, wherever it lives by now: ${what}`;
+  return `so its configs may be old. \`pvecm expected 1\` on ${node} would start there, wherever it lives by now: ${what}`;
 }
 
 /** Tells the same about a node that had quorum alone when it went down. */

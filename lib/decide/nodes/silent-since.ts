@@ -58,7 +58,7 @@ export function havingPower(
 ): string[] {
   const up = endpoints.filter(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true));
   return (clusters[cluster]?.nodes ?? [])
-    .filter((node) => up.some(({ endpoint }) => isNodeAt(node, endpoint)))
+    .filter((node) => up.some(({ endpoint }) => isNodeAt(node, endpoint) || node.endpoint === endpoint))
     .map(({ name }) => `${cluster}/${name}`);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Suspects the wrong plug: when another node goes down within a minute of a fence, perhaps that fence has switched
  * off the other one, and its own node runs on. Until a person has cleared that up, an “off” of either proves nothing.
- * Pure.
+ * The same applies to a fence that reported “off” while its node responded. Pure.
  */
 import type { ClusterView } from '../../model/observation.ts';
 import { nodeAt } from '../../model/node.ts';
@@ -9,6 +9,8 @@ import type { State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
 
 const WITHIN_MS = 60_000;
+/** Stored beside a suspicion, where an older version takes it for the fingerprint of some other fence. */
+const MISREPORTED = 'misreported';
 
 type Fences = Pick<State, 'fenced' | 'lastSeenOnline' | 'takesDown'>;
 export type Kept = Fences & Pick<State, 'fenceConfirmed'>;
@@ -27,12 +29,20 @@ export function doubtOf(state: Fences, view: ClusterView, node: string): Doubt |
     return { why: alarmText(state, [place, ...known.others], known.at), others: known.others };
   const found = lostNow(state, view).find((all) => all.includes(place));
   if (found !== undefined) return { why: textOf(found), others: found.filter((one) => one !== place) };
-  return known === null
-    ? null
-    : {
-        why: `the fence of ${node} may be that of another machine: another node went down with it, and nobody has rehearsed it since`,
-        others: [],
-      };
+  if (known === null) return null;
+  const why = hasMisreported(state, place)
+    ? `the fence of ${node} reported off while ${node} responded`
+    : `the fence of ${node} may be that of another machine: another node went down with it`;
+  return { why: `${why}, and nobody has rehearsed it since`, others: [] };
+}
+
+/** Distrusts the fences of a node that responded while one of them reported "off". */
+export function distrust(kept: Kept, place: string, at: number): void {
+  if (!waitsForRehearsal(kept, place)) kept.takesDown[place] = { [place]: at, [MISREPORTED]: at };
+}
+
+export function hasMisreported(state: Pick<State, 'takesDown'>, place: string): boolean {
+  return waitsForRehearsal(state, place) && state.takesDown[place]?.[MISREPORTED] !== undefined;
 }
 
 /** Why no fence of that cluster is switched automatically; null: they may be. */

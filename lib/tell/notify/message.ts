@@ -40,9 +40,13 @@ export function composeMessage(notices: readonly Notice[]): Message {
 /** Removes repeated facts: if a container is up again, it no longer needs a person either. */
 function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const up = new Set(notices.flatMap(({ topic, container }) => (topic === 'up' ? [container] : [])));
-  return notices.filter(
-    ({ topic, urgency, container }) =>
-      topic !== 'needs-person' || urgency !== 'info' || container === null || !up.has(container),
+  const reported = new Set(
+    notices.flatMap(({ replacesDown, container }) => (replacesDown === true ? [container] : [])),
+  );
+  return notices.filter(({ topic, urgency, container }) =>
+    topic === 'down'
+      ? !reported.has(container)
+      : topic !== 'needs-person' || urgency !== 'info' || container === null || !up.has(container),
   );
 }
 

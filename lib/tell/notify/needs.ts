@@ -4,13 +4,18 @@ import { handsOff } from '../../act/exit-code.ts';
 import { givePower, switchedOff } from '../../decide/nodes/switched-off.ts';
 import { againAndAgain } from '../../decide/health/outages.ts';
 import { hearsSomebody } from '../../decide/health/sight.ts';
+import { nodesDown } from '../../decide/node-down.ts';
+import { bootOrder } from '../../decide/nodes/boot-order.ts';
+import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
 import { BRAKE_LONG_MS, pauseText } from '../../decide/brakes.ts';
 import type { Decision } from '../../model/decision.ts';
 import { ITSELF, type Brake, type ContainerState } from '../../model/state.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { maintenanceLine } from '../brakes.ts';
+import { nodeDownAlert } from './node-down.ts';
 import type { Need } from './notices.ts';
 import { addTo } from '../../lists.ts';
+import { listed } from '../../text.ts';
 
 /** Short trouble of a network ends by itself, so people are only told if it lasts this long. */
 const PATIENCE_MS = 600_000;
@@ -23,11 +28,13 @@ const WEEK_MS = 7 * DAY_MS;
  * The needs of one whole run at `now`. A container without its service has a single need, even if the obstacles change: the
  * text names today's obstacle, and the reminders go on.
  */
-export function needsOf(result: RunResult, inventory: Pick<Inventory, 'clusters'>, now: number): Need[] {
+export function needsOf(result: RunResult, inventory: Inventory, now: number): Need[] {
   return [
-    ...ofContainers(result, now),
+    ...ofContainers(result, inventory, now),
+    ...ofBootOrder(result),
     ...ofSight(result),
     ...ofNodes(result, inventory),
+    ...ofPlugs(result, inventory),
     ...ofBrakes(result, now),
     ...ofTomorrow(result),
   ];
@@ -39,15 +46,17 @@ export function isShown(key: string): boolean {
 }
 
 /** Why a container is not protected, and the next step for a person. */
-type Why = Pick<Need, 'text' | 'next' | 'patienceMs'>;
+type Why = Pick<Need, 'text' | 'next' | 'patienceMs' | 'replacesDown'> & { readonly title?: string };
 
-function ofContainers({ state, decisions, findings, outcomes }: RunResult, now: number): Need[] {
+function ofContainers(result: RunResult, inventory: Inventory, now: number): Need[] {
+  const { state, decisions, findings, outcomes } = result;
+  const ofNode = whysOfNodesDown(result, inventory, now);
   const off = new Set(handsOff(state, decisions));
   const whys = new Map<string, Why[]>();
   for (const name of off) addTo(whys, name, whyOfError(name, state.containers[name]?.error ?? null));
   for (const decision of decisions)
     if (decision.kind === 'blocked' && !off.has(decision.container))
-      addTo(whys, decision.container, whyBlocked(decision));
+      addTo(whys, decision.container, ofNode.get(decision.container) ?? whyBlocked(decision));
     else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
       addTo(whys, decision.container, { ...whyBlocked(decision), patienceMs: WAITS_MS });
   // The next runs try again, and may get further.
@@ -61,6 +70,7 @@ function ofContainers({ state, decisions, findings, outcomes }: RunResult, now: 
       key: `container ${container}`,
       container,
       title: `${container} needs you`,
+      ...all[0],
       text: all.map(({ text }) => text).join('; '),
       ...(next === undefined ? {} : { next }),
       patienceMs: Math.min(...all.map(({ patienceMs = 0 }) => patienceMs)),
@@ -81,6 +91,23 @@ function ofContainers({ state, decisions, findings, outcomes }: RunResult, now: 
       : [],
   );
   return [...urgent, ...stopped, ...ofOutages(state, now)];
+}
+
+/** By guest of a failed node: the node's alert, or else what would still block an operator's request. */
+function whysOfNodesDown(
+  { observation, state, decisions }: RunResult,
+  inventory: Inventory,
+  now: number,
+): Map<string, Why> {
+  const situation = { inventory, observation, state, now };
+  return new Map(
+    nodesDown(situation, decisions).flatMap((down) =>
+      down.requested.map((one): [string, Why] => [
+        one.container,
+        one.action === null ? whyBlocked(one) : nodeDownAlert(situation, down, one.action),
+      ]),
+    ),
+  );
 }
 
 /** Needs for repeated outages. Each outage ends before anything can be done about it. */
@@ -113,6 +140,24 @@ function whyBlocked({ why, gates, verdict }: Decision): Why {
     ),
     ...(next === null ? {} : { next }),
   };
+}
+
+/** Sent at once: after a power cut, the operator is about to power on the other nodes. */
+function ofBootOrder({ state, observation }: RunResult): Need[] {
+  return Object.values(observation.clusters).flatMap((view) => {
+    const order = bootOrder(state, view);
+    if (order === null || order.waiting.length === 0) return [];
+    const title = `power off ${listed(order.waiting)} before you power on other nodes`;
+    return [
+      {
+        key: `boot order ${view.cluster}`,
+        container: null,
+        title,
+        text: `cluster ${view.cluster} has no quorum`,
+        next: order.text,
+      },
+    ];
+  });
 }
 
 /** A need for trouble with the view: a cluster that can't be seen, and a view that says nothing, count as one. */
@@ -172,6 +217,21 @@ function ofNodes({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): 
             },
           ];
     }),
+  );
+}
+
+function ofPlugs({ state }: RunResult, { clusters }: Inventory): Need[] {
+  return Object.entries(clusters).flatMap(([cluster, { nodes }]) =>
+    Object.keys(nodes)
+      .filter((node) => hasMisreported(state, `${cluster}/${node}`))
+      .map((node) => ({
+        key: `distrusted ${cluster}/${node}`,
+        container: null,
+        title: `the fence of ${node} is distrusted`,
+        text: `it reported off while ${node} responded, so a failover from ${node} needs your confirmation`,
+        next: `check that ${node} is connected to that plug, switch the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
+        calmMs: WEEK_MS,
+      })),
   );
 }
 

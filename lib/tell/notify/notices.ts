@@ -27,6 +27,8 @@ export const Notice = z.object({
   next: z.string().optional(),
   /** Not sent to targets that get failover messages, which contain this already. */
   unless: z.literal('failover').optional(),
+  /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
+  replacesDown: z.literal(true).optional(),
 });
 export type Notice = z.infer<typeof Notice>;
 
@@ -173,6 +175,7 @@ interface Said {
   readonly text: string;
   /** The next step for a person. */
   readonly next?: string;
+  readonly replacesDown?: true;
 }
 
 /** Something that waits for a person. */
@@ -210,13 +213,14 @@ export function foldNeeds(
 ): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];
-  const say = (key: string, urgency: Urgency, { container, title, text, next }: Said): void =>
+  const say = (key: string, urgency: Urgency, { container, title, text, next, replacesDown }: Said): void =>
     void notices.push({
       ...make(now, 'needs-person', urgency, container, title, text),
       key,
       ...(next === undefined ? {} : { next }),
+      ...(replacesDown === undefined ? {} : { replacesDown }),
     });
-  for (const { key, patienceMs = 0, calmMs, ...said } of needs) {
+  for (const { key, patienceMs = 0, calmMs, replacesDown, ...said } of needs) {
     const before = own(known, key);
     // After the clock was set back, the time begins anew.
     const since = Math.min(before?.since ?? now, now);
@@ -229,6 +233,7 @@ export function foldNeeds(
     if (due)
       say(`${key} ${now}`, calmMs === undefined ? 'urgent' : 'warning', {
         ...said,
+        ...(replacesDown === undefined ? {} : { replacesDown }),
         title: `${said.title}${lasts}`,
       });
     ledger[key] = { since, toldAt: due ? now : toldAt, ...said };

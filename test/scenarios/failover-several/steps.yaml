@@ -3,7 +3,7 @@
 - cron 4
 - expect exit 4
 - run status db app-1
-- expect said /proxwarden failover db app-1`/
+- expect said /proxwarden failover --node pve1`/
 - run failover db app-1 --backup nas:backup/backup-of-105
 - expect exit 2
 - expect no calls

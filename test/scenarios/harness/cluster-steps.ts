@@ -93,6 +93,8 @@ export function plugs({ labs }: Stage, how = ''): void {
 }
 
 export function plug({ lab }: Stage, name = '', how = ''): void {
+  if (how === 'bypassed') lab.bypassed.add(name);
+  else lab.bypassed.delete(name);
   if (how === 'stuck') lab.stuck.add(name);
   else lab.stuck.delete(name);
 }

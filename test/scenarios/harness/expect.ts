@@ -77,6 +77,11 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     /^damaged guests (.+)$/,
     (s, vmids) => assert.equal(s.lab.storages.harmed.map(({ vmid }) => vmid).join(' ') || 'none', vmids),
   ],
+  [
+    /^mail \/(.+)\/$/,
+    ({ mails }, pattern) =>
+      assert.match(`${mails.at(-1)?.subject}\n${mails.at(-1)?.text}`, new RegExp(pattern ?? '', 's')),
+  ],
   [/^said \/(.+)\/$/, (s, pattern) => assert.match(s.log.recent(), new RegExp(pattern ?? ''))],
   [/^not said \/(.+)\/$/, (s, pattern) => assert.doesNotMatch(s.log.recent(), new RegExp(pattern ?? ''))],
   [

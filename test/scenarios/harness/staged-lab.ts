@@ -50,6 +50,8 @@ export class StagedLab extends Lab {
   readonly stuck = new Set<string>();
   readonly #shared: Shared;
   readonly #twoSupplies: ReadonlySet<string>;
+  /** Plugs that report "off" while their node gets its power elsewhere. */
+  readonly bypassed = new Set<string>();
   /** Plugs that are off, of nodes with two power supplies. */
   readonly #unfed = new Set<string>();
   readonly #backups: string;
@@ -227,7 +229,7 @@ export class StagedLab extends Lab {
   #turn(plug: string, turn: 'on' | 'off', runner: Runner | undefined): void {
     const node = plug.replace(/-b$/, '');
     this.rules?.plug(node, turn, runner);
-    if (this.plugsStuck || this.stuck.has(plug)) return;
+    if (this.plugsStuck || this.stuck.has(plug) || this.bypassed.has(plug)) return;
     if (!this.#twoSupplies.has(node)) return this.setPlug(node, turn);
     if (turn === 'off') this.#unfed.add(plug);
     else this.#unfed.delete(plug);
@@ -235,6 +237,7 @@ export class StagedLab extends Lab {
   }
 
   #feeds(plug: string): boolean {
+    if (this.bypassed.has(plug)) return false;
     const node = plug.replace(/-b$/, '');
     return this.#twoSupplies.has(node) ? !this.#unfed.has(plug) : this.plug(node) === 'on';
   }

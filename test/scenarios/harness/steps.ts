@@ -124,7 +124,7 @@ const sentences: readonly Sentence[] = [
   },
   { pattern: /^plugs (silent|stuck|well)$/, act: plugs, shown: true },
   { pattern: /^job (\S+) covers ([\d,]+)$/, act: job, shown: true },
-  { pattern: /^plug (\S+) (stuck|well)$/, act: plug, shown: true },
+  { pattern: /^plug (\S+) (stuck|bypassed|well)$/, act: plug, shown: true },
   { pattern: /^look at what names (\d+)$/, act: attached },
   { pattern: /^api (.+)$/, act: async (s, call) => void (await admin(s, call)), shown: true },
   // The runner.

@@ -14,12 +14,16 @@
 - wait 1m
 - cron 4
 - expect exit 5
+- expect said /power off pve1 first. Then power on pve2/
 - run failover web
 - expect exit 4
 - expect nothing runs of web
+- plug pve1 off
 - revive pve2
+- wait 2m
+- plug pve1 on
 - wait 1m
 - cron 3
 - expect exit 0
 - expect running web on pve2
-- expect two copies for 10s to 2m
+- expect two copies for 0s to 0s

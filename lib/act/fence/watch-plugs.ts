@@ -1,0 +1,58 @@
+/**
+ * Reads the plugs of nodes that respond. A plug that reports "off" while its node keeps running does not feed that node, and
+ * would later prove a disconnected node off.
+ */
+import { distrust, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
+import { PveError } from '../../errors.ts';
+import { fenceDrivers, readAll } from '../../fence/driver.ts';
+import type { Target } from '../../model/inventory.ts';
+import { fencesOf } from '../../model/node.ts';
+import type { Observation } from '../../model/observation.ts';
+import type { ActContext } from '../operation/context.ts';
+
+/** A node outlives its power for a moment, and a plug's status can lag behind its relay. */
+const APART_MS = 15_000;
+const EVERY_MS = 60_000;
+
+/** Reads once a minute, however often polls run. Call it after the poll's actions, which must not wait for a slow plug. */
+export async function watchPlugs(context: ActContext, { clusters }: Observation): Promise<void> {
+  const state = context.state.read();
+  const [before, latest] = state.recentRuns.slice(-2).map((at) => Math.floor(at / EVERY_MS));
+  if (before === latest) return;
+  const online = Object.values(clusters).flatMap(({ cluster, via, nodes }) =>
+    nodes.flatMap(({ name, online: isOnline }) =>
+      via !== null && isOnline ? [{ cluster, node: name }] : [],
+    ),
+  );
+  await Promise.all(
+    online.map(async (target) => {
+      const place = `${target.cluster}/${target.node}`;
+      if (waitsForRehearsal(state, place) || !(await misreports(context, target))) return;
+      await context.state.update((s) => distrust(s, place, context.runtime.clock.now()));
+      const text = `the fence of ${target.node} reports off while ${target.node} responds, and is distrusted until \`proxwarden rehearse ${target.node}\` passes`;
+      context.teller.tell({ kind: 'note', level: 'warn', container: null, text });
+    }),
+  );
+}
+
+async function misreports(
+  { inventory, apis, runtime, signal }: ActContext,
+  target: Target,
+): Promise<boolean> {
+  const drivers = fenceDrivers(fencesOf(inventory, target), runtime);
+  const readsOff = async (): Promise<boolean> =>
+    (await readAll(drivers, runtime, signal)).some(({ power }) => power === 'off');
+  const responds = async (): Promise<boolean> => {
+    try {
+      return (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true;
+    } catch (error) {
+      // A question that could not be asked is no response. The next poll asks again.
+      if (error instanceof PveError && signal?.aborted !== true) return false;
+      throw error;
+    }
+  };
+  // The first question spares the wait if the node has just lost its power.
+  if (!(await readsOff()) || !(await responds())) return false;
+  await runtime.clock.sleep(APART_MS, signal);
+  return (await responds()) && (await readsOff());
+}

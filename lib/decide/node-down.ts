@@ -1,0 +1,57 @@
+/** Works out what `failover --node` would do for guests that wait for an operator since their node is down. Pure. */
+import { isAlive } from '../model/alive.ts';
+import type { Decision, Request } from '../model/decision.ts';
+import type { Target } from '../model/inventory.ts';
+import type { Observation } from '../model/observation.ts';
+import type { Situation } from '../model/situation.ts';
+import { groupBy } from '../lists.ts';
+import { withConfirmation } from './nodes/confirmation.ts';
+import { toldTogether } from './nodes/wrong-plug.ts';
+import { decideSeveral } from './several.ts';
+
+export interface NodeDown extends Target {
+  /** For each waiting guest, the decision on an operator's request, after a confirmation where one is needed and accepted. */
+  readonly requested: readonly Decision[];
+}
+
+export function nodesDown(situation: Situation, decisions: readonly Decision[]): NodeDown[] {
+  const waiting = decisions.flatMap(({ container, kind, gates, current }) => {
+    const view = current === null ? undefined : situation.observation.clusters[current.cluster];
+    const failed = gates.filter(({ ok }) => !ok);
+    const needsOperator = failed.some(({ gate, confirms }) => gate === 'auto' || confirms !== undefined);
+    // An error state or a brake has an alert of its own.
+    const isHeld = failed.some(({ gate }) => HOLDS.includes(gate));
+    return kind === 'blocked' &&
+      needsOperator &&
+      !isHeld &&
+      current !== null &&
+      view !== undefined &&
+      !isAlive(view, current.node)
+      ? [{ container, cluster: current.cluster, node: current.node }]
+      : [];
+  });
+  return [...groupBy(waiting, ({ cluster, node }) => `${cluster}/${node}`)].flatMap(([place, guests]) => {
+    const [first] = guests;
+    if (first === undefined) return [];
+    const { cluster, node } = first;
+    const requests = new Map(
+      guests.map(({ container }): [string, Request] => [container, { container, mode: 'by-hand' }]),
+    );
+    const decideOn = (observation: Observation): Decision[] =>
+      decideSeveral({ ...situation, observation, busy: new Map(), underWay: [] }, requests);
+    const unconfirmed = decideOn(situation.observation);
+    const isNeeded = unconfirmed.some(({ gates }) => gates.some(({ confirms }) => confirms === place));
+    const confirmed = isNeeded && isAccepted(situation, first) ? withConfirmation(situation, first) : null;
+    return [{ cluster, node, requested: confirmed === null ? unconfirmed : decideOn(confirmed) }];
+  });
+}
+
+const HOLDS = ['error', 'pause', 'inventory'];
+
+/** `fence confirm` refuses while a fence reports power, and does not count alone after a possibly wrong plug. */
+function isAccepted({ observation, state }: Situation, { cluster, node }: Target): boolean {
+  const hasPower = observation.clusters[cluster]?.fences.some(
+    (read) => read.node === node && read.power === 'on',
+  );
+  return hasPower !== true && toldTogether(state, `${cluster}/${node}`).length === 0;
+}

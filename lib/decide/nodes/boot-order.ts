@@ -1,0 +1,51 @@
+/**
+ * Advises in which order to power on a cluster that has no quorum. A node that missed a failover must boot last: if it is
+ * waiting when the others return, it gets quorum before their configs (model/boot-hold.ts). Pure.
+ */
+import type { ClusterView } from '../../model/observation.ts';
+import type { State } from '../../model/state.ts';
+import { listed } from '../../text.ts';
+import { havingPower } from './silent-since.ts';
+
+export interface BootOrder {
+  readonly text: string;
+  /** Nodes that missed a failover and have booted: powering on any other node starts their originals. */
+  readonly waiting: readonly string[];
+}
+
+/** Null: the order does not matter, since there is quorum, no node missed a failover, or only nodes with current configs are up. */
+export function bootOrder(
+  state: Pick<State, 'clusters' | 'containers' | 'lastSeenOnline' | 'silent'>,
+  view: ClusterView,
+): BootOrder | null {
+  const { cluster, via } = view;
+  if (via !== null) return null;
+  const nodes = (state.clusters[cluster]?.nodes ?? []).map(({ name }) => name);
+  const missedBy = (node: string): string[] =>
+    Object.entries(state.containers).flatMap(([name, { current, lastFailoverAt }]) =>
+      current?.cluster === cluster &&
+      current.epoch > 0 &&
+      current.node !== node &&
+      Math.max(current.since, lastFailoverAt ?? 0) > (state.lastSeenOnline[`${cluster}/${node}`] ?? 0)
+        ? [name]
+        : [],
+    );
+  // A node that was online at the last poll with quorum has also seen a failover that this poll began.
+  const outdated = nodes.filter((node) => `${cluster}/${node}` in state.silent && missedBy(node).length > 0);
+  const others = nodes.filter((node) => !outdated.includes(node));
+  const up = havingPower(state, view);
+  const isUp = (node: string): boolean => up.includes(`${cluster}/${node}`);
+  const waiting = outdated.filter(isUp);
+  if (outdated.length === 0 || others.length === 0 || (waiting.length === 0 && others.some(isUp)))
+    return null;
+  const first = waiting.length === 0 ? 'power on' : `power off ${listed(waiting)} first. Then power on`;
+  const guests = [...new Set(outdated.flatMap(missedBy))];
+  return {
+    text: [
+      `${first} ${listed(others)}, wait for the boot to finish, and power on ${listed(outdated)} last.`,
+      `${listed(outdated)} missed the failover of ${listed(guests)}, and can start the ${guests.length === 1 ? 'original' : 'originals'} (split-brain).`,
+      'With the boot hold and no QDevice, any order is safe',
+    ].join(' '),
+    waiting,
+  };
+}

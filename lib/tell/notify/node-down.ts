@@ -1,0 +1,26 @@
+/** The alert for a failed node whose guests wait for an operator: `pve1 is down (3 guests)`. Pure. */
+import type { NodeDown } from '../../decide/node-down.ts';
+import { mayHaveWrittenUntil } from '../../decide/nodes/silent-since.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import type { Situation } from '../../model/situation.ts';
+import { counted } from '../../text.ts';
+import { formatMoment, formatSpan } from '../../units.ts';
+import type { Need } from './notices.ts';
+
+/** One guest's part of the alert. Title and command are the same for all guests of the node, so they make one message. */
+export function nodeDownAlert(
+  { inventory, state, now }: Situation,
+  { cluster, node, requested }: NodeDown,
+  { from, backupAt }: FailoverAction,
+): Pick<Need, 'title' | 'text' | 'next' | 'replacesDown'> {
+  const isAmbiguous = Object.keys(state.lastSeenOnline).some(
+    (place) => place.endsWith(`/${node}`) && place !== `${cluster}/${node}`,
+  );
+  const lostMs = Math.max(mayHaveWrittenUntil(state, inventory, from, now) - (backupAt ?? now), 0);
+  return {
+    title: `${node} is down (${counted(requested.length, 'guest')})`,
+    text: `a failover loses ${formatSpan(lostMs)} of data (backup from ${formatMoment(backupAt ?? now, now)})`,
+    next: `check the power and network cable of ${node}. If it has failed, run \`proxwarden failover --node ${isAmbiguous ? `${cluster}/` : ''}${node}\``,
+    replacesDown: true,
+  };
+}

@@ -1,0 +1,23 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- kill pve2
+- kill pve3
+- cron
+- expect said /power on pve2 and pve3, wait for the boot to finish, and power on pve1 last/
+- plug pve1 on
+- wait 30s
+- cron
+- expect mail /power off pve1 before .*Then power on pve2 and pve3/
+- cron 3
+- expect said /power off pve1 first/
+- plug pve1 off
+- revive pve2
+- revive pve3
+- wait 2m
+- plug pve1 on
+- wait 1m
+- cron 2
+- expect running web on pve2
+- expect two copies for 0s to 0s

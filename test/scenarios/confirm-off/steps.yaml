@@ -1,0 +1,15 @@
+- plug pve1 bypassed
+- cron
+- plug pve1 well
+- kill pve1
+- cron 3
+- run failover web --confirm-off pve2
+- expect exit 4
+- run failover web --confirm-off pve1 --dry-run
+- expect exit 2
+- run failover web --confirm-off pve1
+- expect exit 4
+- expect said /has power/
+- expect no calls
+- run failover web --confirm-off pve1 --despite-power
+- expect running web on pve2

@@ -1,0 +1,20 @@
+- cron
+- kill pve1
+- cron 3
+- expect mail /^\S+ pve1 is down \(3 guests\)\n.*db, dns and web. a failover loses 4 h.*`proxwarden failover --node pve1`/
+- run status
+- run failover --node pve1 --yes
+- expect exit 4
+- expect said /--confirm-off home.pve1/
+- answer no
+- run failover --node pve1 --yes
+- expect exit 2
+- expect no calls
+- answer yes
+- run failover --node pve1
+- expect exit 0
+- expect running web on pve2
+- expect running db on pve2
+- expect running dns on pve2
+- cron 3
+- expect exit 0

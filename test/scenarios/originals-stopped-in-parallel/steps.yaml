@@ -1,0 +1,19 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- kill pve2
+- kill pve3
+- plug pve1 on
+- wait 3m
+- revive pve2
+- revive pve3
+- wait 30s
+- expect running dns on pve2 pve1
+- 'always /POST .*status.stop/ waits 5s'
+- cron
+- expect said /(?:runs and is stopped at once[^\n]*\n[^\n]*){2}runs and is stopped at once/
+- expect running web on pve2
+- expect running db on pve2
+- expect running dns on pve2
+- expect onboot 103 off

@@ -1,0 +1,21 @@
+- cron
+- plug pve1 bypassed
+- cron
+- expect mail /the fence of pve1 is distrusted/
+- cut pve1
+- cron 5
+- expect exit 4
+- expect running web on pve1
+- expect copies web 1
+- mend pve1
+- plug pve1 well
+- wait 1m
+- cron 3
+- run doctor
+- expect said /reported off while the node responded/
+- rehearse pve1
+- expect exit 0
+- cron 3
+- kill pve1
+- cron 4
+- expect running web on pve2
