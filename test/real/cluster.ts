@@ -60,6 +60,11 @@ export class Cluster {
     return this.#driver.devices.plug(node);
   }
 
+  /** A bypassed plug reports "off" while its node keeps running. */
+  bypassPlug(node: string, isBypassed: boolean): void {
+    this.#driver.devices.bypassed[isBypassed ? 'add' : 'delete'](node);
+  }
+
   /** Pulls the node's network cable. Its guests keep running. */
   disconnect(node: string): Promise<void> {
     this.#driver.observer.setDisconnected(node, true);

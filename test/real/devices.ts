@@ -14,6 +14,8 @@ export type Power = (node: string, state: 'on' | 'off') => Promise<void>;
 
 export class Devices {
   readonly notifications: Notification[] = [];
+  /** Plugs that report "off" and switch nothing, since their node gets its power elsewhere. */
+  readonly bypassed = new Set<string>();
   readonly #power: Power;
   /** The nodes that have crashed or lost power. */
   readonly #down = new Set<string>();
@@ -55,6 +57,7 @@ export class Devices {
     }
     const node = /^\/plug\/([\w-]+)$/.exec(pathname)?.[1];
     if (node === undefined) throw new Error(`no device at ${pathname}`);
+    if (this.bypassed.has(node)) return JSON.stringify({ ison: false });
     const turn = searchParams.get('turn');
     if ((turn === 'on' || turn === 'off') && turn !== this.plug(node)) await this.switchPlug(node, turn);
     return JSON.stringify({ ison: this.plug(node) === 'on' });
