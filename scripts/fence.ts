@@ -35,6 +35,11 @@ export const fence = defineCommand({
         default: false,
         describe: 'confirm: you have seen it, although its plug or BMC says on',
       })
+      .option('force', {
+        type: 'boolean',
+        default: false,
+        describe: 'on: even if the node would get quorum alone with outdated configs',
+      })
       .example('$0 fence status', 'what every configured driver reads')
       .example('$0 fence test pve1', 'would its fences work? Switches nothing')
       .example('$0 fence confirm pve1', 'you have looked: pve1 is off, and stays off')
@@ -55,7 +60,7 @@ export const fence = defineCommand({
           hint: `proxwarden fence status ${node}`,
         });
       if (action === 'confirm') return await confirm(session, place, args);
-      const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun };
+      const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
       const text = await (action === 'off' ? powerOffByHand : powerOnByHand)(session, wanted);
       show(invocation.io, args.json ? toJson({ ...place, action, text }, 0) : text);
       return EXIT.ok;

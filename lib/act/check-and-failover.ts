@@ -28,6 +28,8 @@ import { findings, reconcile } from './run/reconcile.ts';
 import type { Finding } from './original/finding.ts';
 import { watchPlugs } from './fence/watch-plugs.ts';
 import { fault, sightProblems, type Problem } from '../decide/view-problems.ts';
+import { outdatedGate } from '../decide/copies/outdated.ts';
+import { saveConfigs } from './run/save-configs.ts';
 
 export interface RunOptions {
   readonly dryRun: boolean;
@@ -98,6 +100,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   const { clusters } = last.observation;
   const inSight = Object.values(clusters).flatMap((view) => (view.via === null ? [] : [view.cluster]));
   if (!options.dryRun) {
+    await saveConfigs(context, last.observation);
     await checkCoverage(context, new Set(inSight));
     // Uses the first look: a second one, if there was one, was made after the actions.
     const later = busyContainers(context);
@@ -183,7 +186,12 @@ function brakeOf(
   const now = runtime.clock.now();
   const s = state.read();
   const at = { state: s, observation, container, current: s.containers[container]?.current ?? null, now };
-  return pauseGate(at) ?? maintenanceGate(at) ?? inventoryGate(inventory, container);
+  return (
+    pauseGate(at) ??
+    maintenanceGate(at) ??
+    inventoryGate(inventory, container) ??
+    outdatedGate(observation, at.current)
+  );
 }
 
 /** Blocks a container that has been failed over too often until `ack`, even after the day is over. */

@@ -7,6 +7,8 @@ import type { Observation } from '../model/observation.ts';
 import type { Operation } from '../model/operation.ts';
 import type { State } from '../model/state.ts';
 import { maintenanceGate, nodeInMaintenance } from './brakes.ts';
+import { missedIn } from '../model/outdated.ts';
+import { outdatedText } from './copies/outdated.ts';
 
 export interface CalmInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
@@ -55,6 +57,8 @@ export function whyNotThere(
   const { cluster, node } = place;
   const view = observation.clusters[cluster];
   if (view?.quorate !== true) return view?.problems[0] ?? `no node of cluster ${cluster} has quorum`;
+  const [missed] = missedIn(view);
+  if (missed !== undefined) return outdatedText(view, missed);
   const there = view.nodes.find(({ name }) => name === node);
   if (there?.online !== true || there.apiAnswers !== true) return `node ${node} does not answer`;
   return nodeInMaintenance({ state, observation, now: observation.at }, place)?.why ?? null;

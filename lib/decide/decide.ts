@@ -12,7 +12,7 @@ import { fail } from './gate.ts';
 import { incarnationsOf } from './copies/incarnations.ts';
 import { failoversWithinDay, offNode } from './limits.ts';
 import type { Observation } from '../model/observation.ts';
-import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
+import type { Decision, FailoverAction, Gate, Request } from '../model/decision.ts';
 import { promised } from './target/reservations.ts';
 import { beginOf, preparesAhead, turnOf } from './target/restore-slots.ts';
 import { worthAMove } from './health/outages.ts';
@@ -31,6 +31,8 @@ import { decideBesideKept } from './reuse.ts';
 import { startInPlace, startWhereItIs } from './in-place.ts';
 import { oneByOne, pagesLast } from './restart-order.ts';
 import type { DecideInput, Assessment, Case } from './case.ts';
+import { outdatedAt } from '../model/outdated.ts';
+import { afterStop, recoveryGate, withStop } from './recovery.ts';
 
 /** The verdict and the copies of every container that isn't `mode: off`, by priority and name. */
 export function assess(inventory: Inventory, observation: Observation, state: State): Assessment[] {
@@ -95,9 +97,29 @@ export function decide(input: DecideInput): Decision[] {
 }
 
 function decideOne(one: Case): Decision {
-  const { container, verdict, record, request } = one;
-  const busy = one.busy.get(container.name);
+  const busy = one.busy.get(one.container.name);
   if (busy !== undefined) return quiet(one, 'none', `operation ${busy} is under way`);
+  return decideOutdated(one) ?? decideCurrent(one);
+}
+
+/** On an outdated view only an operator's failover acts. Null: the view is not outdated for this guest. */
+function decideOutdated(one: Case): Decision | null {
+  const { container, incarnations, observation, request } = one;
+  const view = observation.clusters[incarnations.current?.cluster ?? ''];
+  const entry = outdatedAt(view, incarnations.current);
+  if (view === undefined || entry === undefined) return null;
+  const asked: Request =
+    request?.mode === 'by-hand'
+      ? request
+      : { container: container.name, mode: 'by-hand', despitePause: true };
+  const recovery = decideCurrent({ ...afterStop(one), request: asked });
+  if (asked === request) return withStop(recovery, one);
+  const gate = recoveryGate(one, view, entry, recovery);
+  return blocked(one, [gate], gate);
+}
+
+function decideCurrent(one: Case): Decision {
+  const { container, verdict, record, request } = one;
   const brakes = brakesOf(one);
   if (request !== undefined) {
     const flip = '`proxwarden unpause`, or add --despite-pause if this disturbs nobody';

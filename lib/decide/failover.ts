@@ -116,7 +116,7 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
       gates.push(notLookedAt(container, other));
       continue;
     }
-    const alive = isAlive(there, other.node);
+    const alive = other === current ? source.alive : isAlive(there, other.node);
     gates.push(proofGate(input, there, other, { alive, isSource: other === current, fence }));
     if (left.includes(other)) continue;
     const returning = returnGate(input, there, other, { alive, isSource: other === current, config });

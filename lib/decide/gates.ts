@@ -24,6 +24,8 @@ import type { Case } from './case.ts';
 import { flappingGate, limitGate, offNode } from './limits.ts';
 import { lockGate } from './lock.ts';
 import { isToRun } from './nodes/ha-guard.ts';
+import { outdatedCopy } from '../model/outdated.ts';
+import { outdatedGate } from './copies/outdated.ts';
 
 /** Gates for actions that nobody has asked for: the inventory's mode, errors, cooldown, limits. */
 export function automaticGates(input: Case): Gate[] {
@@ -151,7 +153,12 @@ export function safetyGates(input: Case): Gate[] {
         'let that operation end, or destroy the unfinished copy by hand',
       ),
     );
-  gates.push(...[orphanGate(input), haGate(input), lockGate(input)].filter((gate) => gate !== null));
+  // The failover of an outdated guest is its recovery.
+  const isRecovery = outdatedCopy(input.observation, incarnations.current) !== undefined;
+  const outdated = isRecovery ? null : outdatedGate(input.observation, incarnations.current);
+  gates.push(
+    ...[outdated, orphanGate(input), haGate(input), lockGate(input)].filter((gate) => gate !== null),
+  );
   return gates;
 }
 

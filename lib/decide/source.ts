@@ -7,6 +7,7 @@ import { isAlive } from '../model/alive.ts';
 import { turnOff } from './nodes/say-off.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { FailoverAction, Gate, Incarnation } from '../model/decision.ts';
+import { outdatedAt } from '../model/outdated.ts';
 
 /** Decides whether the source is alive (stop it, back it up), dead (prove it, take a backup), or in between (hands off). */
 export function sourceGate(
@@ -14,6 +15,11 @@ export function sourceGate(
   view: ClusterView,
   current: Incarnation,
 ): { readonly gate: Gate; readonly alive: boolean } {
+  if (outdatedAt(view, current)?.cause === 'lost')
+    return {
+      alive: false,
+      gate: pass('source', `${ctOrVm(current)} on ${current.node} has no config, so it can't be backed up`),
+    };
   const alive = isAlive(view, current.node);
   return { alive, gate: alive ? livingSource(input, view, current) : silentSource(input, view, current) };
 }

@@ -2,6 +2,7 @@ import { serve } from './api/daemons.ts';
 import type { Checker } from './checker.ts';
 import { startAsked, stopAsked } from './cluster/ha-asked.ts';
 import type { Nodes } from './cluster/nodes.ts';
+import { parseConfigPath } from './guests/kind.ts';
 import { pct, type PctEnd } from './guests/pct.ts';
 import { shutdownNode } from './cluster/power.ts';
 import { carryOutOrder, type QuickOrder, type QuickResult } from './guests/shell.ts';
@@ -114,6 +115,16 @@ export class Lab implements LabControl {
   setSeparated(node: string, separated: boolean): void {
     this.#world.nodes.get(node).separated = separated;
     if (separated) this.expectOne(node);
+  }
+
+  /** Writes a guest's config file as root. `path` is below /etc/pve. Throws if the vmid has a config on another node. */
+  writeConfig(path: string, text: string): void {
+    const { cfs, core } = this.#world;
+    const place = parseConfigPath(path);
+    if (place === null) throw new Error(`${path} is not the config of a guest`);
+    cfs.write(place.node, place.vmid, text, place.kind);
+    core.event(`/etc/pve: ${path} written by hand`);
+    core.changed();
   }
 
   /** The guests whose configs the cluster doesn't show: only an absent node has them, or they were lost with a database. */

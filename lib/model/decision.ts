@@ -120,6 +120,8 @@ export const FailoverAction = z.object({
   ]),
   /** A planned move of a stopped container: restored, not started. Who stopped it decides whether it may be started later. */
   stopped: z.enum(['by-hand', 'by-itself']).optional(),
+  /** The view is outdated and lacks `from`. It takes this older copy for the current one, so that is stopped first. */
+  stopsOlder: Incarnation.optional(),
   /** `vmid` is the container's own. */
   ownVmid: OwnVmid.optional(),
   /**

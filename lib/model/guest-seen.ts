@@ -41,6 +41,8 @@ export const GuestDetail = z.object({
   /** Static addresses of its interfaces, without prefix length. */
   ips: z.array(z.string()),
   description: z.string(),
+  /** Proxmox's checksum of the config; absent: not reported. */
+  digest: z.string().optional(),
   tags: z.array(z.string()),
   memMax: z.number().nullable(),
   /** The storages of the guest's disks; undefined: an observation of an older version. */

@@ -11,6 +11,7 @@ import { StandbySeen } from './standby.ts';
 import { StorageView, BackupView } from './storage.ts';
 import { HaEntry, HaGroup, HaRule, LrmWord } from './ha.ts';
 import { GuestView, GuestDetail } from './guest-seen.ts';
+import { Outdated } from './outdated.ts';
 
 export { GuestView, GuestDetail };
 
@@ -164,6 +165,10 @@ export const ClusterView = z.object({
   leftAlone: LeftAlone.optional(),
   /** With `via: null`: one of two nodes has booted, and waits for the other one. */
   bootedAlone: BootedAlone.optional(),
+  /** Current copies that the state has recorded and this view lacks; absent: none. */
+  outdated: z.array(Outdated).optional(),
+  /** Whether a QDevice votes. Read only while one of an even number of nodes is offline. */
+  hasQdevice: z.boolean().optional(),
   /** The runner is on one of two nodes, the other node is silent, and no QDevice says which of them is dead. */
   runnerOnOne: z.literal(true).optional(),
   /** With `via: null`: the whole cluster is silent, and `nodes` and `guests` are as they were at this time. */

@@ -7,6 +7,7 @@ import { Incarnation, Verdict } from './decision.ts';
 import { OffSince } from './left-alone.ts';
 import { Lineage } from './lineage.ts';
 import { Outage } from './outage.ts';
+import { MissedBy } from './outdated.ts';
 import { Outside } from './outside.ts';
 import { Starts } from './starts.ts';
 import { Streak } from './streak.ts';
@@ -82,6 +83,10 @@ export const ContainerState = z.object({
   /** How many failovers in a row failed and were undone, and when the last one ended; null: none. */
   undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
   current: Incarnation.nullable(),
+  /** Read it with `missedBy()`, which also works after an earlier version has dropped it. */
+  missedBy: MissedBy.optional(),
+  /** While the current copy's config is lost: the file in which it was saved. */
+  savedConfig: z.string().optional(),
   /** Copies that operations gave up and could not delete. Read both fields with `attemptsOf`. */
   attempt: Attempt.nullable().default(null),
   earlierAttempts: z.array(Attempt).optional(),
@@ -185,6 +190,8 @@ export const State = z.object({
         quorum: z.object({ at: z.number(), booted: z.record(z.string(), z.number()) }).optional(),
         /** For two nodes of which one had quorum alone: the record that the other one has been off since then. */
         otherOff: OffSince.optional(),
+        /** Whether a QDevice votes; absent: not known. Kept only while a node is offline. */
+        hasQdevice: z.boolean().optional(),
         /** For a stand-alone node: since when every run has found it silent, and when the last one did. */
         silent: z.object({ since: z.number(), at: z.number() }).optional(),
       }),

@@ -28,6 +28,7 @@ import type { ViewDeps } from './view.ts';
 import type { ObserveInput } from './input.ts';
 import { addTo } from '../lists.ts';
 import { allCopies } from '../decide/copies/incarnations.ts';
+import { outdatedCopy } from '../model/outdated.ts';
 
 /** A container's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
 const IDENTITY_STALE_MS = 3_600_000;
@@ -118,7 +119,8 @@ export function whatToReadNext(input: ObserveInput, observation: Observation): W
     // Clusters that may hold a later copy need reads as fresh as those of the container's own cluster.
     if (trouble)
       for (const name of clustersOf(container, record)) troubled.set(name, troubled.get(name) ?? new Set());
-    if (trouble && (close || record.failures + 1 >= container.failureThreshold)) {
+    const isOutdated = outdatedCopy(observation, current) !== undefined;
+    if (trouble && (close || isOutdated || record.failures + 1 >= container.failureThreshold)) {
       due.push(container);
       if (current !== null)
         moving.set(current.cluster, (moving.get(current.cluster) ?? new Set()).add(current.node));

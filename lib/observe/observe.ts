@@ -20,6 +20,7 @@ import { addSilentCopies } from './silent-configs.ts';
 import { clusterView, type ViewDeps } from './view.ts';
 import { whatToReadNext, deepen, silentOf } from './deepen.ts';
 import type { ObserveInput } from './input.ts';
+import { confirmOutdated, suspectOutdated } from './outdated.ts';
 
 /** If a look took longer than this (slow checks, plugs, archives), the cluster is read once more at its end. */
 const RENEW_AFTER_MS = 7_500;
@@ -92,8 +93,10 @@ async function observeWith(input: Given): Promise<Observation> {
     clusters: Object.fromEntries(views.map((view) => [view.cluster, view])),
     backups: [],
   };
+  suspectOutdated(input, observation);
   await deepen(input, observation, deps);
   await renew(input, observation, deps, tookMs);
+  await confirmOutdated(input, observation, deps);
   await addOtherNode(input, observation, deps);
   for (const view of Object.values(observation.clusters)) {
     const standbys = view.details.flatMap(({ standby }) => standby ?? []);
@@ -268,6 +271,7 @@ async function renew(
         ...(powerTasks === undefined ? {} : { powerTasks }),
         ...(backupLocks === undefined ? {} : { backupLocks }),
         ...(dumps === undefined ? {} : { dumps }),
+        ...(before.outdated === undefined ? {} : { outdated: before.outdated }),
         ...(silentConfigs === undefined ? {} : { silentConfigs }),
         problems,
       };

@@ -58,9 +58,11 @@ export async function readOldDisks(
         view.cluster,
         known.filter((i) => i.cluster === view.cluster).map((i) => i.vmid),
       );
-      // An interrupted restore of a virtual machine leaves disks whose config a token may delete (act/copy/remove.ts).
+      // An interrupted restore leaves disks without a config at the next vmid, and an outdated config database at any earlier one.
       const next = nextEpoch(container, view, Math.max(0, ...known.map(({ epoch }) => epoch)));
-      if (type === 'qemu' && view.cluster === container.cluster) vmids.push(vmidOfEpoch(container, next));
+      if (view.cluster === container.cluster && container.failover.identity !== 'same-vmid')
+        for (let epoch = 1; epoch <= next; epoch += 1)
+          if (!vmids.includes(vmidOfEpoch(container, epoch))) vmids.push(vmidOfEpoch(container, epoch));
       await addDetails(
         view,
         view.guests.filter((g) => vmids.includes(g.vmid)),
@@ -129,7 +131,8 @@ async function privilegesOf(
   }
 }
 
-function isHidden(held: Privileges, storage: string, vmid: number): boolean {
+/** Whether a storage's list leaves out the disks of this vmid for a token with these privileges. */
+export function isHidden(held: Privileges, storage: string, vmid: number): boolean {
   return (
     !heldAt(held, `/storage/${storage}`).has('Datastore.Allocate') &&
     !heldAt(held, `/vms/${vmid}`).has('VM.Config.Disk')

@@ -68,6 +68,8 @@ async function look(deps: Looking): Promise<Omit<ClusterView, 'at'>> {
   const chosen = await firstQuorate(asked);
   if (chosen === undefined) {
     const seen = await Promise.all(asked);
+    // A node that was silent may be the only one left, and too busy after its boot to respond at once.
+    if ((deps.quiet?.size ?? 0) > 0 && !seen.some((e) => e.ok)) return look({ ...deps, quiet: undefined });
     const empty = emptyView(cluster.name, seen);
     if (seen.some((e) => e.ok)) empty.problems.push(`no endpoint of cluster ${cluster.name} has quorum`);
     return empty;

@@ -6,6 +6,7 @@ import type { GuestKind } from '../model/guest-kind.ts';
 import type { Accounts } from './accounts.ts';
 import type { GuestAgent } from './agent.ts';
 import type { Inspection } from './inspect.ts';
+import type { GuestConfig } from './parse.ts';
 import type { Survey } from './survey.ts';
 import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/observation.ts';
 import type { HaEntry, HaGroup, HaRule, LrmWord } from '../model/ha.ts';
@@ -129,6 +130,8 @@ export interface PveReads {
   /** Facts about a node that may take a copy: its bridges (those that the token may use), and its processor. */
   nodeFacts(node: string, options?: CallOptions): Promise<{ bridges: Bridge[]; machine: string | null }>;
   guestDetail(node: string, vmid: number, options?: DetailOptions): Promise<GuestDetail>;
+  /** A guest's whole config. It may contain secrets, so it must not be printed or kept in an observation. */
+  config(node: string, vmid: number, options?: CallOptions): Promise<GuestConfig>;
   /** Privileges by path, as `/access/permissions` lists them for this token. */
   permissions(options?: CallOptions): Promise<Record<string, string[]>>;
 

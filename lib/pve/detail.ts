@@ -23,7 +23,7 @@ export function detailMethods(
   { cluster, clock, alone }: { readonly cluster: string; readonly clock: Clock; readonly alone: boolean },
   kinds: Kinds,
   { tasks, taskLog, runningTasks }: Pick<PveApi, 'tasks' | 'taskLog' | 'runningTasks'>,
-): Pick<PveApi, 'guestDetail' | 'nets'> {
+): Pick<PveApi, 'guestDetail' | 'config' | 'nets'> {
   /** The guest's status; null: no answer now. */
   async function statusOf(
     node: string,
@@ -102,6 +102,7 @@ export function detailMethods(
         tasks: power.tasks,
       });
       return guestDetailFrom({
+        digest: config.values['digest'],
         node,
         ...guest,
         readAt,
@@ -115,6 +116,7 @@ export function detailMethods(
         ...power,
       });
     },
+    config: async (node, vmid, options) => configFromReply((await configOf(node, vmid, options)).reply),
     nets: async (node, of, options) =>
       netLines(
         'volid' in of

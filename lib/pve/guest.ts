@@ -21,6 +21,7 @@ export function guestDetailFrom(input: {
   type: GuestKind;
   readAt: number;
   facts: ConfigFacts;
+  digest: string | undefined;
   status: string | null;
   startedAt: number | undefined;
   lastTask: GuestDetail['lastTask'];
@@ -31,7 +32,7 @@ export function guestDetailFrom(input: {
   diskBytes: number | undefined;
 }): GuestDetail {
   const { node, vmid, type, readAt, facts, status, startedAt, lastTask, starting, standby } = input;
-  const { savedStopped, standstill, diskBytes } = input;
+  const { savedStopped, standstill, diskBytes, digest } = input;
   return {
     vmid,
     ...kindOnly({ type }),
@@ -47,6 +48,7 @@ export function guestDetailFrom(input: {
     macs: [...facts.macs],
     ips: [...facts.ips],
     description: facts.description,
+    ...(digest === undefined ? {} : { digest }),
     tags: [...facts.tags],
     memMax: facts.memMax,
     storages: [...facts.storages],

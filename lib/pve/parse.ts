@@ -57,7 +57,7 @@ export function configFromReply(reply: z.infer<typeof ConfigReply>): GuestConfig
 }
 
 /** The key of a line for each value of the API's `env`, which separates them by NULs. A restore by a token keeps these lines. */
-const ENVIRONMENT = 'lxc.environment.runtime';
+export const ENVIRONMENT = 'lxc.environment.runtime';
 
 /**
  * Reads a config file as it is in /etc/pve and in archives: `key: value` lines, and the description as percent-encoded comment

@@ -53,6 +53,7 @@ export const DRIVES: {
   netstat: [(api) => api.netstat('pve-1')],
   nodeFacts: [(api) => api.nodeFacts('pve2')],
   guestDetail: [(api) => api.guestDetail('pve1', 101), (api) => api.guestDetail('pve1', 201)],
+  config: [(api) => api.config('pve1', 101)],
   inspect: [
     (api) => api.inspect.nodeTime('pve1'),
     (api) => api.inspect.timeZone('pve1'),

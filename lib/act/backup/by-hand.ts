@@ -13,12 +13,14 @@ import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { makeBackup, modeOf } from './vzdump.ts';
 import { staysInHand } from '../operation/outcome.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
+import { refuseOutdated } from '../operation/current.ts';
 
 /** Finds the container's current copy. Throws FailedError when it can't be backed up there. */
 async function whereItIs(context: ActContext, container: Container): Promise<Incarnation> {
   const observation = await observeClosely(context, container, { backups: false });
   const record = context.state.read().containers[container.name];
   const at = incarnationsOf(container, observation, record).current;
+  refuseOutdated(container, observation, at);
   const cluster = at?.cluster ?? container.cluster;
   const view = observation.clusters[cluster];
   if (view?.via == null)

@@ -17,7 +17,7 @@ import type { BackupView } from '../../model/storage.ts';
 import type { ActContext } from '../operation/context.ts';
 import { busyContainers, promisedToOthers, refuseBusy } from '../operation/running.ts';
 import type { Copy } from './copy.ts';
-import { findCurrent, usableBackup } from '../operation/current.ts';
+import { findCurrent, refuseOutdated, usableBackup } from '../operation/current.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
 
 export interface Original {
@@ -41,6 +41,7 @@ export async function lookAtOriginal(
   refuseBusy(context, container);
   const observation = await observeClosely(context, container, { services: false });
   const { current } = findCurrent(context, container, observation);
+  refuseOutdated(container, observation, current);
   const backup = usableBackup(context, { container, current, observation, named });
   if (backup.archived === null)
     throw new FailedError(`${name}: the config inside ${backup.volid} can't be read`);

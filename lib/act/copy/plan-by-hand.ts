@@ -17,7 +17,7 @@ import type { ActContext } from '../operation/context.ts';
 import { promisedToOthers } from '../operation/running.ts';
 import type { RestoreRequest } from './by-hand.ts';
 import { addOnbootOff } from './kept-off.ts';
-import { findCurrent, usableBackup } from '../operation/current.ts';
+import { findCurrent, refuseOutdated, usableBackup } from '../operation/current.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
 
 /** The request as a person types it. */
@@ -46,6 +46,7 @@ export async function planRestore(
   const observation = await observeClosely(context, container, { named: wish.backup });
   const seen = findCurrent(context, container, observation);
   const { current } = seen;
+  refuseOutdated(container, observation, current);
   if (start) assertMayStart(container, seen, current, observation);
   else if (wish.vmid === undefined)
     throw new InputError('as which vmid? `restore NAME --vmid N`, or --start for the next copy');

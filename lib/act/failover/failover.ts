@@ -25,6 +25,7 @@ import { Cancelled, causeOf, staysInHand, type Outcome } from '../operation/outc
 import { checkConfig, moveConfig } from '../original/move-config.ts';
 import { guardOriginal, guardSuperseded, retireAlive } from '../original/retire.ts';
 import { backUpSource, stillStopped, stopToMove } from '../original/source.ts';
+import { keepDownSteps } from '../original/returned.ts';
 import { takeOverGuard } from '../original/ha-guard.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { preflight } from './preflight.ts';
@@ -43,6 +44,7 @@ function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void =
     { name: 'preflight', run: (c) => preflight(c, action) },
     { name: 'hooks before', run: (c) => runHooks(c, 'before', c.container.hooks.before) },
   ];
+  if (action.stopsOlder !== undefined) steps.push(...keepDownSteps(action.stopsOlder, action.from));
   const sameVmid = action.retire === 'config-moved';
   if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfig(c, action) });
   // Guards come before any stop: without them neither the copy nor the stopped source would be allowed to start.
@@ -190,6 +192,7 @@ async function countForLimits(
 async function retire(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, operations } = context;
   const { from } = action;
+  if (action.retire === 'nothing-to-do') return `${ctOrVm(from)} has no config in this cluster`;
   if (action.retire === 'risk-accepted')
     return `${ctOrVm(from)} may start when ${from.node} returns: the inventory accepts that`;
   if (action.retire === 'onboot-known-off')

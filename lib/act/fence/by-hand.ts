@@ -12,6 +12,7 @@ import type { ActContext } from '../operation/context.ts';
 import { listed } from '../../text.ts';
 import { powerSwitches } from '../../fence/driver.ts';
 import type { PowerSwitch } from '../../fence/switch.ts';
+import { refuseOutdatedBoot } from './boots-outdated.ts';
 import { viewOf } from './overview.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
@@ -34,6 +35,8 @@ interface Wanted {
   readonly driver: string | undefined;
   /** Only says what would be done. */
   readonly dryRun: boolean;
+  /** Powers on a node although it would get quorum with outdated configs. */
+  readonly force?: boolean;
 }
 
 interface Candidate extends PowerSwitch {
@@ -81,6 +84,7 @@ export async function powerOffByHand(context: ActContext, wanted: Wanted): Promi
 export async function powerOnByHand(context: ActContext, wanted: Wanted): Promise<string> {
   const { node } = wanted.place;
   if (!wanted.dryRun) mustBeTyped(wanted, 'on', []);
+  if (wanted.force !== true) await refuseOutdatedBoot(context, wanted.place);
   const waiting = await toCancel(context, wanted.place);
   const failures: string[] = [];
   const able = chosen(context, wanted, null).filter(({ on }) => on !== null);
@@ -106,7 +110,7 @@ export async function powerOnByHand(context: ActContext, wanted: Wanted): Promis
     });
     if (read.power === 'on') {
       await notePower(context, wanted.place, 'on');
-      return `${node} has power: ${driver.name} has read back ${read.detail}; it starts what it has, and the next run stops what has moved elsewhere`;
+      return `${node} has power: ${driver.name} has read back ${read.detail}${wanted.force === true ? '' : '; it starts what it has, and the next run stops what has moved elsewhere'}`;
     }
     failures.push(`${driver.name}: ${trouble ?? 'ordered on'}, and it says ${read.power} (${read.detail})`);
   }

@@ -3,11 +3,12 @@ import { incarnationsOf, type Incarnations } from '../../decide/copies/incarnati
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { BackupView } from '../../model/storage.ts';
-import { FailedError, InconclusiveError } from '../../errors.ts';
+import { BlockedError, FailedError, InconclusiveError } from '../../errors.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { ActContext } from './context.ts';
+import { outdatedGate } from '../../decide/copies/outdated.ts';
 
 /** Throws InconclusiveError when the container's cluster can't be seen now, FailedError when the container is not there. */
 export function findCurrent(
@@ -26,6 +27,16 @@ export function findCurrent(
     );
   if (current === null) throw new FailedError(`${name}: vmid ${vmid} is not in cluster ${cluster}`);
   return { ...seen, current };
+}
+
+/** Throws BlockedError if the guest, or its whole cluster, is seen through an outdated config database. */
+export function refuseOutdated(
+  { name }: Container,
+  observation: Observation,
+  current: Incarnation | null,
+): void {
+  const gate = outdatedGate(observation, current);
+  if (gate !== null) throw new BlockedError(`${name}: ${gate.evidence}`, { hint: gate.flip ?? undefined });
 }
 
 /** The backup that a person has named, whatever its age, else the one that a failover would use. Throws FailedError. */

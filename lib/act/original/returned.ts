@@ -12,13 +12,15 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { armedNodes, closeWatchdog } from '../fence/stand-down.ts';
 import { removeGuard } from './ha-guard.ts';
-import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { journalled } from '../operation/small.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { retireAlive } from './retire.ts';
 import { stopSource } from './source.ts';
 import type { Finding } from './finding.ts';
 import { isToRun } from '../../decide/nodes/ha-guard.ts';
+import { outdatedCopy } from '../../model/outdated.ts';
+import { stillRuns } from '../../decide/copies/outdated.ts';
 
 const LOOK_EVERY_MS = 1_000;
 const STARTING_MS = 30_000;
@@ -34,6 +36,9 @@ export function returned(
   if (view === undefined || detail === undefined || current === null) return null;
   // With two copies of one epoch, a person has to say which one holds the newer data.
   if (old.epoch >= current.epoch) return null;
+  // Only the state says that this copy is older, and it may be the only one that runs.
+  const outdated = outdatedCopy(observation, current);
+  if (outdated !== undefined && !stillRuns(observation, outdated)) return null;
   const guard = ourGuard(view, old);
   const todo = whatToDo(detail, guard);
   if (todo.length === 0) return null;
@@ -88,14 +93,21 @@ async function keepDown(
   const { cluster } = old;
   const closes = context.inventory.clusters[cluster]?.lowerVotes !== undefined;
   return journalled(context, container, `keep ${copyName(old, container.cluster)} down`, () => [
+    ...keepDownSteps(old, current),
+    ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => standDown(c, old) }] : []),
+  ]);
+}
+
+/** The steps that stop an older copy and keep it stopped. */
+export function keepDownSteps(old: Incarnation, current: Incarnation): Step[] {
+  return [
     // With a guard, a stop is answered with "OK" but the container runs on (PROXMOX.md, “Keep a dead node’s container from
     // starting”), so the guard is removed first.
     { name: 'remove guard before the stop', run: (c) => liftForStop(c, old) },
     { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old) },
     { name: 'onboot off', run: (c) => markRetired(c, old, current) },
     { name: 'remove guard', run: (c) => dropGuard(c, old) },
-    ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => standDown(c, old) }] : []),
-  ]);
+  ];
 }
 
 /**

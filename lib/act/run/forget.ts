@@ -11,6 +11,7 @@ import { observe } from '../../observe/observe.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseBusy } from '../operation/running.ts';
 import { own } from '../../lists.ts';
+import { removeConfigs } from '../../state/saved-configs.ts';
 
 export interface Forgotten {
   readonly container: string;
@@ -57,6 +58,7 @@ export async function forget(
       delete s.containers[name];
       delete s.told[`decision ${name}`];
     });
+  if (!dryRun) removeConfigs(state, name);
   const current = found?.incarnations.current ?? cached;
   return {
     container: name,

@@ -27,6 +27,7 @@ import { migrations } from '../original/migrated.ts';
 import { orphanFinding } from '../original/orphans.ts';
 import { returned } from '../original/returned.ts';
 import type { Finding } from '../original/finding.ts';
+import { outdatedGate } from '../../decide/copies/outdated.ts';
 
 /** Lists everything that has to be reconciled. It reads nothing new; `--dry-run` prints the list. */
 export function findings(
@@ -97,7 +98,11 @@ export function findings(
   }
   found.push(...unnamed(context, observation, busy));
   for (const view of Object.values(observation.clusters)) found.push(...orphans(context, observation, view));
-  return found;
+  // On an outdated view nothing is written except what prevents two copies.
+  return found.filter(
+    ({ container, neverTwo }) =>
+      neverTwo === true || outdatedGate(observation, state.containers[container]?.current ?? null) === null,
+  );
 }
 
 /** Advises a person about superseded copies. */

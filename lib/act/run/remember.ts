@@ -6,9 +6,52 @@ import { detailOf, memoryUsedBy } from '../../model/lookup.ts';
 import { isNodeAt } from '../../model/node.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { ContainerState, State } from '../../model/state.ts';
+import { missedBy } from '../../decide/copies/outdated.ts';
+import { missedIn, outdatedAt, outdatedCopy } from '../../model/outdated.ts';
+import { savedConfig } from '../../state/saved-configs.ts';
+import type { StateStore } from '../../state/store.ts';
+import { forgetAttempt, restingOf, runningOf } from '../original/resting.ts';
+
+/** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
+export function remember(
+  { savedConfig: _saved, ...before }: ContainerState,
+  assessment: Assessment,
+  observation: Observation,
+  store: Pick<StateStore, 'local'>,
+): ContainerState {
+  const { container, incarnations } = assessment;
+  const outdated = outdatedCopy(observation, incarnations.current);
+  if (outdated !== undefined) {
+    const saved = savedConfig(store, container.name, outdated.copy.epoch);
+    // A config is put back with onboot=0.
+    const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
+    return { ...before, onbootOwed, ...(saved === undefined ? {} : { savedConfig: saved }) };
+  }
+  const record = forgetAttempt(withCurrent(before, assessment, observation), observation);
+  return {
+    ...record,
+    onbootOff: rememberOnboot(record, assessment, observation),
+    resting: restingOf(record, assessment, observation),
+    running: runningOf(record, assessment, observation),
+  };
+}
+
+/** Records which nodes lack the config of each current copy. Call it before the nodes of this observation are noted as seen. */
+export function noteMissed(state: State, { clusters }: Observation): void {
+  for (const record of Object.values(state.containers)) {
+    const { current } = record;
+    if (current === null || current.epoch === 0) continue;
+    const view = clusters[current.cluster];
+    const inSync =
+      view?.quorate === true && missedIn(view).length === 0 && outdatedAt(view, current) === undefined;
+    const hasIt = (name: string): boolean =>
+      inSync && view.nodes.some((node) => node.name === name && node.online);
+    record.missedBy = { epoch: current.epoch, nodes: missedBy(record, state).filter((name) => !hasIt(name)) };
+  }
+}
 
 /** Caches the facts about a container that can be read only while its node answers. */
-export function remember(
+function withCurrent(
   record: ContainerState,
   { container, incarnations }: Assessment,
   observation: Observation,
@@ -47,7 +90,7 @@ export function remember(
 }
 
 /** Notes the onboot of the container's copies, as their nodes say. For silent nodes it stays as it was. */
-export function rememberOnboot(
+function rememberOnboot(
   { onbootOff: before }: ContainerState,
   { incarnations }: Assessment,
   { clusters }: Observation,

@@ -26,9 +26,9 @@ import { thisProcess } from '../../state/lock/owner.ts';
 import { formatSince } from '../../units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { noteOutside } from './outside.ts';
-import { nodesOf, quorumOf, remember, rememberOnboot } from './remember.ts';
+import { nodesOf, noteMissed, quorumOf, remember } from './remember.ts';
 import { tellContainer, tellKind, tellStillStopped } from './tell-container.ts';
-import { forgetAttempt, restingOf, runningOf } from '../original/resting.ts';
+import { outdatedCopy } from '../../model/outdated.ts';
 
 /** People are told of trouble with a whole view after this time. */
 const INCONCLUSIVE_TOLD_MS = 600_000;
@@ -53,13 +53,12 @@ export async function foldObservation(
     );
     for (const assessment of assessments) {
       const { container } = assessment;
-      const record = forgetAttempt(
-        remember(s.containers[container.name] ?? emptyContainerState(), assessment, observation),
+      const record = remember(
+        s.containers[container.name] ?? emptyContainerState(),
+        assessment,
         observation,
+        state,
       );
-      record.onbootOff = rememberOnboot(record, assessment, observation);
-      record.resting = restingOf(record, assessment, observation);
-      record.running = runningOf(record, assessment, observation);
       if (!count) {
         s.containers[container.name] = record;
         continue;
@@ -99,6 +98,7 @@ export async function foldObservation(
     if (s.namesOutside !== undefined || beyond.length > 0) s.namesOutside = beyond;
     const batteries = batteriesAfter(observation.canaries, s.batteries, observation.at);
     if (s.batteries !== undefined || Object.keys(batteries).length > 0) s.batteries = batteries;
+    noteMissed(s, observation);
     noteClusters(s, inventory, observation, now);
     if (count) {
       s.lastRunAt = now;
@@ -156,6 +156,7 @@ function noteClusters(s: State, inventory: Inventory, observation: Observation, 
         standalone,
         nodes: nodesOf(view, s.clusters[view.cluster]?.nodes),
         ...(quorum === undefined ? {} : { quorum }),
+        ...(view.hasQdevice === undefined ? {} : { hasQdevice: view.hasQdevice }),
       };
     } else if (isSilentNode(view)) noteSilentNode(s, view, inventory, observation.at);
   }
@@ -218,6 +219,7 @@ function follow(
   for (const { container } of followedOf(inventory, observation, state))
     state.followed[container.name] ??= container;
   for (const gone of goneOf(inventory, observation, state)) {
+    if (outdatedCopy(observation, state.containers[gone]?.current ?? null) !== undefined) continue;
     delete state.followed[gone];
     delete state.containers[gone];
   }

@@ -15,6 +15,7 @@ import { samePlace, viewsOf } from './clusters-and-vmids.ts';
 import { onOwnVmid } from './own-vmid.ts';
 import { incarnationKey, copyName, parseIncarnationKey } from './names.ts';
 import { driftProblems, unreadProblems, unlinedProblems, sameVmidProblems } from './problems.ts';
+import { outdatedAt } from '../../model/outdated.ts';
 
 export interface Incarnations {
   /** The copy with the highest epoch whose start has been asked for; null: neither the original nor a copy can be seen. */
@@ -164,8 +165,9 @@ function addUnread(
       ) === true,
   );
   if (movedAside) return;
-  if (view !== undefined && holds(view, known)) found.push(known);
-  else if (view?.quorate === true)
+  if (view !== undefined && (holds(view, known) || outdatedAt(view, known) !== undefined)) found.push(known);
+  // A higher epoch in the cluster always beats the state.
+  else if (view?.quorate === true && !found.some((i) => i.epoch > known.epoch && i.phase === 'live'))
     problems.push(
       `the state knows ${name} as ${copyName(known, cluster)}, and the cluster does not: if that copy was removed on purpose, forget it with \`proxwarden ack ${name} --forget-copy\``,
     );

@@ -15,6 +15,8 @@ import { graceUntil, type StopInput } from '../nodes/shutdown.ts';
 import { canariesSeen, isAskedOutside, lostCanaries, seenWith, type Share } from '../canaries.ts';
 import { isSilentAlone, isSilentNode } from '../nodes/silent-cluster.ts';
 import { failingByThemselves } from './own-failure.ts';
+import { outdatedCopy } from '../../model/outdated.ts';
+import { copyName } from '../copies/names.ts';
 
 /** The state of the runner's own network in this run, as far as it concerns one cluster. */
 export interface RunHealth {
@@ -201,6 +203,9 @@ export function verdictOf(
 ): Verdict {
   const probes = observation.probes[container.name];
   if (probes === undefined) return { kind: 'inconclusive', reason: 'it was not probed in this run' };
+  // Whatever passes the checks then is an older copy, or one that no config names.
+  if (current !== null && outdatedCopy(observation, current) !== undefined)
+    return { kind: 'unhealthy', reason: `the cluster's configs lack its current copy, ${copyName(current)}` };
   if (probesPass(container, probes)) return { kind: 'healthy', reason: passReason(container, probes) };
   const run = runOf();
   const still = standstill(observation, current);

@@ -18,6 +18,7 @@ import { contradiction, offAmong } from '../../model/fence.ts';
 import { silentFor } from '../nodes/silent-since.ts';
 import { isAskedOutside, lostCanaries, type Share } from '../canaries.ts';
 import { fencesOf } from '../../model/node.ts';
+import { hasNoConfig } from '../copies/outdated.ts';
 
 /** A read that is older than this proves nothing at the moment of a start. */
 export const FRESH_MS = 10_000;
@@ -183,7 +184,7 @@ function missingForStopped(
   const missing =
     detail !== undefined
       ? missingOf(detail, now)
-      : moved
+      : moved || hasNoConfig(view, { node: name, vmid })
         ? []
         : [unsaid(notRead(view, { cluster: view.cluster, node: name, vmid, type }))];
   if (node?.netstat == null) missing.push(unsaid('its netstat could not be read'));

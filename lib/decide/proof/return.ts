@@ -7,6 +7,7 @@ import type { ClusterView } from '../../model/observation.ts';
 import type { FailoverAction, Gate, Incarnation } from '../../model/decision.ts';
 import type { State } from '../../model/state.ts';
 import { fail, pass } from '../gate.ts';
+import { hasNoConfig } from '../copies/outdated.ts';
 
 /** The part of the state about nodes that can't be asked any more. */
 export type Memory = Pick<State, 'containers' | 'lastSeenOnline'>;
@@ -82,6 +83,8 @@ export function retirement(
 ): Retirement {
   const what = `${ctOrVm(original)} on ${original.node}`;
   if (sourceAlive) return down('onboot-off', `${what} will be stopped and get onboot=0`, false);
+  if (hasNoConfig(view, original))
+    return down('nothing-to-do', `${what} has no config in this cluster`, true);
   const copy = copyInItsPlace(view, original);
   if (copy !== null)
     return down('config-moved', `the config of ${what} has been moved aside for ${copy}`, true);

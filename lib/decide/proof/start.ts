@@ -20,6 +20,7 @@ import { isContradicted, isEnough, proofOf, waysUp } from './proof.ts';
 import { doubtText } from './words.ts';
 import { retirement } from './return.ts';
 import { allCopies } from '../copies/incarnations.ts';
+import { outdatedAt } from '../../model/outdated.ts';
 
 export interface Start {
   readonly container: Container;
@@ -212,6 +213,7 @@ function otherObjections(
  */
 function wins({ container, from, fromSilent = false, observation }: StartInput): string[] {
   const view = from === null ? undefined : observation.clusters[from.cluster];
+  if (outdatedAt(view, from)?.cause === 'lost') return [];
   return from !== null && view !== undefined && fromSilent && apiAnswers(view, from.node)
     ? [
         `${from.node} is back, with data of ${copyName(from, container.cluster)} that is newer than the backup`,

@@ -114,7 +114,12 @@ export class Nodes extends Membership {
       this.core.changed();
     });
     if (this.device !== null)
-      this.#later(name, TIMES.join + TIMES.device, () => this.#revote(() => this.votes.heardDevice(name)));
+      this.#later(name, TIMES.join + TIMES.device, () =>
+        this.#revote(() => {
+          this.votes.heardDevice(name);
+          this.tell();
+        }),
+      );
     this.#later(name, TIMES.api, () => this.#tryBoot(node));
     this.#later(name, TIMES.apiAlone, () => this.#boot(node));
     this.core.changed();

@@ -1,4 +1,6 @@
 /** The steps that change the clusters of a scenario, or the answers of their APIs. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/units.ts';
 import { garbler } from '../../fuzz/garbler.ts';
@@ -40,8 +42,16 @@ export async function destroy(stage: Stage, vmid = ''): Promise<void> {
   const guest = stage.lab.status().containers.find((c) => c.vmid === Number(vmid));
   if (guest === undefined) throw new Error(`no guest ${vmid} is there`);
   await stage.run(stage.lab.unlockByHand(guest.vmid));
+  stage.rules.destroyed(guest);
   await admin(stage, `DELETE ${guestPath(guest.node, guest)}`);
   await stage.clock.advance(5_000);
+}
+
+/** Does what the `ssh` command in the last alert does. */
+export function putConfigBack({ lab, log, folder }: Stage): void {
+  const [, path, file] = /`ssh root@\S+ 'cat > \/etc\/pve\/(\S+)' < '(\S+)'`/.exec(log.recent()) ?? [];
+  if (path === undefined || file === undefined) throw new Error('the last command named no saved config');
+  lab.writeConfig(path, readFileSync(join(folder, file), 'utf8'));
 }
 
 export function reach({ lab }: Stage, how = '', storage = '', node = ''): void {

@@ -88,6 +88,21 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     /^failures (\S+) (\d+)$/,
     (s, name, n) => assert.equal(s.state().containers[name ?? '']?.failures, Number(n)),
   ],
+  [
+    /^recorded (\S+) as (\d+) on (\S+)$/,
+    (s, name = '', vmid, node) => {
+      const current = s.state().containers[name]?.current;
+      assert.deepEqual([current?.vmid, current?.node], [Number(vmid), node]);
+    },
+  ],
+  [
+    /^verdict of (\S+) (\S+)$/,
+    (s, name = '', kind) => assert.equal(s.state().containers[name]?.verdict?.kind, kind),
+  ],
+  [
+    /^alert for (\S+)$/,
+    (s, name) => assert.equal(typeof s.state().needs[`container ${name}`]?.toldAt, 'number'),
+  ],
   [/^no error of (\S+)$/, (s, name) => assert.equal(s.state().containers[name ?? '']?.error ?? null, null)],
   [/^error of (\S+)$/, (s, name) => assert.notEqual(s.state().containers[name ?? '']?.error ?? null, null)],
   [

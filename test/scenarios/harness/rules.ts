@@ -178,6 +178,11 @@ export class Rules {
     this.#backups.delete(volid);
   }
 
+  /** An operator has deleted a guest. */
+  destroyed(guest: { readonly vmid: number; readonly node: string }): void {
+    this.#cleaned.add(placeOf(guest));
+  }
+
   /** Called after every step. Throws with all broken rules. */
   check(log: string): void {
     const violations = this.#labs.all

@@ -2,5 +2,5 @@
 - run failover web --planned --to pve3
 - run reconcile --disks
 - expect said /not all disks can be seen/
-- expect said /the token may not see the disks of CT 101, 102, 1000101. give its role VM\.Config\.Disk/
+- expect said /the token may not see the disks of CT 101, 102, 1000101, 1000102, 2000101. give its role VM\.Config\.Disk/
 - expect not said /no disks of earlier copies are left/

@@ -124,3 +124,7 @@
 'rehearsal: delete VM *': vm-rehearse-own-machine
 'rehearsal: stop VM *': vm-rehearse-own-machine
 'restore: onboot': restore-start-beside-stopped
+'failover: remove guard before the stop': outdated-qdevice-lost-from-backup
+'failover: stop original': outdated-qdevice-lost-from-backup
+'failover: onboot off': outdated-qdevice-lost-from-backup
+'failover: remove guard': outdated-qdevice-lost-from-backup

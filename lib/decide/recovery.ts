@@ -1,0 +1,94 @@
+/** The ways out of an outdated view: a failover from the recorded copy's backup, or its saved config. Pure. */
+import { apiAnswers } from '../model/alive.ts';
+import type { Decision, Gate, Incarnation } from '../model/decision.ts';
+import { configPath, ctOrVm } from '../model/guest-kind.ts';
+import type { Container } from '../model/inventory.ts';
+import { detailOfCopy, guestsAt } from '../model/lookup.ts';
+import type { ClusterView } from '../model/observation.ts';
+import type { Outdated } from '../model/outdated.ts';
+import { quoted } from '../system/sh.ts';
+import { formatAgo } from '../units.ts';
+import type { Case } from './case.ts';
+import { homeOf } from './copies/home.ts';
+import { onlineNodes, outdatedText } from './copies/outdated.ts';
+import { fail } from './gate.ts';
+import { asIfStopped } from './proof/start.ts';
+
+/** The copy that the outdated view takes for the current one, if its node responds. A recovery stops it first. */
+function olderOf({ incarnations, observation }: Case): Incarnation | undefined {
+  const [newest] = incarnations.superseded;
+  return newest !== undefined && apiAnswers(observation.clusters[newest.cluster], newest.node)
+    ? newest
+    : undefined;
+}
+
+/** The case as it is after the first step of a recovery. */
+export function afterStop(one: Case): Case {
+  const older = olderOf(one);
+  const container = withNewVmid(one);
+  if (older === undefined) return { ...one, container };
+  const stopped = asIfStopped(one.observation, container, older);
+  const view = stopped.clusters[older.cluster];
+  if (view === undefined) return { ...one, container };
+  const details = view.details.map((detail) =>
+    detail.vmid === older.vmid ? { ...detail, onboot: false } : detail,
+  );
+  const nodes = view.nodes.map((node) =>
+    node.name === older.node
+      ? { ...node, netstat: node.netstat?.filter((vmid) => vmid !== older.vmid) ?? null }
+      : node,
+  );
+  const clusters = { ...stopped.clusters, [older.cluster]: { ...view, details, nodes } };
+  return { ...one, container, observation: { ...stopped, clusters } };
+}
+
+/** With `same-vmid` the older copy holds the vmid, and its config is not the one that a failover would move aside. */
+function withNewVmid({ container, incarnations, observation }: Case): Container {
+  const home = homeOf(container, incarnations, observation)?.node ?? null;
+  return { ...container, home, failover: { ...container.failover, identity: 'new-vmid' } };
+}
+
+/** Adds the stop of the older copy to a decision that was made on the case `afterStop`. */
+export function withStop(decision: Decision, one: Case): Decision {
+  const older = olderOf(one);
+  if (older === undefined || decision.action === null) return decision;
+  const why = `stop the older ${ctOrVm(older)} on ${older.node}, ${decision.why}`;
+  return { ...decision, why, action: { ...decision.action, stopsOlder: older } };
+}
+
+/** The gate that alerts an operator. `recovery`: the decision on `proxwarden failover NAME` as things are. */
+export function recoveryGate(one: Case, view: ClusterView, entry: Outdated, recovery: Decision): Gate {
+  const older = olderOf(one);
+  const runs = older !== undefined && detailOfCopy(one.observation, older)?.status === 'running';
+  const serving = runs ? `; ${ctOrVm(older)} on ${older.node} is running with old data` : '';
+  const better = lossless(one, view, entry);
+  const restore = fromBackup(one, recovery);
+  return fail(
+    'outdated',
+    `${outdatedText(view, entry)}${serving}`,
+    better === null ? restore : `${better}; otherwise ${restore}`,
+  );
+}
+
+/** The way out that keeps all data of the recorded copy; null: there is none. */
+function lossless({ record }: Case, view: ClusterView, { copy, cause }: Outdated): string | null {
+  const outdated = onlineNodes(view);
+  if (cause === 'missed')
+    return `if ${copy.node} can boot, power ${outdated} off, start ${copy.node}, then ${outdated}`;
+  // A vmid can have only one config in a cluster.
+  if (record.savedConfig === undefined || guestsAt(view, copy.vmid).some(({ node }) => node !== copy.node))
+    return null;
+  const host = view.nodes.find(({ name }) => name === copy.node)?.ip ?? copy.node;
+  const write = quoted(`cat > /etc/pve/${configPath(copy.node, copy)}`);
+  return `put the saved config back with \`ssh root@${host} ${write} < ${quoted(record.savedConfig)}\``;
+}
+
+function fromBackup({ container: { name }, now }: Case, { action, gates }: Decision): string {
+  const command = `\`proxwarden failover ${name}\``;
+  if (action?.backupAt != null)
+    return `run ${command} to restore the backup of ${formatAgo(action.backupAt, now)}`;
+  // The command itself asks for a confirmation that the node is powered off.
+  const obstacle = gates.find(({ ok, confirms }) => !ok && confirms === undefined);
+  if (obstacle === undefined) return `run ${command} to restore the newest backup`;
+  return `restore a backup with ${command}, which is blocked now (${obstacle.evidence})${obstacle.flip === null ? '' : `; ${obstacle.flip}`}`;
+}

@@ -1,0 +1,101 @@
+/** Marks the views that lack a current copy which the state has recorded. Reads only. */
+import { outdatedIn } from '../decide/copies/outdated.ts';
+import { PveError } from '../errors.ts';
+import { apiAnswers } from '../model/alive.ts';
+import type { Incarnation } from '../model/decision.ts';
+import { diskContent, isTask } from '../model/guest-kind.ts';
+import type { ClusterView, Observation } from '../model/observation.ts';
+import type { Outdated } from '../model/outdated.ts';
+import type { ObserveInput } from './input.ts';
+import { isHidden } from './old-disks.ts';
+import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+
+type Known = Pick<ObserveInput, 'inventory' | 'state'>;
+
+/** Marks the views by their lists, so that the next reads are about the recorded copies. */
+export function suspectOutdated(known: Known, observation: Observation): void {
+  for (const view of Object.values(observation.clusters))
+    mark(view, outdatedIn(view, { ...known, observation }));
+}
+
+/** Marks the views again when all configs have been read, and leaves out the copies that an operator has removed. */
+export async function confirmOutdated(
+  known: Known,
+  observation: Observation,
+  deps: ReadonlyMap<string, ViewDeps>,
+): Promise<void> {
+  for (const [name, d] of deps) {
+    const view = observation.clusters[name];
+    if (view === undefined) continue;
+    const suspects = outdatedIn(view, { ...known, observation });
+    const [entries] = await Promise.all([
+      Promise.all(suspects.map((entry) => confirmed(view, entry, d))),
+      addQdevice(view, known, d),
+    ]);
+    mark(view, entries.flat());
+  }
+}
+
+function mark(view: ClusterView, entries: Outdated[]): void {
+  if (entries.length > 0) view.outdated = entries;
+  else delete view.outdated;
+}
+
+/** The entry with its disks; none if the copy was removed. If that can't be read, the entry stays. */
+async function confirmed(view: ClusterView, entry: Outdated, deps: ViewDeps): Promise<Outdated[]> {
+  const { copy } = entry;
+  if (entry.cause === 'missed' || !apiAnswers(view, copy.node)) return [entry];
+  try {
+    const disks = await disksOf(view, copy, deps);
+    if (disks !== null) return disks.length === 0 ? [] : [{ ...entry, disks }];
+    return (await wasRemoved(copy, deps)) ? [] : [entry];
+  } catch (error) {
+    if (!(error instanceof PveError)) throw error;
+    return [entry];
+  }
+}
+
+/** The volumes with the copy's vmid on its node; null: the token may not see them, as that of `init` may not. */
+async function disksOf(
+  { storages }: ClusterView,
+  copy: Incarnation,
+  { api, signal }: ViewDeps,
+): Promise<string[] | null> {
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  const here = storages.filter(
+    ({ node, content }) => node === copy.node && content.includes(diskContent(copy)),
+  );
+  const held = await api.inspect.privileges(options);
+  // A node that has just booted has not reported its storages yet.
+  if (here.length === 0 || here.some(({ storage, active }) => !active || isHidden(held, storage, copy.vmid)))
+    return null;
+  const lists = await Promise.all(
+    here.map(({ storage }) => api.volumes(copy.node, storage, copy.vmid, options)),
+  );
+  return lists.flat().map(({ volid }) => volid);
+}
+
+/** Whether the newest task that created or removed a guest with the copy's vmid on its node removed it. */
+async function wasRemoved({ node, vmid }: Incarnation, { api, signal }: ViewDeps): Promise<boolean> {
+  const tasks = await api.tasks(node, { vmid, since: 0 }, { signal, timeoutMs: NODE_DEADLINE_MS });
+  const [newest] = tasks
+    .filter(
+      (task) => ['vzmigrate', 'qmigrate'].includes(task.type) || isTask(task, 'destroy', 'restore', 'start'),
+    )
+    .toSorted((a, b) => b.startedAt - a.startedAt);
+  return newest !== undefined && !isTask(newest, 'restore', 'start');
+}
+
+/** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be asked. */
+async function addQdevice(view: ClusterView, { state }: Known, { api, signal }: ViewDeps): Promise<void> {
+  const { cluster, nodes, quorate } = view;
+  // Proxmox VE supports a QDevice only with an even number of nodes.
+  if (!quorate || nodes.length % 2 === 1 || nodes.every(({ online }) => online)) return;
+  try {
+    view.hasQdevice =
+      state.clusters[cluster]?.hasQdevice ??
+      (await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null;
+  } catch (error) {
+    if (!(error instanceof PveError)) throw error;
+  }
+}

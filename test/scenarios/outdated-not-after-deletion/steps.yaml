@@ -1,0 +1,11 @@
+- cron
+- kill pve1
+- cron 4
+- plug pve1 on
+- wait 1m
+- cron 2
+- stop 1000101 by hand
+- destroy 1000101 by hand
+- cron
+- expect said /ack web --forget-copy/
+- expect not said /outdated/

@@ -1,0 +1,28 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- wait 5m
+- cron
+- kill pve2
+- plug pve1 on
+- wait 1m
+- cron
+- expect running web on pve1
+- wait 20m
+- revive pve2
+- wait 30s
+- cron
+- expect exit 4
+- expect no vmid 1000101
+- expect running web on pve1
+- expect verdict of web unhealthy
+- expect recorded web as 1000101 on pve2
+- expect not said /forget-copy/
+- run failover web
+- expect exit 0
+- expect 1 calls of /POST .nodes.pve1.lxc vmid=2000101 ostemplate=\S*-1000101-/
+- expect onboot 101 off
+- cron 2
+- expect exit 0
+- expect recorded web as 2000101 on pve1

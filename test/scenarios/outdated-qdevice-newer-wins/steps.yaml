@@ -1,0 +1,22 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- wait 5m
+- cron
+- kill pve2
+- plug pve1 on
+- wait 1m
+- cron
+- expect running web on pve1
+- revive pve2
+- wait 30s
+- cron 2
+- expect running web on pve2
+- expect two copies for 10s to 75s
+- expect exit 0
+- kill pve1
+- cron
+- run fence off pve2 --yes pve2
+- run fence on pve1 --yes pve1
+- expect exit 0

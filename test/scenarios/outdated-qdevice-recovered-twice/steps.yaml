@@ -1,0 +1,24 @@
+- cron
+- kill pve1
+- cron 4
+- wait 1h
+- cron
+- kill pve2
+- plug pve1 on
+- wait 1m
+- cron
+- expect running web on pve1
+- run failover web
+- expect recorded web as 2000101 on pve1
+- cron
+- two copies may run
+- plug pve2 on
+- wait 30s
+- cron
+- expect running web on pve1
+- expect two copies for 10s to 75s
+- expect exit 4
+- put the saved config back
+- cron 3
+- expect running web on pve1
+- expect verdict of web healthy

@@ -1,0 +1,38 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- wait 5m
+- cron
+- kill pve2
+- run fence on pve1 --yes pve1
+- expect exit 4
+- expect power pve1 off
+- run fence on pve1 --yes pve1 --force
+- wait 1m
+- 2 times /GET .cluster.status @pve1/ waits 1s
+- cron
+- expect exit 4
+- expect alert for web
+- expect verdict of web unhealthy
+- expect not said /forget-copy/
+- expect said /run `proxwarden failover web` to restore the backup of/
+- cron 4
+- expect running web on pve1
+- expect onboot 101 on
+- expect nothing runs of db
+- expect recorded web as 1000101 on pve2
+- expect 0 calls of /(PUT|POST|DELETE) .nodes.pve1.(lxc|vzdump)/
+- run status
+- expect exit 3
+- run failover db
+- expect exit 4
+- run failover web
+- expect exit 0
+- expect 1 calls of /POST .nodes.pve1.lxc vmid=2000101 ostemplate=\S*-1000101-/
+- expect recorded web as 2000101 on pve1
+- expect onboot 101 off
+- expect onboot 2000101 on
+- cron 2
+- expect running db on pve1
+- expect exit 0

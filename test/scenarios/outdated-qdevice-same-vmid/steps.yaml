@@ -1,0 +1,18 @@
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- wait 5m
+- cron
+- kill pve2
+- plug pve1 on
+- wait 1m
+- cron
+- expect running web on pve1
+- expect exit 4
+- run failover web
+- expect exit 0
+- expect onboot 101 off
+- cron 3
+- expect running web on pve1
+- expect recorded web as 2000101 on pve1

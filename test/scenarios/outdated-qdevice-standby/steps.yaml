@@ -1,0 +1,29 @@
+- run standby refresh
+- cron
+- kill pve1
+- cron 4
+- expect running web on pve2
+- wait 5m
+- cron
+- kill pve2
+- plug pve1 on
+- wait 1m
+- cron
+- expect running web on pve1
+- expect exit 4
+- cron 4
+- expect running web on pve1
+- expect onboot 101 on
+- expect verdict of web unhealthy
+- wait 20m
+- revive pve2
+- wait 30s
+- cron 12
+- expect running web on pve1
+- run standby refresh
+- cron
+- put the saved config back
+- cron 5
+- expect running web on pve2
+- expect 1 calls of /POST .nodes.pve2.lxc vmid=/
+- expect exit 0
