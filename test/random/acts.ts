@@ -147,6 +147,26 @@ const death = fc
     'cron 2',
   ]);
 
+/** A node fails or reboots in the middle of a move or a failover, perhaps while it holds an older copy. */
+export const interruption = fc
+  .record({
+    n: name,
+    movedBefore: fc.boolean(),
+    call: fc.constantFrom(...CALLS.slice(0, 5)),
+    delay: fc.constantFrom('', 'in 1s: '),
+    fault: fc.constantFrom('kill', 'cut'),
+    victim: node,
+    returns: fc.boolean(),
+    cause: fc.constantFrom('move', 'failback', 'failure'),
+  })
+  .map(({ n, movedBefore, call, delay, fault, victim, returns, cause }) => [
+    ...(movedBefore || cause === 'failback' ? [`run failover ${n} --planned`, 'cron'] : []),
+    `after /${call}/: ${delay}${fault} ${victim}`,
+    ...(returns ? [`after /${call}/: in 25s: ${fault === 'kill' ? 'revive' : 'mend'} ${victim}`] : []),
+    { move: `run failover ${n} --planned`, failback: `run failback ${n}`, failure: `kill home-of-${n}` }[cause],
+    'cron 4',
+  ]);
+
 const steps = fc.array(
   fc.oneof(
     { weight: 6, arbitrary: command() },
@@ -159,7 +179,7 @@ const steps = fc.array(
 
 /** The steps of one run, for a world with all nodes and containers. `fitted` adapts them to a smaller world. */
 export const randomSteps: fc.Arbitrary<string[]> = fc
-  .tuple(fc.oneof({ weight: 2, arbitrary: death }, { weight: 1, arbitrary: fc.constant([]) }), steps)
+  .tuple(fc.oneof({ weight: 2, arbitrary: death }, { weight: 1, arbitrary: interruption }, { weight: 1, arbitrary: fc.constant([]) }), steps)
   .map(([first, then]) => [...first, ...then]);
 
 /** Replaces nodes and containers in a step by ones that the world has. */
