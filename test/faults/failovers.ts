@@ -11,6 +11,8 @@ export const FAILOVERS: readonly Story[] = [
     meanwhile: [
       ['revive pve1', 'wait 40s'],
       ['kill pve2', 'wait 40s'],
+      ['kill pve3', 'wait 40s'],
+      ['kill pve2', 'revive pve2', 'wait 3h'],
       ['wait 3h'],
       ['wipe state'],
       ['wipe state', 'revive pve1', 'wait 40s'],

@@ -163,7 +163,9 @@ export const interruption = fc
     ...(movedBefore || cause === 'failback' ? [`run failover ${n} --planned`, 'cron'] : []),
     `after /${call}/: ${delay}${fault} ${victim}`,
     ...(returns ? [`after /${call}/: in 25s: ${fault === 'kill' ? 'revive' : 'mend'} ${victim}`] : []),
-    { move: `run failover ${n} --planned`, failback: `run failback ${n}`, failure: `kill home-of-${n}` }[cause],
+    { move: `run failover ${n} --planned`, failback: `run failback ${n}`, failure: `kill home-of-${n}` }[
+      cause
+    ],
     'cron 4',
   ]);
 
@@ -179,7 +181,14 @@ const steps = fc.array(
 
 /** The steps of one run, for a world with all nodes and containers. `fitted` adapts them to a smaller world. */
 export const randomSteps: fc.Arbitrary<string[]> = fc
-  .tuple(fc.oneof({ weight: 2, arbitrary: death }, { weight: 1, arbitrary: interruption }, { weight: 1, arbitrary: fc.constant([]) }), steps)
+  .tuple(
+    fc.oneof(
+      { weight: 2, arbitrary: death },
+      { weight: 1, arbitrary: interruption },
+      { weight: 1, arbitrary: fc.constant([]) },
+    ),
+    steps,
+  )
   .map(([first, then]) => [...first, ...then]);
 
 /** Replaces nodes and containers in a step by ones that the world has. */

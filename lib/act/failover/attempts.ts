@@ -157,7 +157,8 @@ export async function runAttempts(
     // A started copy is kept, and with it the vmid that the next copy would need.
     const kept = action.retire === 'config-moved' && started;
     const last = kept || standsElsewhere(error) || op.attempt + 1 === most;
-    if (last && !hasRequestedStart(op)) return undo(context, action, error, firstCopy(action, op));
+    const mayRun = hasRequestedStart(op) || leftBy(context).some(({ unstarted }) => unstarted !== true);
+    if (last && !mayRun) return undo(context, action, error, firstCopy(action, op));
     const served = servedFor(context, copy);
     if (served !== null)
       return {

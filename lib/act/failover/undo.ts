@@ -82,7 +82,8 @@ export async function undo(
       },
       async run(c) {
         const said: string[] = [];
-        for (const one of unproven) if (mayPowerOff(c, one)) said.push(await fenceSilent(c, one));
+        const byNode = new Map(unproven.map((one) => [`${one.cluster}/${one.node}`, one]));
+        for (const one of byNode.values()) if (mayPowerOff(c, one)) said.push(await fenceSilent(c, one));
         return said.join('; ');
       },
     },
@@ -125,7 +126,9 @@ export async function undo(
     };
   const { from } = action;
   const text = `${messageOf(cause)}${op.data.weStopped ? `; ${ctOrVm(from)} runs on ${from.node} again` : ''}`;
-  if (op.steps.some(({ name, status }) => name.startsWith('verify') && status === 'failed'))
+  // A copy whose node has failed says nothing about the checks.
+  const unverified = op.steps.filter(({ name, status }) => name.startsWith('verify') && status === 'failed');
+  if (unverified.length > leftBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return { status: 'error', whileAlive: true, text: `${text}: ${doubtful(context)}` };
   if (cause instanceof NeedsPerson) return { status: 'error', whileAlive: true, text };
   return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };

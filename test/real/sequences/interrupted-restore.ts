@@ -8,7 +8,7 @@ const FIRST_COPY = 1_000_000;
 /** Makes restores take about half a minute, until the returned function is called. */
 async function slowDownRestores({ cluster, site, nodes, defer }: Context): Promise<() => Promise<unknown>> {
   const limit = (option: string): Promise<string> =>
-    cluster.root(nodes[1], `pvesm set ${site.storage.backup} ${option}`, () => undefined);
+    cluster.root(nodes[1], `pvesm set ${site.storage.local} ${option}`, () => undefined);
   const lift = (): Promise<unknown> => limit('--delete bwlimit');
   await limit('--bwlimit restore=100');
   defer(() => cluster.untilOnline(nodes[1]).then(lift));

@@ -39,7 +39,7 @@ function advisedCommands(stage: Stage, name: string): string[] {
     .map((text) => [...text.matchAll(/`((?:proxwarden|pct|qm|ha-manager) [^`]+)`/g)])
     .find((found) => found.length > 0);
   assert.ok(commands, `12: the alert about ${name} names no command: ${need.text} → ${need.next ?? ''}`);
-  return commands.flatMap(([, line = '']) => line.split(' && '));
+  return [...new Set(commands.flatMap(([, line = '']) => line.split(' && ')))];
 }
 
 async function runAsPrinted(stage: Stage, step: Step, command: string): Promise<void> {
