@@ -113,6 +113,21 @@ export interface JobChange {
   readonly params: Readonly<Record<string, string>>;
 }
 
+/** Where a storage keeps its backups. */
+export interface StorageLocation {
+  /** The host of a network storage. */
+  readonly server?: string | undefined;
+  /** The backup directory on that host, or else on the node. For a Proxmox Backup Server: `DATASTORE/NAMESPACE`. */
+  readonly directory: string;
+  /** The storage's path on the node, and the mount point that it depends on. */
+  readonly path?: string | undefined;
+  readonly mountPoint?: string | undefined;
+  /** What a second storage needs to reach the same Proxmox Backup Server. No secrets. */
+  readonly pbs?: Readonly<
+    Partial<Record<'datastore' | 'username' | 'fingerprint' | 'port', string | undefined>>
+  >;
+}
+
 export interface StorageDefinition {
   readonly storage: string;
   readonly type: string;
@@ -121,4 +136,7 @@ export interface StorageDefinition {
   readonly retention: Retention;
   /** Proxmox Backup Server: the fingerprint of the cluster's key for this storage, or `1`; null: it has none. */
   readonly encryptionKey: string | null;
+  /** How many protected backups a guest may have; undefined: five for a token, any number for root. */
+  readonly maxProtected?: number | undefined;
+  readonly location: StorageLocation;
 }

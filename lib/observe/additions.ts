@@ -157,7 +157,11 @@ export async function addNodeFacts(
       .map((node) =>
         limit(async () => {
           try {
-            Object.assign(node, await api.nodeFacts(node.name, { signal, timeoutMs: NODE_DEADLINE_MS }));
+            const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+            Object.assign(node, await api.nodeFacts(node.name, options));
+            // The cluster's list has no sizes while pvestatd doesn't report. Unknown ones would let any copy fit.
+            if (node.memTotal === null || node.memUsed === null)
+              ({ total: node.memTotal, used: node.memUsed } = await api.inspect.memory(node.name, options));
           } catch (error) {
             if (!(error instanceof PveError)) throw error;
           }

@@ -40,6 +40,8 @@ export function detailMethods(
     } catch (error) {
       // The config may come from the cluster's file system while the node itself is silent.
       if (isPeerFailure(error) || isNetworkFailure(error)) return null;
+      // An unreadable status is unknown, and must not hide what the config forbids.
+      if (error instanceof PveError && error.status === 200) return null;
       throw error;
     }
   }

@@ -16,6 +16,9 @@ export const SnapshotsReply = listOf(z.looseObject({ name: text }));
 /** `/nodes/N/status`, seconds. */
 export const UptimeReply = z.looseObject({ uptime: number });
 
+/** Another part of the same reply, bytes. */
+export const MemoryReply = z.looseObject({ memory: z.looseObject({ total: number, used: number }) });
+
 /** `/nodes/N/capabilities/qemu/machines`. */
 export const MachineTypesReply = listOf(z.looseObject({ id: text }));
 
@@ -28,7 +31,7 @@ export const GuestNetsReply = z.looseObject({});
 export const NodeTimeReply = z.looseObject({ time: seconds, timezone: extra(text) });
 
 /** Retention as a property string (`keep-last=3`, as in GET /storage) or taken apart (as the schema has it for jobs). */
-const Retention = z.union([z.string(), z.record(z.string(), z.union([number, flag]))]);
+const Retention = z.union([z.string(), z.record(z.string(), omitted(z.union([number, flag]), 0))]);
 
 /** Jobs and storages are sections of config files, which only have the keys that are set. */
 export const BackupJobsReply = listOf(
@@ -46,8 +49,10 @@ export const BackupJobsReply = listOf(
   }),
 );
 
-/** The guests are the children of the root. */
-export const IncludedVolumesReply = z.looseObject({ children: listOf(z.looseObject({ id: whole })) });
+/** The guests are the children of the root. A deleted guest that the job still names has the type `unknown`. */
+export const IncludedVolumesReply = z.looseObject({
+  children: listOf(z.looseObject({ id: whole, type: text })),
+});
 
 export const StorageDefinitionsReply = listOf(
   z.looseObject({
@@ -58,6 +63,19 @@ export const StorageDefinitionsReply = listOf(
     server: omitted(text),
     'prune-backups': omitted(Retention),
     'encryption-key': omitted(text),
+    'max-protected-backups': omitted(whole),
+    path: omitted(text),
+    is_mountpoint: omitted(text),
+    'content-dirs': omitted(z.looseObject({ backup: omitted(text) })),
+    // NFS; CIFS and CephFS; Proxmox Backup Server.
+    export: omitted(text),
+    share: omitted(text),
+    subdir: omitted(text),
+    datastore: omitted(text),
+    namespace: omitted(text),
+    username: omitted(text),
+    fingerprint: omitted(text),
+    port: omitted(text),
   }),
 );
 

@@ -6,6 +6,7 @@ import type { TagAccess } from '../model/tag-access.ts';
 import { readTagAccess } from './tags.ts';
 import type { CallOptions } from './transport.ts';
 import { get, guestPath, path } from './calls.ts';
+import { locationOf } from './location.ts';
 import * as schemas from './inspect-schemas.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from './schemas.ts';
 import type { Rotation } from './rotation.ts';
@@ -22,6 +23,8 @@ export interface Inspection {
   nodeVersion(node: string, options?: CallOptions): Promise<string>;
   /** When the node was started, epoch ms by its own clock, accurate to two seconds. Needs Sys.Audit on the node. */
   bootedAt(node: string, options?: CallOptions): Promise<number>;
+  /** The node's memory by its own report, bytes. Needs Sys.Audit on the node. */
+  memory(node: string, options?: CallOptions): Promise<{ readonly total: number; readonly used: number }>;
   /** A guest's MAC addresses, upper case. Needs VM.Audit on it. */
   macsOf(
     guest: { readonly type: 'lxc' | 'qemu'; readonly node: string; readonly vmid: number },
@@ -77,7 +80,7 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
       path('cluster', 'backup', id, 'included_volumes'),
     );
     const { children } = await read(call, schemas.IncludedVolumesReply, options);
-    return children.map((guest) => guest.id);
+    return children.filter(({ type }) => type !== 'unknown').map((guest) => guest.id);
   }
 
   async function statusReply(
@@ -109,6 +112,10 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
         read(time, schemas.NodeTimeReply, options),
       ]);
       return (now.time - uptime) * 1000;
+    },
+    async memory(node, options) {
+      const call = get(`reading the memory of ${node}`, node, path('nodes', node, 'status'));
+      return (await read(call, schemas.MemoryReply, options)).memory;
     },
     async macsOf({ type, node, vmid }, options) {
       const where = path('nodes', node, type, vmid, 'config');
@@ -205,6 +212,8 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
         disabled: one.disable,
         retention: retention(one['prune-backups'] ?? ''),
         encryptionKey: one['encryption-key'] ?? null,
+        maxProtected: one['max-protected-backups'],
+        location: locationOf(one),
       }));
     },
     async votes(options) {
@@ -237,7 +246,9 @@ function retention(given: string | Readonly<Record<string, number | boolean>>): 
       ? given.split(',').map((part) => part.split('=').map((word) => word.trim()))
       : Object.entries(given).map(([name, value]) => [name, String(Number(value))]);
   return Object.fromEntries(
-    pairs.flatMap(([name = '', value = '']) => (/^\d+$/.test(value) ? [[name, Number(value)] as const] : [])),
+    pairs.flatMap(([name = '', value = '']) =>
+      /^[1-9]\d*$/.test(value) ? [[name, Number(value)] as const] : [],
+    ),
   );
 }
 

@@ -1,10 +1,20 @@
 /** Every call of the client, with all combinations of its arguments. */
-import { firstJob } from '../../lib/install/backup-job.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 
 export const VOLID = 'nas:backup/vzdump-lxc-101-2026_11_22-20_16_47.tar.zst';
 const TOKEN_UPID = 'UPID:pve1:000032D1:00062E73:6B0352A7:vzdump:401:proxwarden@pve!ha:';
 const ACL = { path: '/', role: 'ProxWardenGuard', who: 'proxwarden@pve', propagate: false };
+const NEW_JOB = {
+  all: '1',
+  exclude: '201',
+  storage: 'nas',
+  schedule: '00:30',
+  mode: 'snapshot',
+  compress: 'zstd',
+  'prune-backups': 'keep-daily=7,keep-weekly=4',
+  'notes-template': '{{guestname}}',
+  comment: 'created by proxwarden init',
+};
 /** Every method with all combinations of its arguments. If a method is missing here, this doesn't compile. */
 export const DRIVES: {
   readonly [
@@ -40,7 +50,7 @@ export const DRIVES: {
     (api) => api.accounts.removeUser('proxwarden@pve'),
     (api) => api.accounts.removePool('proxwarden-drill'),
     (api) => api.accounts.setBackupJob({ id: 'nightly', isNew: false, params: { vmid: '101,102' } }),
-    (api) => api.accounts.setBackupJob(firstJob('nas')),
+    (api) => api.accounts.setBackupJob({ id: 'proxwarden', isNew: true, params: NEW_JOB }),
   ],
   agent: [
     (api) => api.agent.ping('pve1', 201),
@@ -61,6 +71,7 @@ export const DRIVES: {
     (api) => api.inspect.machineTypes('pve1'),
     (api) => api.inspect.processorFlags('pve1'),
     (api) => api.inspect.bootedAt('pve1'),
+    (api) => api.inspect.memory('pve1'),
     (api) => api.inspect.macsOf({ type: 'lxc', node: 'pve1', vmid: 101 }),
     (api) => api.inspect.macsOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
     (api) => api.inspect.statusOf({ type: 'qemu', node: 'pve1', vmid: 200 }),

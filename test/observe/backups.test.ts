@@ -16,6 +16,7 @@ const PBS: StorageDefinition = {
   disabled: false,
   retention: {},
   encryptionKey: null,
+  location: { directory: 'store' },
 };
 
 class Store {

@@ -1,6 +1,6 @@
 /**
  * Scheduled backups, as people and `init` set them up; the lab runs none. Measured on 9.1: the answers are null, and who may
- * change a job. The rest follows the schema and the source (unmeasured).
+ * change a job. On 9.2.11: the lists. The rest follows the schema and the source (unmeasured).
  */
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import { nameOf } from '../guests/kind.ts';
@@ -50,9 +50,16 @@ function list({ world }: Call): unknown {
     ...(job.vmids === undefined ? { all: 1 } : { vmid: job.vmids.join(',') }),
     ...(job.exclude === undefined ? {} : { exclude: job.exclude.join(',') }),
     ...(job.node === undefined ? {} : { node: job.node }),
-    ...(job.prune === undefined ? {} : { 'prune-backups': job.prune }),
+    ...(job.prune === undefined ? {} : { 'prune-backups': retentionReply(job.prune) }),
     ...job.others,
   }));
+}
+
+/** The counts come as text, since Perl has parsed them from the config; only the flag `keep-all` is a number. */
+function retentionReply(rules: Readonly<Record<string, number>>): Record<string, string | number> {
+  return Object.fromEntries(
+    Object.entries(rules).map(([rule, count]) => [rule, rule === 'keep-all' ? count : String(count)]),
+  );
 }
 
 function create(call: Call): unknown {
@@ -95,13 +102,25 @@ function changed(job: Job, params: Params): Job {
   const prune = params.text('prune-backups');
   const keptOut = left === undefined ? exclude : numbers(left);
   const isAll = named === undefined && (params.flag('all') || vmids === undefined || left !== undefined);
-  const known = ['id', 'vmid', 'all', 'exclude', 'delete', 'prune-backups', 'storage', 'schedule', 'enabled'];
+  const known = [
+    'id',
+    'vmid',
+    'all',
+    'exclude',
+    'delete',
+    'prune-backups',
+    'storage',
+    'schedule',
+    'enabled',
+    'node',
+  ];
   return {
     ...rest,
     ...(isAll ? {} : { vmids: named === undefined ? (vmids ?? []) : numbers(named) }),
     ...(isAll && keptOut !== undefined && !gone.includes('exclude') ? { exclude: keptOut } : {}),
     storage: params.text('storage') ?? job.storage,
     schedule: params.text('schedule') ?? job.schedule,
+    ...(params.has('node') ? { node: params.must('node') } : {}),
     ...(params.has('enabled') ? { enabled: params.flag('enabled') } : {}),
     ...(prune === undefined
       ? {}
@@ -116,8 +135,14 @@ function changed(job: Job, params: Params): Job {
 function includedVolumes({ world, params }: Call): unknown {
   const id = params.must('id');
   const job = backupJobs(world).find((one) => one.id === id);
-  if (job === undefined) throw new ApiError(500, `No such job '${id}'`);
-  return { children: coveredBy(world, job).map(({ vmid, node }) => guestEntry(world, vmid, node)) };
+  if (job === undefined) throw parameterError({ id: `No such job '${id}'` });
+  const deleted = (job.vmids ?? []).filter((vmid) => !world.cfs.all().some((guest) => guest.vmid === vmid));
+  return {
+    children: [
+      ...deleted.map((vmid) => ({ id: vmid, type: 'unknown', leaf: 1 })),
+      ...coveredBy(world, job).map(({ vmid, node }) => guestEntry(world, vmid, node)),
+    ],
+  };
 }
 
 function coveredBy(world: World, job: BackupJobSpec): { vmid: number; node: string }[] {
@@ -148,8 +173,8 @@ function guestEntry(world: World, vmid: number, node: string): unknown {
 
 function inclusion(key: string, value: string): { included: 0 | 1; reason: string } {
   if (key === 'rootfs') return { included: 1, reason: 'rootfs' };
-  if (value.startsWith('/')) return { included: 0, reason: 'not a volume' };
-  // A backup includes all disks of a VM except those marked `backup=0`, but only those mount points of a container that are
+  if (!isDrive(key) && value.startsWith('/')) return { included: 0, reason: 'not a volume' };
+  // A backup includes all disks of a VM, passed-through ones too, except those marked `backup=0`, but only those mount points of a container that are
   // marked `backup=1`.
   const backup = parseProperties(value).get('backup');
   const included = isDrive(key) ? backup !== '0' : backup === '1';

@@ -38,6 +38,7 @@ function definition(storage: StorageSpec): Record<string, unknown> {
     ...(isPbs(storage) ? pbs : {}),
     ...(storage.sparse === true ? { sparse: 1 } : {}),
     ...(storage.server === undefined ? {} : { server: storage.server }),
+    ...(type === 'nfs' && storage.export !== undefined ? { export: `/${storage.export}` } : {}),
     ...(storage.namespace === undefined ? {} : { namespace: storage.namespace }),
     ...(storage.encryptionKey === undefined ? {} : { 'encryption-key': storage.encryptionKey }),
     ...(storage.maxProtected === undefined ? {} : { 'max-protected-backups': storage.maxProtected }),
