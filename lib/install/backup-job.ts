@@ -1,111 +1,204 @@
-/** Decides which backup job a cluster lacks: a new one if there is none, or more guests for a job that leaves some out. Pure. */
+/** Plans the backup job that a cluster lacks: more guests for an existing job that suits them, or else a new one. Pure. */
 import { extension } from '../decide/backups/jobs.ts';
-import { policyOf, retentionText } from '../decide/doctor/retention.ts';
-import type { KeepPolicy } from '../model/inventory.ts';
-import type { BackupJob, BackupView, JobChange, StorageDefinition } from '../model/storage.ts';
-import { counted, listed } from '../text.ts';
-import { formatSize } from '../units.ts';
+import { parseNotes } from '../decide/backups/notes.ts';
+import { countOf, policyOf, retentionText } from '../decide/doctor/retention.ts';
+import { longestGap } from '../decide/doctor/schedule.ts';
+import type { Container, KeepPolicy } from '../model/inventory.ts';
+import type {
+  BackupJob,
+  BackupView,
+  JobChange,
+  Retention,
+  StorageDefinition,
+  StorageView,
+} from '../model/storage.ts';
+import { bytesPerRun, type SizedGuest } from './backup-size.ts';
 
 /** Half past midnight: neither an hour that the summer skips, nor one in which tests of restores usually run. */
 const SCHEDULE = '00:30';
-const KEEP: KeepPolicy = { last: 0, hourly: 0, daily: 7, weekly: 4, monthly: 0, yearly: 0 };
 const NAME = 'proxwarden';
+const NONE: KeepPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+/** The retentions of a new job, the best first. With fewer than two backups, a bad one replaces the last good one. */
+const POLICIES: readonly KeepPolicy[] = [
+  ...[4, 2, 0].map((weekly) => ({ ...NONE, daily: 7, weekly })),
+  ...[5, 3, 2].map((daily) => ({ ...NONE, daily })),
+];
+/** The share of the free space that a job may take. The rest is for growth, and for the backups of a failover. */
+const SHARE = 0.8;
+/** A job that never prunes is extended only if this many runs fit. */
+const UNPRUNED_RUNS = 30;
+/** The protected backups that a token may have per guest by default, and those that outages and failovers need of them. */
+const [PROTECTIONS, RESERVED] = [5, 3];
+
+export interface JobGuest extends SizedGuest {
+  readonly name: string;
+  readonly backups: readonly BackupView[];
+  /** Why the guest's config could not be read; null: it was. */
+  readonly problem: string | null;
+  /** What the inventory demands of its backups; undefined: it is not in the inventory. */
+  readonly wants?: Pick<Container['backup'], 'maxAgeMs' | 'mode'> | undefined;
+}
+
+export interface JobFacts {
+  /** The guests that a job may get: those of the inventory that have none, or all if the cluster has no enabled job. */
+  readonly guests: readonly JobGuest[];
+  readonly jobs: readonly BackupJob[];
+  /** The storage on which failovers look for backups. */
+  readonly storage: StorageDefinition;
+  readonly storages: readonly StorageView[];
+}
+
+export interface Job {
+  readonly change: JobChange;
+  readonly schedule: string;
+  readonly guests: readonly JobGuest[];
+  /** The guests among them that an existing job excludes, which may be somebody's decision. */
+  readonly excluded: readonly JobGuest[];
+  /** Null: the job itself prunes nothing. */
+  readonly keep: KeepPolicy | null;
+  /** The estimate, in bytes: one run, and the most that the job takes. */
+  readonly perRun: number;
+  readonly total: number;
+  /** Existing backups that the job would prune in time: those to protect first, and those for which no protection is left. */
+  readonly protect: readonly string[];
+  readonly prune: readonly string[];
+}
 
 export interface JobPlan {
-  readonly change: JobChange;
-  /** Explains why the job is needed and how it works, in lines for a terminal of 80 columns. */
-  readonly text: readonly string[];
-  /** The question that follows, without its question mark. */
-  readonly question: string;
-  /** True when yes is right for most: the job undoes nobody's exception. */
-  readonly isHarmless: boolean;
-  /** Existing backups, which the job would remove in time. They are to be protected before the job is made. */
-  readonly older: readonly string[];
-}
-
-interface Found {
-  readonly jobs: readonly BackupJob[];
-  /** The storage on which failovers will look for backups. */
-  readonly storage: Pick<StorageDefinition, 'storage' | 'type' | 'retention'>;
-  /** The room on that storage, bytes; null: not known. */
+  /** Null: every guest is left out. */
+  readonly job: Job | null;
+  /** Bytes; null: unknown. */
   readonly free: number | null;
-  /** The existing backups. */
-  readonly backups: readonly Pick<BackupView, 'vmid' | 'volid' | 'protected'>[];
+  readonly leftOut: readonly {
+    readonly guest: JobGuest;
+    readonly why: 'unread' | 'passed-disk' | 'too-large';
+  }[];
 }
 
-/** Returns null when each of the guests has a job. A job that somebody has disabled counts, too: that was a decision. */
-export function planJob(
-  guests: readonly { readonly vmid: number; readonly name: string }[],
-  found: Found,
-): JobPlan | null {
-  const { jobs, storage } = found;
-  const left = guests.filter(({ vmid }) => !jobs.some((job) => [...job.guests, ...job.vmids].includes(vmid)));
-  if (left.length === 0) return null;
-  const names = listed(left.map(({ name }) => name));
-  const vmids = left.map(({ vmid }) => vmid);
-  const isServer = storage.type === 'pbs';
-  for (const job of jobs) {
-    const isRight = job.enabled && job.storage === storage.storage && job.node === undefined;
-    const change = isRight ? extension(job, vmids) : null;
-    if (change === null) continue;
-    const isException = job.vmids.length === 0;
-    const older = isServer ? [] : olderOf(found, vmids);
-    return {
-      change,
-      older,
-      isHarmless: !isException,
-      question: 'Shall it',
-      text: [
-        `The backup job ${job.id} ${isException ? 'makes an exception of' : 'leaves out'} ${names}. It can save ${left.length === 1 ? 'it' : 'them'}, too.`,
-        ...protecting(older),
-      ],
-    };
-  }
-  const own = policyOf(storage.retention);
-  const isFirst = !jobs.some(({ enabled }) => enabled);
-  const keeps = isServer || own !== null ? null : retentionText(KEEP);
-  const older = isServer ? [] : olderOf(found, isFirst ? null : vmids);
-  const change = newJob(freeName(jobs), {
-    storage: storage.storage,
-    isServer,
-    keeps,
-    vmids: isFirst ? null : vmids,
-  });
+/** A job that somebody has disabled counts, too: that was a decision. */
+export function hasJob(vmid: number, jobs: readonly BackupJob[]): boolean {
+  return jobs.some((job) => job.guests.includes(vmid));
+}
+
+export function isFirstJob(jobs: readonly BackupJob[]): boolean {
+  return !jobs.some(({ enabled }) => enabled);
+}
+
+/** Whether the storage is a disk of each node. `/var/lib/vz` is the system disk, even if somebody has marked it as shared. */
+export function isLocal({ shared, location }: StorageDefinition): boolean {
+  return !shared || location.path === '/var/lib/vz';
+}
+
+/** Tells by its name whether `init` has created a job. */
+export function isOwnJob({ id }: Pick<BackupJob, 'id'>): boolean {
+  return /^proxwarden(?:-\d+)?$/.test(id);
+}
+
+export function planJob(facts: JobFacts): JobPlan {
+  const { storage, storages } = facts;
+  const spaces = storages.flatMap(({ storage: id, total, used }) =>
+    id === storage.storage && total !== null && used !== null ? [total - used] : [],
+  );
+  const free = spaces.length === 0 ? null : Math.min(...spaces);
+  const fits = ({ total }: Job): boolean => free === null || total <= free * SHARE;
+  const isUnread = (guest: JobGuest): boolean => guest.problem !== null;
+  const hasPassedDisk = (guest: JobGuest): boolean => guest.mounts.some(({ dumped }) => dumped);
+  const bySize = facts.guests
+    .filter((guest) => !isUnread(guest) && !hasPassedDisk(guest))
+    .toSorted((a, b) => bytesPerRun([a], storages) - bytesPerRun([b], storages));
+  // Guests of the inventory get the space first, and small ones before large ones.
+  const ranked = [...bySize.filter(({ wants }) => wants), ...bySize.filter(({ wants }) => !wants)];
+  const allFit = (guests: readonly JobGuest[]): boolean => jobsFor(guests, facts).some(fits);
+  const chosen = allFit(ranked) ? ranked : [];
+  for (const guest of ranked) if (!chosen.includes(guest) && allFit([...chosen, guest])) chosen.push(guest);
+  const guests = facts.guests.filter((guest) => chosen.includes(guest));
   return {
-    change,
-    older,
-    isHarmless: true,
-    question: 'Make it',
-    text: [
-      `No backup job saves ${names}. Without backups no dead node's guest comes back. This one would:`,
-      `  a backup job  ${change.id}, every night at ${SCHEDULE}, while guests run on`,
-      `  saves         ${isFirst ? 'all guests, also those that come later' : names}`,
-      `  to            ${storage.storage}${found.free === null ? '' : `, where ${formatSize(found.free)} are free`}`,
-      `  keeps         ${
-        isServer
-          ? 'what the prune jobs of that server say'
-          : own !== null
-            ? `what that storage says: ${retentionText(own)}`
-            : 'seven days and four weeks'
-      }`,
-      ...protecting(older),
-      'After some nights `proxwarden doctor` says whether it may run every hour.',
-    ],
+    job: guests.some(({ wants }) => wants) ? (jobsFor(guests, facts).find(fits) ?? null) : null,
+    free,
+    leftOut: facts.guests
+      .filter((guest) => !chosen.includes(guest))
+      .map((guest) => ({
+        guest,
+        why: isUnread(guest) ? 'unread' : hasPassedDisk(guest) ? 'passed-disk' : 'too-large',
+      })),
   };
 }
 
-/** The unprotected backups of these guests; null: of all guests. */
-function olderOf({ backups }: Found, vmids: readonly number[] | null): string[] {
-  return backups
-    .filter((one) => !one.protected && (vmids === null || vmids.includes(one.vmid)))
-    .map(({ volid }) => volid);
+/** The jobs that would back up these guests, the best first. */
+function jobsFor(guests: readonly JobGuest[], facts: JobFacts): Job[] {
+  const { jobs, storage, storages } = facts;
+  const vmids = guests.map(({ vmid }) => vmid);
+  const isServer = storage.type === 'pbs';
+  const perRun = bytesPerRun(guests, storages);
+  const excluded = guests.filter(({ vmid }) => jobs.some((one) => one.excluded?.includes(vmid) === true));
+  const job = (change: JobChange, schedule: string, keep: KeepPolicy | null, prunes: boolean): Job => {
+    // A backup server stores only changes. Elsewhere a new backup is written before an old one is removed.
+    const runs = isServer ? 1 : keep === null ? UNPRUNED_RUNS : countOf(keep) + 1;
+    const older = olderBackups(prunes ? guests : [], storage);
+    return { change, schedule, guests, excluded, keep, perRun, total: perRun * runs, ...older };
+  };
+  const extensions = jobs.flatMap((one) => {
+    const isSuitable = one.storage === storage.storage && guests.every((guest) => suits(one, guest));
+    const change = isSuitable ? extension(one, vmids) : null;
+    // Without any rule, the nodes' /etc/vzdump.conf may prune.
+    const rules: Retention = one.retention ?? storage.retention;
+    return change === null ? [] : [job(change, one.schedule ?? '', policyOf(rules), rules['keep-all'] !== 1)];
+  });
+  const ofStorage = policyOf(storage.retention);
+  const policies = isServer ? [ofStorage] : [...(ofStorage === null ? [] : [ofStorage]), ...POLICIES];
+  const created = policies.map((keep) => {
+    const retention = keep === null ? 'keep-all=1' : keep === ofStorage ? null : retentionText(keep);
+    return job(newJob(vmids, retention, facts), SCHEDULE, keep, keep !== null);
+  });
+  return [...extensions, ...created];
 }
 
-function protecting(older: readonly string[]): string[] {
-  if (older.length === 0) return [];
-  return [
-    `${counted(older.length, 'older backup')} will be protected first, so that the job does not remove ${older.length === 1 ? 'it' : 'them'}.`,
-  ];
+/** A job of one node loses a guest that moves, a rare one blocks failovers, and another mode may stop the guest for each backup. */
+function suits({ enabled, node, schedule, mode }: BackupJob, { wants }: JobGuest): boolean {
+  const gapMs = schedule === null ? null : longestGap(schedule);
+  if (!enabled || node !== undefined || gapMs === null || wants === undefined) return false;
+  return gapMs <= wants.maxAgeMs && mode === (wants.mode === 'auto' ? 'snapshot' : wants.mode);
+}
+
+/** A guest's unprotected backups are protected if that leaves the reserve. Those that ProxWarden has made may be pruned. */
+function olderBackups(
+  guests: readonly JobGuest[],
+  storage: StorageDefinition,
+): Pick<Job, 'protect' | 'prune'> {
+  const { maxProtected: limit = PROTECTIONS } = storage;
+  const each = guests.map(({ backups }) => {
+    const older = backups.filter((one) => !one.protected && parseNotes(one.notes) === null);
+    const count = older.length + backups.filter((one) => one.protected).length;
+    return { volids: older.map(({ volid }) => volid), canProtect: limit < 0 || count + RESERVED <= limit };
+  });
+  return {
+    protect: each.flatMap(({ volids, canProtect }) => (canProtect ? volids : [])),
+    prune: each.flatMap(({ volids, canProtect }) => (canProtect ? [] : volids)),
+  };
+}
+
+/** The first job covers all guests, so also later ones and copies. `retention` null: that of the storage applies. */
+function newJob(
+  vmids: readonly number[],
+  retention: string | null,
+  { guests, jobs, storage }: JobFacts,
+): JobChange {
+  const excluded = guests.map(({ vmid }) => vmid).filter((vmid) => !vmids.includes(vmid));
+  return {
+    id: freeName(jobs),
+    isNew: true,
+    params: {
+      ...(isFirstJob(jobs) ? { all: '1' } : { vmid: vmids.join(',') }),
+      ...(isFirstJob(jobs) && excluded.length > 0 ? { exclude: excluded.join(',') } : {}),
+      storage: storage.storage,
+      schedule: SCHEDULE,
+      mode: 'snapshot',
+      ...(storage.type === 'pbs' ? { 'pbs-change-detection-mode': 'metadata' } : { compress: 'zstd' }),
+      ...(retention === null ? {} : { 'prune-backups': retention }),
+      'notes-template': '{{guestname}}',
+      comment: 'created by proxwarden init',
+    },
+  };
 }
 
 function freeName(jobs: readonly BackupJob[]): string {
@@ -113,40 +206,4 @@ function freeName(jobs: readonly BackupJob[]): string {
     const name = n === 1 ? NAME : `${NAME}-${n}`;
     if (!jobs.some(({ id }) => id === name)) return name;
   }
-}
-
-/** Tells by its name whether `init` has made a job. */
-export function isOwnJob({ id }: Pick<BackupJob, 'id'>): boolean {
-  return /^proxwarden(?:-\d+)?$/.test(id);
-}
-
-interface About {
-  readonly storage: string;
-  readonly isServer: boolean;
-  /** `keep-daily=7`; null: the storage or the backup server decides. */
-  readonly keeps: string | null;
-  /** The guests that the job names; null: it backs up all. */
-  readonly vmids: readonly number[] | null;
-}
-
-function newJob(id: string, { storage, isServer, keeps, vmids }: About): JobChange {
-  return {
-    id,
-    isNew: true,
-    params: {
-      ...(vmids === null ? { all: '1' } : { vmid: vmids.join(',') }),
-      storage,
-      schedule: SCHEDULE,
-      mode: 'snapshot',
-      ...(isServer ? { 'pbs-change-detection-mode': 'metadata' } : { compress: 'zstd' }),
-      ...(keeps === null ? {} : { 'prune-backups': keeps }),
-      'notes-template': '{{guestname}}',
-      comment: 'made by proxwarden init',
-    },
-  };
-}
-
-/** The job for a cluster that nobody has looked at: the commands of `init --print` make it only if there is none. */
-export function firstJob(storage: string): JobChange {
-  return newJob(NAME, { storage, isServer: false, keeps: retentionText(KEEP), vmids: null });
 }

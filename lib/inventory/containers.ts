@@ -4,7 +4,7 @@ import { entriesOf, entryPath } from './entries.ts';
 import type { Part } from './parts.ts';
 import type { Path } from './problems.ts';
 import type { ContainerInput, Settings } from './schema/container.ts';
-import type { Container } from '../model/inventory.ts';
+import { DEFAULT_MAX_AGE_MS, type Container } from '../model/inventory.ts';
 import type { Hook } from '../model/references.ts';
 import { type Layer, type Shared, layersOf, defaultsUnknown, nearest } from './layers.ts';
 import { resolveStandby, resolveTargets } from './targets.ts';
@@ -146,7 +146,7 @@ function resolveContainer(
         'storage',
         mode !== 'off',
       ),
-      maxAgeMs: get((s) => s.backup?.maxAge) ?? 24 * HOUR_MS,
+      maxAgeMs: get((s) => s.backup?.maxAge) ?? DEFAULT_MAX_AGE_MS,
       beforeFailover: get((s) => s.backup?.beforeFailover) ?? 'when-source-alive',
       requireVerified: get((s) => s.backup?.requireVerified) ?? false,
       mode: get((s) => s.backup?.mode) ?? 'auto',

@@ -18,6 +18,8 @@ export const Mount = z.object({
   bytes: z.number().nullable(),
   /** Whether vzdump saves its content: the root disk always, a volume with `backup=1`, a disk without `backup=0`. */
   backup: z.boolean(),
+  /** A disk that is passed through to a VM and lacks `backup=0`: vzdump copies all of it. */
+  dumped: z.literal(true).optional(),
   /** The other options as they are written: `acl`, `mountoptions`, `quota`, `replicate`, `ro`, `shared`, … */
   options: z.record(z.string(), z.string()),
 });

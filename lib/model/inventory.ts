@@ -3,6 +3,9 @@ import type { Notify } from './notify.ts';
 import type { ProbeSpec } from './probe.ts';
 import type { Listener, SecretRef, Hook, Tls } from './references.ts';
 
+/** The default of `backup.maxAge`. */
+export const DEFAULT_MAX_AGE_MS = 24 * 3_600_000;
+
 export type { Tls };
 
 /** How a cluster's API is logged into: by an API token (`user@realm!name=secret`), or as a user (`user@realm`). */

@@ -64,13 +64,15 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
 function diskOf(key: string, value: string): Mount {
   const { volume, file, size, backup, ...options } = properties(value);
   const source = volume ?? file ?? '';
+  const [isDevice, isIncluded] = [source.startsWith('/'), isOn(backup ?? '1')];
   return {
     key,
-    kind: source.startsWith('/') ? 'device' : 'volume',
+    kind: isDevice ? 'device' : 'volume',
     source,
     path: '',
     bytes: sizeBytes(size),
-    backup: !source.startsWith('/') && (backup === undefined || isOn(backup)),
+    backup: !isDevice && isIncluded,
+    ...(isDevice && isIncluded ? { dumped: true } : {}),
     options,
   };
 }

@@ -9,6 +9,7 @@ import { told } from '../e2e/stage.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 import { cluster, TOKEN } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';
+import { rootStage } from './init-stage-root.ts';
 
 test('a second stand-alone node and the first one may take each other’s containers from then on', async (t) => {
   const dir = tempFolder(t);
@@ -65,3 +66,29 @@ test('alone on its node, a virtual machine needs a cluster, and a container anot
     /^ {2}home: no other node can take it: a virtual machine moves within its cluster/m,
   );
 });
+
+for (const [directory, expected] of [
+  ['/y', 0],
+  ['/z', 1],
+] as const)
+  test(`a second stand-alone node with the same vmid gets ${expected === 0 ? 'no job in the same' : 'a job in another'} directory`, async (t) => {
+    const alone = (name: string, path: string) =>
+      rootStage(t, (world) => ({
+        ...world,
+        cluster: null,
+        nodes: world.nodes.filter((node) => node.name === 'pve1'),
+        storages: world.storages.map((one) =>
+          one.id === 'nas' ? { ...one, server: 'nas.invalid', path } : one,
+        ),
+        containers: world.containers
+          .filter(({ vmid }) => vmid === 101)
+          .map((one) => ({ ...one, hostname: name })),
+        jobs: [],
+      }));
+    const [first, second] = [await alone('web', '/y'), await alone('db', directory)];
+    const { dir } = first.sit('home', {});
+    for (const [name, { sit, passwordFile }] of Object.entries({ attic: first, cellar: second }))
+      await init({ ...sit('home', { cluster: name, passwordFile, yes: true }), dir });
+    assert.equal((await first.root.inspect.backupJobs()).length, 1);
+    assert.equal((await second.root.inspect.backupJobs()).length, expected);
+  });

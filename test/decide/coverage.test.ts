@@ -22,7 +22,7 @@ function job(patch: Partial<BackupJob> = {}): BackupJob {
 
 const ALL = { byVmid: false, vmids: [], guests: [101, 1_000_101] };
 const said = (...jobs: BackupJob[]) =>
-  uncovered([{ container: containerOf(), copy: { vmid: 1_000_101 } }], jobs).get('dns') ?? null;
+  uncovered([{ container: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } }], jobs).get('dns') ?? null;
 
 test('a job of all guests, or one that names the copy, covers it', () => {
   assert.equal(said(job(ALL)), null);
@@ -46,8 +46,8 @@ test('the command keeps everything that the job names already, virtual machines 
 test('copies that the same job lacks get one command, since each command replaces the whole list', () => {
   const db = containerOf({ name: 'db', vmid: 300 });
   const copies = [
-    { container: containerOf(), copy: { vmid: 1_000_101 } },
-    { container: db, copy: { vmid: 1_000_300 } },
+    { container: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } },
+    { container: db, copy: { vmid: 1_000_300, node: 'pve2' } },
   ];
   const commands = [...uncovered(copies, [job()]).values()].map(({ command }) => command);
   assert.deepEqual(
@@ -75,4 +75,14 @@ test('a standby that has taken over is no longer left out by a job of all guests
     said(job({ ...all, excluded }))?.command;
   assert.equal(command([1_000_101, 300]), 'pvesh set /cluster/backup/nightly --exclude 300');
   assert.equal(command([1_000_101]), 'pvesh set /cluster/backup/nightly --delete exclude');
+});
+
+test('a job that is limited to another node does not cover the copy, which gets a job of its own', () => {
+  const limited = { node: 'pve1', mode: 'stop', retention: { 'keep-last': 3 } };
+  for (const named of [{}, { vmids: [101, 1_000_101] }, { ...ALL, guests: [101] }])
+    assert.equal(
+      said(job({ ...limited, ...named }))?.command,
+      "pvesh create /cluster/backup --id proxwarden-1000101 --vmid 1000101 --storage nas --schedule '21:00' --mode stop --compress zstd --prune-backups keep-last=3",
+    );
+  assert.equal(said(job({ node: 'pve2', vmids: [1_000_101] })), null);
 });

@@ -5,6 +5,7 @@ import { GUESTS } from './guests.ts';
 import {
   dead,
   entry,
+  extra,
   fs,
   pin,
   reply,
@@ -16,6 +17,7 @@ import {
   yaml,
   type Fault,
 } from './plants.ts';
+import { twins } from './twins.ts';
 
 /** Times of four runs, so many seconds apart. */
 function runs(seconds: number): number[] {
@@ -232,6 +234,17 @@ export const WORLDS: readonly Fault[] = [
       p.state.containers['ct6'] = { ...emptyContainerState(), identity };
     },
     'check-fails',
+  ],
+  ['backup-directory-shared', (p) => twins(p), 'standalone', 'onboot-unguarded'],
+  [
+    'backup-passed-disk',
+    (p) => {
+      const config = { scsi1: '/dev/disk/by-id/ata-A,size=3726G' };
+      p.world = { ...p.world, vms: [{ vmid: 201, node: 'pve1', hostname: 'files', running: true, config }] };
+      extra(p, 'files', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
+    },
+    'restore-blocked',
+    'only-runs',
   ],
   ...GUESTS,
 ];

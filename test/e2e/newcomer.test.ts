@@ -36,7 +36,7 @@ for (const pve of [8, 9] as const)
       [/Storage of the backups \(nas, old-nas\) \[nas\] /, ''],
       [/Storage for the copies' disks \(slow, local\) \[slow\] /, ''],
       [/Make it\? \[yes\] /, ''],
-      [/a backup job  proxwarden, every night[^]*Make it\? \[yes\] /, ''],
+      [/proxwarden \(new, [^]*Create the job\? \[yes\] /, ''],
       [/there is no backup of[^]*Mend it now\? \[yes\] /, ''],
       [/Try it now\? \[yes\] /, ''],
       [/Shall it act by itself from now on\? \[no\] /, ''],

@@ -1,9 +1,7 @@
 /** `init --rights`: gives the token of a cluster in the inventory its missing rights, with root's password. */
-import { jobCommand } from '../../decide/backups/jobs.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { restoreStorages } from '../../decide/doctor/places.ts';
 import { InputError, PveError } from '../../errors.ts';
-import { firstJob } from '../../install/backup-job.ts';
 import { rightsCommands } from '../../install/rights/text.ts';
 import { own } from '../../lists.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
@@ -28,14 +26,10 @@ const ON_8 =
 export function commandsToBegin({ flags: { backupStorage, restoreStorage } }: InitContext): Printed {
   const storages = [backupStorage ?? 'nas', restoreStorage ?? 'local-lvm'];
   return {
-    commands: [
-      `grep -qs ^vzdump: /etc/pve/jobs.cfg || ${jobCommand(firstJob(storages[0] ?? ''))}`,
-      ...rightsCommands(OWN_USER, storages, false),
-    ],
+    commands: rightsCommands(OWN_USER, storages, false),
     about: [
       'Type this as root on any node. The last line shows the token, once: `init` asks for it.',
       ON_8,
-      'The first line makes a backup job of all guests where there is none. It keeps seven days and four weeks, and removes what is older.',
       ...(backupStorage === undefined || restoreStorage === undefined
         ? [
             '`nas` stands for the storage of your backups, `local-lvm` for that of the copies’ disks: name yours, or give --backup-storage and --restore-storage.',

@@ -287,7 +287,11 @@ async function surveyAndDraft(about: About, trust: Trust, context: InitContext):
     const asRoot = login.token === null ? (work: (root: PveApi) => Promise<void>) => work(api) : null;
     const guests = draft.containers.filter(({ mode }) => mode !== 'off');
     const { storage } = draft.backupStorage;
-    await offerJob(api, { guests, storage, surveyed, asRoot, asksPassword: false }, context);
+    await offerJob(
+      api,
+      { cluster, inventory: existing, guests, storage, asRoot, asksPassword: false },
+      context,
+    );
     return { draft, tokenFile: kept?.file ?? null, madeFile };
   } finally {
     await api.close();

@@ -67,14 +67,19 @@ export async function addContainers(
     const { asker } = context;
     const canBeRoot = asker !== null || flags.passwordFile !== undefined;
     const offer = {
+      cluster: cluster.name,
+      inventory,
       guests: [
         ...listed
           .filter(({ mode }) => mode !== 'off')
-          .map(({ name, vmid }) => ({ name, vmid: state?.containers[name]?.current?.vmid ?? vmid })),
+          .map(({ name, vmid, backup }) => ({
+            name,
+            vmid: state?.containers[name]?.current?.vmid ?? vmid,
+            backup,
+          })),
         ...draft.containers.filter(({ mode }) => mode !== 'off'),
       ],
       storage: listed[0]?.backup.storage ?? draft.backupStorage.storage,
-      surveyed,
       asRoot: canBeRoot ? (work: (root: PveApi) => Promise<void>) => asRoot(cluster, context, work) : null,
       asksPassword: true,
     };

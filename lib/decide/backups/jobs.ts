@@ -15,7 +15,7 @@ export interface Uncovered {
 /** A container's current copy. */
 export interface Moved {
   readonly container: Container;
-  readonly copy: Pick<Incarnation, 'vmid' | 'type'>;
+  readonly copy: Pick<Incarnation, 'vmid' | 'type' | 'node'>;
 }
 
 interface Gap extends Moved {
@@ -41,7 +41,7 @@ export function uncovered(
       {
         what: `no backup job covers ${ctOrVm(copy)}, the current copy of ${container.name}; ${job.id} covers ${ctOrVm({ ...copy, vmid: known })}`,
         command: commandOf(
-          job,
+          { ...job, storage: job.storage ?? container.backup.storage },
           gaps.filter((gap) => gap.job === job).map((gap) => gap.copy.vmid),
         ),
       },
@@ -51,7 +51,8 @@ export function uncovered(
 
 /** Jobs of deleted guests cover nothing, so the vmids have to exist as well. */
 function gapOf({ container, copy }: Moved, enabled: readonly BackupJob[]): Gap | null {
-  if (enabled.some((job) => covered(job).includes(copy.vmid))) return null;
+  if (enabled.some((job) => covered(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node))
+    return null;
   const found = enabled.flatMap((job) => {
     const ours = covered(job).flatMap((one) => {
       const epoch = leastEpochOf(container, container.cluster, one);
@@ -68,10 +69,30 @@ function covered({ guests, vmids }: BackupJob): number[] {
 }
 
 function commandOf(job: BackupJob, vmids: readonly number[]): string {
-  const change = extension(job, vmids);
+  const change = job.node === undefined ? extension(job, vmids) : companion(job, vmids);
   if (change !== null) return jobCommand(change);
   if (job.pool !== null) return `pvesh set /pools --poolid ${job.pool} --vms ${vmids.join(',')}`;
   return `pvesh get /cluster/backup/${job.id}`;
+}
+
+/** A job that is limited to one node can't follow its guests, so they get a job with the same settings and no limit. */
+function companion({ storage, schedule, mode, retention }: BackupJob, vmids: readonly number[]): JobChange {
+  const keeps = Object.entries(retention ?? {}).map(([rule, count]) => `${rule}=${count}`);
+  const params = {
+    vmid: vmids.join(','),
+    storage,
+    schedule,
+    mode,
+    compress: 'zstd',
+    'prune-backups': keeps.join(','),
+  };
+  return {
+    id: `proxwarden-${Math.min(...vmids)}`,
+    isNew: true,
+    params: Object.fromEntries(
+      Object.entries(params).flatMap(([key, value]) => (value ? [[key, value]] : [])),
+    ),
+  };
 }
 
 /**

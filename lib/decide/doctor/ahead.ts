@@ -20,6 +20,7 @@ const WEARS_OUT: readonly FindingId[] = [
   'fence-reads-off',
   'canary-silent',
   'drill-failed',
+  'backup-directory-shared',
 ];
 
 /** People are told of these in another way, or time alone solves them. */

@@ -4,6 +4,7 @@ import type { BackupJob, Retention } from '../../model/storage.ts';
 import { noneListed } from '../backups/none-listed.ts';
 import { lostPaths, unreadList } from '../backups/fresh.ts';
 import { uncovered, type Uncovered } from '../backups/jobs.ts';
+import { passedDisks } from '../backups/passed-disks.ts';
 import { formatDuration } from '../../units.ts';
 import type { Facts, Finding, Subject } from './facts.ts';
 import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
@@ -23,7 +24,16 @@ export function checkBackups(look: Look): Finding[] {
       const local = cluster.view?.storages.some(
         (s) => s.storage === backup.storage && s.node === one.at?.node && !s.shared,
       );
+      const passed = passedThrough(one, about);
+      // The advice to back it up would copy those disks.
+      if (passed.length > 0 && one.backups.length === 0)
+        return passed.map((found) => ({
+          ...found,
+          level: 'fail' as const,
+          text: `it has no backup, and ${found.text}`,
+        }));
       return [
+        ...passed,
         ...(local === true ? [] : newest(one, look.facts, about)),
         ...damaged(one, about),
         ...incomplete(cluster, one, about),
@@ -31,6 +41,13 @@ export function checkBackups(look: Look): Finding[] {
       ];
     });
   });
+}
+
+function passedThrough({ at, detail }: ContainerLook, about: Subject): Finding[] {
+  const disks = at === null || detail === null ? null : passedDisks(at.vmid, detail.config.mounts);
+  if (disks === null) return [];
+  const text = `a backup copies all of its passed-through disks: ${disks.names}`;
+  return [finding('backup-passed-disk', about, text, `exclude them, on ${at?.node ?? ''}`, disks.commands)];
 }
 
 /** The newest backup, as a failover would choose it. */
@@ -157,7 +174,7 @@ function scheduled(
             'backup-job-missing',
             about,
             'no scheduled job backs it up: its backups only get older',
-            `add it to one that writes to ${backup.storage}: ${fix}; or let this offer one, which keeps the backups that are there`,
+            `add it to one that writes to ${backup.storage}: ${fix}; or let this command offer one`,
             ['proxwarden init'],
           ),
         ];

@@ -24,6 +24,7 @@ import { exposureText } from './returns.ts';
 import { checkRights } from './rights.ts';
 import { checkWayOut } from './way-out.ts';
 import { canariesSummary, checkCanaries, checkRunner } from './runner.ts';
+import { checkSharedDirectories } from './shared-directory.ts';
 import { checkShells } from './shells.ts';
 import { checkVotes } from './votes.ts';
 
@@ -62,6 +63,7 @@ export function diagnose(inventory: Inventory, facts: Facts, only?: ReadonlySet<
     ...checkRestores(look),
     ...checkShells(look),
     ...checkContainers(look),
+    ...checkSharedDirectories(look),
     ...checkBackups(look),
     ...checkRhythm(look),
     ...checkDrills(look),

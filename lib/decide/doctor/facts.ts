@@ -1,4 +1,5 @@
 /** The input and output of `doctor`. Plain, read-only. Times are epoch milliseconds. */
+import type { BackupDirectory } from '../backups/shared-directory.ts';
 import type { TagAccess } from '../../model/tag-access.ts';
 import type { Fitness } from '../../state/folder/file-system.ts';
 import type { Drilled } from '../../model/drill.ts';
@@ -62,6 +63,8 @@ export interface ClusterFacts {
   readonly storages: readonly StorageDefinition[] | null;
   /** The newest backup of each guest on each node; undefined: not read. */
   readonly saved?: readonly Saved[] | undefined;
+  /** Where backups go; null or undefined: not read, which is only needed beside another cluster. */
+  readonly directories?: readonly BackupDirectory[] | null | undefined;
   /** Votes by node, in corosync's configuration; null: not read. */
   readonly votes: Readonly<Record<string, number>> | null;
   /** `null`: there is none; `unread`: nobody could be asked, and it counts as absent. */
@@ -234,6 +237,7 @@ export const FINDINGS = {
   'storage-full': ['fail', 'a storage of backups has no room for the next one'],
   'storage-content': ['fail', 'a storage of backups does not take backups'],
   'backup-storage-local': ['fail', 'backups are kept on the disk of the node that they are for'],
+  'backup-directory-shared': ['fail', 'nodes with the same vmids prune each other’s backups'],
   'container-missing': ['fail', 'the vmid is not in the cluster'],
   'container-template': ['fail', 'it is a template'],
   'container-locked': ['fail', 'it is locked'],
@@ -272,6 +276,7 @@ export const FINDINGS = {
   'backup-unusable': ['fail', 'there are backups, and none may be used'],
   'backup-damaged': ['warn', 'restores have broken off in one of its backups'],
   'backup-leaves-out': ['warn', 'its node leaves paths out of every backup'],
+  'backup-passed-disk': ['warn', 'its backups include a passed-through disk'],
   'restore-left': ['warn', 'what a cut restore has left takes room'],
   'drill-left': ['warn', 'a test copy is left, and nobody deletes it'],
   'drill-failed': ['warn', 'in its last test it did not come back from its backup'],

@@ -81,13 +81,15 @@ export function vmIssues({ vmid, failover }: Restored, config: ArchivedConfig): 
       : []),
     ...mounts
       .filter(({ backup }) => !backup)
-      .map(({ key }) =>
+      .map(({ key, kind }) =>
         accepts(key)
           ? loses(`${key} is left out of backups: the copy lacks that disk`, null)
-          : blocks(
-              `${key} is left out of backups: the copy would lack that disk`,
-              `take backup=0 off ${key} and make a new backup; ${orAccept(key)}`,
-            ),
+          : kind === 'device'
+            ? blocks(`${key} is a passed-through disk, which stays with its node`, orAccept(key))
+            : blocks(
+                `${key} is left out of backups: the copy would lack that disk`,
+                `take backup=0 off ${key} and make a new backup; ${orAccept(key)}`,
+              ),
       ),
     ...devices.map(({ key, path }) =>
       deviceIssue(key, path, { accepted: accepts(key), orAccept: orAccept(key) }),

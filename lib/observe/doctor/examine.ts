@@ -17,6 +17,7 @@ import { wakingPlugs } from '../../fence/after-cut.ts';
 import { withGuests, type AsksGuests } from '../ask-guests.ts';
 import { observe } from '../observe.ts';
 import { addFences } from '../fences.ts';
+import { backupDirectories } from '../backup-directories.ts';
 import { clusterView } from '../view.ts';
 import { tryStorages } from './reach.ts';
 import { lastSaved } from './saved.ts';
@@ -212,6 +213,10 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
         options,
       ),
     ]);
+  const directories =
+    input.access.size < 2
+      ? null
+      : await read('backup directories', backupDirectories(cluster.name, api, input.inventory, options));
   return {
     credentialProblem: null,
     tokenId,
@@ -228,6 +233,7 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
     shells,
     waking,
     saved,
+    directories,
     unread,
   };
 }
