@@ -180,8 +180,8 @@ export async function openSession(
       if (event.kind === 'operation-ended') late.over(event.operation);
       if (notice !== null && event.kind === 'answers') late.hold(event.operation, notice);
       else if (notice !== null) notifier.add([notice]);
-      // People are told at once that a failover has begun, since its restore may take hours.
-      if (event.kind === 'operation-started')
+      // The start of a failover and urgent alerts are sent at once, since a restore may take hours.
+      if (event.kind === 'operation-started' || (event.kind === 'note' && event.urgent === true))
         void runtime.clock.sleep(GATHER_MS, signal).then(
           () => notifier.flush(signal),
           () => undefined,

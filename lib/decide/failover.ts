@@ -152,6 +152,7 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
     backup: backup.choice?.chosen ?? null,
     memory: config?.memory ?? input.record.identity?.memMax ?? null,
     memoryUsed: input.record.identity?.memUsed ?? null,
+    diskUsed: input.record.identity?.diskUsed,
     config,
     vmidIn,
     over: ownVmid?.over ?? null,
@@ -187,7 +188,7 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
   const vmid = target === undefined ? null : vmidIn(target.cluster);
   if (target === undefined || vmid === null || gates.some((g) => !g.ok))
     return { gates, rejected, action: null, why: '' };
-  const takes = takesOf(there, target.cluster);
+  const takes = takesOf(there, target);
   reserve(input.reserved, observation.clusters[target.cluster], target, takes);
   const chosen = backup.choice?.chosen ?? null;
   const stopped = source.alive ? stoppedSource(input, view, current) : undefined;

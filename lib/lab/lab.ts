@@ -197,6 +197,13 @@ export class Lab implements LabControl {
     await succeeded(stopAsked(this.#world, { node, vmid, owner: 'root@pam', who: 'hand' }));
   }
 
+  /** Changes a guest's config file, as root does with an editor. */
+  editConfig(vmid: number, change: (text: string) => string): void {
+    const { cfs } = this.#world;
+    const node = this.#ownerOf(vmid);
+    cfs.write(node, vmid, change(cfs.read(node, vmid) ?? ''));
+  }
+
   async unlockByHand(vmid: number): Promise<void> {
     await this.#world.guests.setLock(this.#ownerOf(vmid), vmid, null, 0);
   }

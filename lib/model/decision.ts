@@ -73,6 +73,13 @@ export const Takes = z.object({
   memoryUsed: z.number().nullish(),
   /** Bytes by storage of the target: the size that its disks may grow to. */
   disks: z.record(z.string(), z.number()),
+  /**
+   * By storage of the first target: the bytes that the restore is known to write, and the storage's use at which it begins,
+   * after the restores that were decided earlier. Absent: not known.
+   */
+  needs: z
+    .record(z.string(), z.object({ bytes: z.number(), node: z.string(), usedBefore: z.number() }))
+    .optional(),
   /** Storage of the backups, in the source's cluster. */
   backups: z.string(),
 });

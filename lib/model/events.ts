@@ -10,6 +10,8 @@ export type Event =
       readonly text: string;
       /** The title of a message, for events that are told beyond the screen, too. */
       readonly title?: string;
+      /** With a title: the message is an alert that requires action. */
+      readonly urgent?: true;
     }
   | {
       readonly kind: 'counted';

@@ -87,11 +87,19 @@ export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): C
   return [...lineages.at(view.lineages, vmid)];
 }
 
-/** Bytes of memory that a container uses, by the cluster's list; null: it does not run, or the list doesn't say. */
-export function memoryUsedBy(
-  view: Pick<ClusterView, 'guests'> | undefined,
-  { node, vmid }: { readonly node: string; readonly vmid: number },
-): number | null {
-  const guest = view && guestsAt(view, vmid).find((one) => one.node === node);
-  return guest?.status === 'running' ? (guest.memUsed ?? null) : null;
+type Listing = Pick<ClusterView, 'guests'> | undefined;
+type Listed = Pick<GuestView, 'node' | 'vmid'>;
+
+/** Bytes of memory that a guest uses, by the cluster's list; null: it does not run, or the list doesn't say. */
+export function memoryUsedBy(view: Listing, guest: Listed): number | null {
+  return runningIn(view, guest)?.memUsed ?? null;
+}
+
+/** The same for a container's root disk. The list has 0 for every VM. */
+export function diskUsedBy(view: Listing, guest: Listed): number | null {
+  return runningIn(view, guest)?.diskUsed || null;
+}
+
+function runningIn(view: Listing, { node, vmid }: Listed): GuestView | undefined {
+  return view && guestsAt(view, vmid).find((one) => one.node === node && one.status === 'running');
 }

@@ -142,7 +142,9 @@ export type ShellOrder =
    * no entry for any guest on this node.
    */
   | { readonly kind: 'disarm' }
-  /** Removes the lock of a backup, unless a backup runs on that node. */
+  /** Stops a task of root, which a token may not. */
+  | { readonly kind: 'stop-task'; readonly upid: string }
+  /** Removes the lock of a backup or of its snapshot, unless a backup or a task of that guest runs on the node. */
   | { readonly kind: 'unlock'; readonly vmid: number }
   /** Deletes the remains of a cut restore: a config with nothing but its lock, and the disks with that vmid. */
   | { readonly kind: 'discard-restore'; readonly vmid: number }

@@ -122,6 +122,8 @@ export const ContainerState = z.object({
       memMax: z.number().nullable(),
       /** Bytes that the container used, as the cluster's list said at the same time; null or undefined: not known. */
       memUsed: z.number().nullish(),
+      /** Bytes in use on a container's root disk at the last poll that found it running; absent: not known. */
+      diskUsed: z.number().optional(),
       readAt: z.number(),
     })
     .nullable(),

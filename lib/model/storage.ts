@@ -14,8 +14,17 @@ export const StorageView = z.object({
   used: z.number().nullable(),
   /** dir, nfs, lvmthin, pbs …; null or undefined: not said. */
   type: z.string().nullish(),
+  /** A ZFS storage without `sparse` reserves the whole size of a VM's disk. Absent: it does not, or that was not read. */
+  reservesVmDisks: z.literal(true).optional(),
 });
 export type StorageView = z.infer<typeof StorageView>;
+
+/** A storage's current size and use in bytes, as its node measures them. */
+export interface StorageStatus {
+  readonly type: string;
+  readonly total: number;
+  readonly used: number;
+}
 
 export const BackupView = z.object({
   cluster: z.string(),
@@ -133,6 +142,8 @@ export interface StorageDefinition {
   readonly type: string;
   readonly shared: boolean;
   readonly disabled: boolean;
+  /** For ZFS: disks of VMs take only the space that they use. */
+  readonly sparse: boolean;
   readonly retention: Retention;
   /** Proxmox Backup Server: the fingerprint of the cluster's key for this storage, or `1`; null: it has none. */
   readonly encryptionKey: string | null;

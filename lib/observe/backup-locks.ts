@@ -1,28 +1,41 @@
-/** Finds containers that a backup has locked, and whether that backup is over: its lock stays when its node or the quorum is lost. */
+/** Finds guests that a backup has locked, and whether that backup is over: its lock stays when its node or the quorum is lost. */
 import { PveError } from '../errors.ts';
+import { isLockedForBackup, mayBeBackupLock } from '../model/backup-lock.ts';
 import type { ClusterView, GuestDetail } from '../model/observation.ts';
 import type { ViewDeps } from './view.ts';
 
-const LOCK = 'backup';
+/** An open console is a task of the guest, but holds no lock. */
+const CONSOLE = /proxy$/;
 
 /** Adds the backup locks of the guests in `details`. If they can't be read, they stay unknown. */
 export async function addBackupLocks(view: ClusterView, deps: ViewDeps): Promise<void> {
-  const locked = view.details.filter(({ lock }) => lock === LOCK);
+  const locked = view.details.filter(({ lock }) => mayBeBackupLock(lock));
   if (locked.length === 0) return;
   const found = await Promise.all(locked.map((detail) => look(detail, deps)));
   view.backupLocks = found.filter((one) => one !== null);
 }
 
-/** Looks twice. A container that is locked before and after a moment without any backup has a lock that was left behind. */
+/** Reads twice. A guest that is locked before and after a moment without any task has a lock that was left behind. */
 async function look(
-  { node, vmid }: GuestDetail,
+  detail: GuestDetail,
   { api, signal }: ViewDeps,
 ): Promise<NonNullable<ClusterView['backupLocks']>[number] | null> {
+  const { node, vmid, type, lock } = detail;
   try {
-    const running = await api.runningTasks(node, 'vzdump', { signal });
-    if (running.length > 0) return { node, vmid, cut: false };
+    const running = await api.runningTasks(node, null, { signal });
+    const isBackingUp = running.some((task) => task.type === 'vzdump');
+    if (lock !== 'backup') {
+      // VMs are backed up without a snapshot.
+      if (type === 'qemu') return null;
+      const snapshots = await api.inspect.snapshots(node, detail, { signal });
+      // A running backup may have removed its snapshot since the lock was read.
+      const isGone = isBackingUp && snapshots.every(({ isUnfinished }) => !isUnfinished);
+      if (!isLockedForBackup(snapshots) && !isGone) return null;
+    }
+    if (isBackingUp) return { node, vmid, cut: false };
+    if (running.some((task) => task.id === String(vmid) && !CONSOLE.test(task.type))) return null;
     const after = await api.guestDetail(node, vmid, { signal });
-    return after.lock === LOCK ? { node, vmid, cut: true } : null;
+    return { node, vmid, cut: after.lock === lock };
   } catch (error) {
     if (!(error instanceof PveError)) throw error;
     return null;

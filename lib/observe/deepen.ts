@@ -11,7 +11,9 @@ import { clustersOf, onCopyVmids, viewsOf } from '../decide/copies/clusters-and-
 import { homeOf } from '../decide/copies/home.ts';
 import { stillRests, stillRuns } from '../decide/copies/resting.ts';
 import { readBackups } from './due-backups.ts';
+import { mayBeBackupLock } from '../model/backup-lock.ts';
 import { addBackupLocks } from './backup-locks.ts';
+import { addZfsReservations } from './zfs-reservations.ts';
 import { addDumps } from './dumps.ts';
 import { addFences } from './fences.ts';
 import {
@@ -103,7 +105,7 @@ export function whatToReadNext(input: ObserveInput, observation: Observation): W
       if (
         trouble ||
         unknown ||
-        guest?.lock === 'backup' ||
+        mayBeBackupLock(guest?.lock) ||
         (one !== current && (guest === undefined || !isKnown(one.cluster, guest)))
       )
         addTo(details, one.cluster, one);
@@ -205,7 +207,10 @@ export async function deepen(
         one.cluster === name ? (one.archived ?? []) : [],
       );
       const configs = [...view.details, ...archived].map(({ config }) => config);
-      await addHardware(view, nodesOf(targets, name), configs, d);
+      await Promise.all([
+        addHardware(view, nodesOf(targets, name), configs, d),
+        addZfsReservations(view, configs, d),
+      ]);
     }),
   );
 }

@@ -260,6 +260,9 @@ async function renew(
           ...(leftOut === undefined ? {} : { leftOut }),
         };
       });
+      for (const storage of view.storages)
+        if (before.storages.some((one) => one.storage === storage.storage && one.reservesVmDisks === true))
+          storage.reservesVmDisks = true;
       observation.clusters[before.cluster] = {
         ...view,
         nodes,

@@ -10,7 +10,7 @@ import type { GuestConfig } from './parse.ts';
 import type { Survey } from './survey.ts';
 import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/observation.ts';
 import type { HaEntry, HaGroup, HaRule, LrmWord } from '../model/ha.ts';
-import type { BackupView, StorageView, Volume } from '../model/storage.ts';
+import type { BackupView, StorageView, StorageStatus, Volume } from '../model/storage.ts';
 import type { Bridge } from '../model/guest-config.ts';
 import type { CallOptions } from './transport.ts';
 
@@ -146,6 +146,8 @@ export interface PveReads {
   /** Only for 9.x: older versions answer 501. */
   haRules(options?: CallOptions): Promise<HaRule[]>;
 
+  /** Measured at the call, unlike the cluster's list; null: the storage is not active. */
+  storageStatus(node: string, storage: string, options?: CallOptions): Promise<StorageStatus | null>;
   /** Disks of a guest on a storage, whether a config names them or not. Needs Datastore.Audit. */
   volumes(node: string, storage: string, vmid: number, options?: CallOptions): Promise<Volume[]>;
   backups(node: string, storage: string, options?: CallOptions & { vmid?: number }): Promise<BackupView[]>;
@@ -173,8 +175,8 @@ export interface PveReads {
   powerTasks(options?: CallOptions): Promise<PowerTask[]>;
   /** The newest `stopall`s and `startall`s in a node's own log, which show its shutdowns and boots. */
   nodePowerTasks(node: string, options?: CallOptions): Promise<PowerTask[]>;
-  /** Tasks of a type that run on a node now, for any guest (a job of several names none). */
-  runningTasks(node: string, type: string, options?: CallOptions): Promise<TaskListEntry[]>;
+  /** Tasks of a type (null: of any) that run on a node now, for any guest (a job of several names none). */
+  runningTasks(node: string, type: string | null, options?: CallOptions): Promise<TaskListEntry[]>;
   close(): Promise<void>;
 }
 

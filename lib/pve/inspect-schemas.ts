@@ -11,7 +11,7 @@ export const VzdumpDefaultsReply = z.looseObject({
 /** A backup; without notes the field is missing, or empty. */
 export const VolumeReply = z.looseObject({ notes: omitted(text, '') });
 
-export const SnapshotsReply = listOf(z.looseObject({ name: text }));
+export const SnapshotsReply = listOf(z.looseObject({ name: text, snapstate: omitted(text) }));
 
 /** `/nodes/N/status`, seconds. */
 export const UptimeReply = z.looseObject({ uptime: number });
@@ -60,6 +60,7 @@ export const StorageDefinitionsReply = listOf(
     type: text,
     shared: omitted(flag, false),
     disable: omitted(flag, false),
+    sparse: omitted(flag, false),
     server: omitted(text),
     'prune-backups': omitted(Retention),
     'encryption-key': omitted(text),

@@ -1,4 +1,5 @@
 /** The reads that only `doctor` needs, about the cluster's configuration. Reads only. */
+import type { Snapshot } from '../model/backup-lock.ts';
 import { ctOrVm, type Guest } from '../model/guest-kind.ts';
 import type { BackupJob, Retention, StorageDefinition } from '../model/storage.ts';
 import { storageOf } from '../model/volid.ts';
@@ -64,8 +65,8 @@ export interface Inspection {
   qdevice(
     options?: CallOptions & { readonly endpoint?: string },
   ): Promise<{ readonly state: string; readonly host: string } | null>;
-  /** Names of a container's snapshots. Needs VM.Audit on it. */
-  snapshots(node: string, guest: Guest, options?: CallOptions): Promise<string[]>;
+  /** A guest's snapshots. Needs VM.Audit on it. */
+  snapshots(node: string, guest: Guest, options?: CallOptions): Promise<Snapshot[]>;
   /** The tags that the asking token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
   tagAccess(options?: CallOptions): Promise<TagAccess>;
   /** vmids with an enabled replication job. */
@@ -158,8 +159,8 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
       const call = get(`reading the snapshots of ${ctOrVm(guest)}`, node, where);
       // The list also has an entry for the container's present state.
       return (await read(call, schemas.SnapshotsReply, options))
-        .map(({ name }) => name)
-        .filter((name) => name !== 'current');
+        .filter(({ name }) => name !== 'current')
+        .map(({ name, snapstate }) => ({ name, isUnfinished: snapstate !== undefined }));
     },
     async privileges(options) {
       const call = get('reading the token’s privileges', null, '/access/permissions');
@@ -210,6 +211,7 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
         type: one.type,
         shared: one.shared,
         disabled: one.disable,
+        sparse: one.sparse,
         retention: retention(one['prune-backups'] ?? ''),
         encryptionKey: one['encryption-key'] ?? null,
         maxProtected: one['max-protected-backups'],

@@ -253,3 +253,6 @@ export const TicketReply = z.object({
   CSRFPreventionToken: extra(text),
   NeedTFA: z.unknown().optional(),
 });
+
+/** `/nodes/N/storage/S/status`. A storage that is not active has a size of 0. */
+export const StorageStatusReply = z.looseObject({ active: flag, type: text, total: number, used: number });

@@ -5,13 +5,13 @@ import type { PveApi } from './api.ts';
 import { deleteBackupCall, get, noteCall, path, protectCall } from './calls.ts';
 import { backupViews, taskEntries } from './guest.ts';
 import type { Rotation } from './rotation.ts';
-import { ContentReply, DeletedReply, TasksReply, VolumesReply } from './schemas.ts';
+import { ContentReply, DeletedReply, StorageStatusReply, TasksReply, VolumesReply } from './schemas.ts';
 
 const RUNNING_MAX = 200;
 
 type Methods = Pick<
   PveApi,
-  'volumes' | 'backups' | 'protectBackup' | 'noteBackup' | 'deleteBackup' | 'runningTasks'
+  'storageStatus' | 'volumes' | 'backups' | 'protectBackup' | 'noteBackup' | 'deleteBackup' | 'runningTasks'
 >;
 
 /** `self`: the reading token or user, as UPIDs name it. */
@@ -21,6 +21,12 @@ export function storageMethods(
   self: string,
 ): Methods {
   return {
+    async storageStatus(node, storage, callOptions) {
+      const url = path('nodes', node, 'storage', storage, 'status');
+      const call = get(`reading the free space of ${storage} on ${node}`, node, url);
+      const { active, type, total, used } = await read(call, StorageStatusReply, callOptions);
+      return active && total > 0 ? { type, total, used } : null;
+    },
     /**
      * `content` is not set: an orphan counts as `images`, or as `rootdir` while a config of its vmid names it elsewhere
      * (recordings 10, 13).
@@ -57,7 +63,7 @@ export function storageMethods(
       (await write(deleteBackupCall(node, volid), DeletedReply, callOptions)) ?? null,
     async runningTasks(node, type, callOptions) {
       const url = path('nodes', node, 'tasks');
-      const query = { typefilter: type, source: 'active', limit: RUNNING_MAX };
+      const query = { typefilter: type ?? undefined, source: 'active', limit: RUNNING_MAX };
       const call = get(`reading the running tasks of ${node}`, node, url, query);
       // The list also has tasks that have just ended.
       const tasks = taskEntries(await read(call, TasksReply, callOptions), self);

@@ -139,19 +139,31 @@ ended $?
 
 /** The exit code of `flock` (util-linux) when somebody else holds the lock. */
 const HELD = 99;
+const BUSY = 98;
 
 /**
  * Argument: the vmid. Every running backup holds that file locked (PVE::VZDump). With the lock in our hands, a guest that is
- * still locked was left so by a backup that is over, and no other backup can begin.
+ * still locked was left so by a backup that is over, and no other backup can begin. A snapshot lock is a backup's by the rule
+ * of model/backup-lock.ts. A task's worker has the task ID as its process title; a console holds no lock.
  */
 const UNLOCK = `
 config=$root/nodes/$node/lxc/$1.conf program=pct
 [ -f "$config" ] || config=$root/nodes/$node/qemu-server/$1.conf program=qm
 [ -f "$config" ] || refuse "$node has no config of guest $1"
 command -v "$program" >/dev/null || refuse "there is no $program on $node"
-flock -n -E ${HELD} /var/run/vzdump.lock sh -c 'sed "/^\\[/,\\$d" "$1" | grep -q "^lock: *backup" || exit 0; exec "$3" unlock "$2" 2>&1' sh "$config" "$1" "$program"
+flock -n -E ${HELD} /var/run/vzdump.lock sh -c '
+case $(sed -n "/^\\[/q; s/^lock: *//p" "$1") in
+  backup) ;;
+  snapshot | snapshot-delete)
+    [ "$3" = pct ] && grep -qx "\\[vzdump]" "$1" || exit 0
+    grep -E "^(\\[|snapstate:)" "$1" | grep -B1 "^snapstate:" | grep "^\\[" | grep -qvx "\\[vzdump]" && exit 0 ;;
+  *) exit 0 ;;
+esac
+pgrep -af "^task UPID:([^:]*:){5}$2:" | grep -qv "proxy:$2:" && exit ${BUSY}
+exec "$3" unlock "$2" 2>&1' sh "$config" "$1" "$program"
 code=$?
 [ "$code" != ${HELD} ] || refuse "a backup runs on $node"
+[ "$code" != ${BUSY} ] || refuse "a task of guest $1 is running on $node"
 ended "$code"
 `;
 
@@ -226,6 +238,13 @@ pvecm expected 1 2>&1
 ended $?
 `;
 
+/** Argument: the task ID. */
+const STOP_TASK = `
+command -v pvesh >/dev/null || refuse "there is no pvesh on $node"
+pvesh delete "/nodes/$node/tasks/$1" 2>&1
+ended $?
+`;
+
 /** The script answers first, since the order itself ends the connection. */
 const POWER_OFF = `
 command -v systemctl >/dev/null || refuse "there is no systemctl on $node"
@@ -268,6 +287,8 @@ export function scriptOf(order: ShellOrder, node: string, root: string): string[
       return call(`${QUORUM}${DISARM}`);
     case 'stop-orphan':
       return call(`${QUORUM}${STOP_ORPHAN}`, String(order.vmid));
+    case 'stop-task':
+      return call(STOP_TASK, order.upid);
     case 'unlock':
       return call(`${QUORUM}${UNLOCK}`, String(order.vmid));
     case 'discard-restore':

@@ -286,8 +286,10 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
 
       behaves('');
       assert.deepEqual(await unlock(), { ...over, output: '' });
-      writeFileSync(config, `lock: snapshot\n${unlocked}\n[vzdump]\nlock: backup\n`);
-      assert.deepEqual(await unlock(), { ...over, output: '' });
+      for (const sections of ['[mine]\nlock: backup', '[vzdump]\n\n[mine]\nsnapstate: prepare']) {
+        writeFileSync(config, `lock: snapshot\n${unlocked}\n${sections}\n`);
+        assert.deepEqual(await unlock(), { ...over, output: '' });
+      }
       untouched();
 
       writeFileSync(config, `lock: backup\n${unlocked}`);
@@ -299,6 +301,26 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       await once(backup, 'exit');
       assert.deepEqual(await unlock(), { ...over, output: 'extracting archive' });
       assert.equal(read('called'), 'unlock\n102\n');
+
+      const left = `lock: snapshot-delete\n${unlocked}\n[old]\n\n[vzdump]\nsnapstate: delete\n`;
+      rmSync(join(bin, 'called'));
+      writeFileSync(config, left);
+      for (const type of ['vzdelsnapshot', 'vncproxy']) {
+        const title = `task UPID:pve2:00000A4F:0004B146:6B2EC843:${type}:102:root@pam:`;
+        const worker = spawn('sleep', ['600'], { argv0: title });
+        try {
+          await once(worker, 'spawn');
+          if (type === 'vncproxy')
+            assert.deepEqual(await unlock(), { ...over, output: 'extracting archive' });
+          else {
+            await refused(unlock(), /a task of guest 102 is running on pve2/);
+            untouched();
+          }
+        } finally {
+          worker.kill();
+          await once(worker, 'exit');
+        }
+      }
 
       writeFileSync(config, unlocked);
       await refused(call({ order: { kind: 'unlock', vmid: 101 } }), /pve2 has no config of guest 101/);

@@ -131,7 +131,7 @@ export const DRIVES: {
   ],
   powerTasks: [(api) => api.powerTasks()],
   nodePowerTasks: [(api) => api.nodePowerTasks('pve1')],
-  runningTasks: [(api) => api.runningTasks('pve1', 'vzdump')],
+  runningTasks: [(api) => api.runningTasks('pve1', 'vzdump'), (api) => api.runningTasks('pve1', null)],
   vzdump: (['snapshot', 'suspend', 'stop'] as const).map(
     (mode) => (api) =>
       api.vzdump('pve1', {
@@ -230,6 +230,7 @@ export const DRIVES: {
         digest: 'da39a3ee5e6b4b0d3255bfef95601890afd80709',
       }),
   ],
+  storageStatus: [(api) => api.storageStatus('pve1', 'local')],
   volumes: [(api) => api.volumes('pve1', 'local', 101)],
   powerNode: [(api) => api.powerNode('pve1', 'reboot'), (api) => api.powerNode('pve1', 'shutdown')],
   stopTask: [(api) => api.stopTask(TOKEN_UPID)],

@@ -1,11 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { place, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
-import { backupOf, configOf, GIB, guestOf, incarnationOf } from './parts.ts';
+import { roomProblem } from '../../lib/decide/drill/test-copy.ts';
+import { promised } from '../../lib/decide/target/reservations.ts';
+import type { ArchivedConfig } from '../../lib/model/guest-config.ts';
+import { place, takesOf, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
+import { backupOf, configOf, detailOf, GIB, guestOf, incarnationOf } from './parts.ts';
 import { dueWorld, world, type World } from './world.ts';
 
 function placed(w: World, patch: Partial<PlacementInput> = {}): Placement {
-  return place({
+  return place(inputOf(w, patch));
+}
+
+function inputOf(w: World, patch: Partial<PlacementInput>): PlacementInput {
+  return {
     container: w.container(),
     current: incarnationOf(),
     observation: w.observation,
@@ -16,7 +23,7 @@ function placed(w: World, patch: Partial<PlacementInput> = {}): Placement {
     reserved: new Map(),
     apart: [],
     ...patch,
-  });
+  };
 }
 
 function storage(w: World, node: string, name: string) {
@@ -230,4 +237,65 @@ test('kept apart: nor where another of its group is on its way, in this run or a
     takes: null,
   });
   assert.equal(w.decides().action?.target.node, 'pve3');
+});
+
+/** `dns` with 20 GiB of data on a disk of 500 GiB, and a thin pool on pve2 with `free` GiB. */
+function onThinPool(free: number, patch: Partial<PlacementInput> = {}): PlacementInput {
+  const w = dead();
+  Object.assign(storage(w, 'pve2', 'local'), { type: 'lvmthin', used: (100 - free) * GIB });
+  return inputOf(w, { config: disk(500 * GIB), diskUsed: 20 * GIB, only: PVE2, ...patch });
+}
+
+const PVE2 = { cluster: 'home', node: 'pve2' };
+
+function disk(bytes: number): ArchivedConfig {
+  return configOf({ mounts: configOf().mounts.map((mount) => ({ ...mount, bytes })) });
+}
+
+function fits(input: PlacementInput): boolean {
+  return place(input).targets.length > 0;
+}
+
+test('the recorded use must fit with the reserve, whatever the size of the disk', () => {
+  assert.deepEqual(
+    [23, 22.9].map((free) => fits(onThinPool(free))),
+    [true, false],
+  );
+});
+
+test('a running restore counts with the part of its need that it has not written yet', () => {
+  const takes = takesOf(onThinPool(43), PVE2);
+  const other = { operation: 'op', container: 'db', target: PVE2, vmid: null, backups: null, turn: true };
+  const fitsBeside = (free: number): boolean => {
+    const input = onThinPool(free);
+    return fits({ ...input, reserved: promised(input.observation, [{ ...other, restoring: true, takes }]) });
+  };
+  assert.equal(fitsBeside(43), true);
+  assert.equal(fitsBeside(28), true, 'it has written 15 GiB');
+  assert.equal(fitsBeside(22), false, 'the pool has lost more than the restore explains');
+  const tooLarge = takesOf(onThinPool(43, { diskUsed: 21 * GIB }), PVE2);
+  const input = onThinPool(43);
+  const reserved = promised(input.observation, [{ ...other, restoring: true, takes: tooLarge }]);
+  assert.equal(fits({ ...input, reserved }), false);
+});
+
+test('an old copy that is replaced frees up to the size of its disks', () => {
+  const fitsOver = (size: number): boolean => {
+    const input = onThinPool(10, { over: incarnationOf({ node: 'pve2', vmid: 105 }) });
+    input.observation.clusters['home']?.details.push(detailOf('pve2', 105, { config: disk(size * GIB) }));
+    return fits(input);
+  };
+  assert.deepEqual([13, 12].map(fitsOver), [true, false]);
+});
+
+test('a test restore or a standby needs space for the size of its disks, or for their data if they have no size', () => {
+  const problem = (free: number, patch: Partial<PlacementInput>, copies = 1): string | null => {
+    return roomProblem(onThinPool(free, patch), PVE2, copies);
+  };
+  const config = disk(0);
+  assert.notEqual(problem(90, {}), null);
+  assert.equal(problem(23, { config }), null);
+  assert.notEqual(problem(22, { config }), null);
+  assert.notEqual(problem(42, { config }, 2), null);
+  assert.notEqual(problem(90, { config, diskUsed: null }), null, 'a compressed archive does not tell');
 });

@@ -48,6 +48,8 @@ test('a copy that was handed over whole, and not touched since, holds nothing of
   assert.equal(whyNotSpare(moved()), null);
   // The next copy's node died, and the copy after it was restored from a backup of that one.
   assert.equal(whyNotSpare(moved(['yes', undefined])), null);
+  // An interrupted backup has left its temporary snapshot.
+  assert.equal(whyNotSpare({ ...moved(), snapshots: ['vzdump'] }), null);
   // The nightly job backs up stopped containers as well.
   const { tasks, ...rest } = moved();
   assert.equal(whyNotSpare({ ...rest, tasks: [...tasks, { type: 'vzdump', startedAt: NOW - HOUR }] }), null);

@@ -24,6 +24,7 @@ const ORDERS: { readonly [Kind in ShellOrder['kind']]: Extract<ShellOrder, { kin
     note: "it's: a b",
   },
   disarm: { kind: 'disarm' },
+  'stop-task': { kind: 'stop-task', upid: 'UPID:pve2:00000A4F:0004B146:6B2EC843:vzrestore:110:root@pam:' },
   unlock: { kind: 'unlock', vmid: 101 },
   'discard-restore': { kind: 'discard-restore', vmid: 1_000_101 },
   'stop-orphan': { kind: 'stop-orphan', vmid: 102 },

@@ -14,6 +14,7 @@ const PBS: StorageDefinition = {
   type: 'pbs',
   shared: true,
   disabled: false,
+  sparse: false,
   retention: {},
   encryptionKey: null,
   location: { directory: 'store' },

@@ -77,6 +77,7 @@ export class LabDriver implements Driver {
       qdevice: topology === 'two-qdevice',
       storages: [
         { id: 'local', content: ['rootdir', 'images'] },
+        { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
         { id: 'nas', content: ['backup', 'vztmpl', 'rootdir', 'images'], shared: true },
       ],
     });

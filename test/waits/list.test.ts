@@ -99,6 +99,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'ends with that work',
     tests: [STEPS],
   },
+  'lib/act/operation/pool-watch.ts': {
+    limit: 'as long as the restore that it watches',
+    stop: 'ends with the wait for that restore',
+    tests: [SCENARIOS],
+  },
   'lib/act/operation/read-back.ts': poll(
     'a minute of silence, or a minute after the request',
     'act/run-task.test.ts',

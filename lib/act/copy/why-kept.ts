@@ -23,7 +23,7 @@ export async function whyCopyStays(
       api.inspect.snapshots(node, old, { signal }),
     ]);
     const about = { container: container.name, old, incarnations, observation, detail };
-    return whyNotSpare({ ...about, tasks, snapshots });
+    return whyNotSpare({ ...about, tasks, snapshots: snapshots.map(({ name }) => name) });
   } catch (error) {
     if (!(error instanceof PveError) || signal?.aborted === true) throw error;
     return messageOf(error);

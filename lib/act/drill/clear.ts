@@ -9,6 +9,7 @@ import { noteDrilled } from '../../state/drilled.ts';
 import { readCopy, type Copy } from '../copy/copy.ts';
 import { isBare } from '../../decide/copies/half-restored.ts';
 import { isCutShort, restoreOf } from '../copy/cut-short.ts';
+import { mayBeBackupLock } from '../../model/backup-lock.ts';
 import { unlock } from '../original/backup-lock.ts';
 import { clearCutOff, type Seen } from '../copy/cut-off.ts';
 import { clearOrLater, discardHalfMade } from '../copy/half-made.ts';
@@ -57,7 +58,7 @@ export function endDrill(context: OperationContext, otherwise: string): void {
 async function ownCopy(context: OperationContext, api: PveApi, copy: Copy): Promise<GuestDetail | null> {
   const there = await readCopy(context, api, copy);
   if (there === null || !isDrillOf(there.description, context.op.id)) return null;
-  if (there.lock === 'backup' && context.inventory.clusters[copy.cluster]?.shell != null)
+  if (mayBeBackupLock(there.lock) && context.inventory.clusters[copy.cluster]?.shell != null)
     await unlock(context, { ...copy, node: there.node });
   return there;
 }

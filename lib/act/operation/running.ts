@@ -52,16 +52,17 @@ export function failoverUnderWay(context: ActContext): string | null {
     : `the death of ${rehearsal.container} is being rehearsed (${rehearsal.id})`;
 }
 
-/** Reservations of others: room on nodes and storages, and the nodes of containers in the same `keepApart` groups. */
+/** For a placement: the space that others have reserved, the nodes of its `keepApart` groups, and the guest's recorded use. */
 export function promisedToOthers(
   context: ActContext,
   { container, observation, but }: { container: Container; observation: Observation; but?: string },
-): Pick<PlacementInput, 'reserved' | 'apart'> {
+): Pick<PlacementInput, 'reserved' | 'apart' | 'diskUsed'> {
   const { keepApart, containers } = context.inventory;
   const underWay = busyContainers(context).underWay.filter((one) => one.operation !== but);
   const state = context.state.read();
   return {
     reserved: promised(observation, underWay),
+    diskUsed: state.containers[container.name]?.identity?.diskUsed,
     apart: takenByGroup({
       container,
       keepApart,

@@ -8,6 +8,7 @@ import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
+import { watchingPools } from './pool-watch.ts';
 import { progressOf } from './progress.ts';
 import type { Work } from '../../decide/times/expected.ts';
 import { knownTimes } from './journals.ts';
@@ -97,7 +98,7 @@ export async function awaitTask(
     isTask(task, 'restore') && request.work !== undefined
       ? storageWatch(context, { cluster: request.cluster, node: task.node, storage: request.work.storage })
       : undefined;
-  const result = await waitForTask(api, task.upid, {
+  const ended = waitForTask(api, task.upid, {
     clock,
     signal: context.signal,
     limitMs: request.limitMs ?? TASK_LIMIT_MS,
@@ -124,6 +125,11 @@ export async function awaitTask(
       });
     },
   });
+  const result = await watchingPools(
+    context,
+    { api, cluster: request.cluster, task, upid: task.upid },
+    ended,
+  );
   task.endedAt = clock.now();
   if (request.work !== undefined) task.storage = request.work.storage;
   if (request.work?.bytes != null) task.bytes = request.work.bytes;

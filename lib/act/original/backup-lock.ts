@@ -58,7 +58,7 @@ export function lockLeft(
   };
 }
 
-/** Removes the lock. Idempotent. The node refuses while a backup runs there. */
+/** Removes the lock. Idempotent. The node refuses while a backup or a task of this guest runs there. */
 export async function unlock(
   context: OperationContext,
   { cluster, node, vmid, type }: Place,

@@ -3,6 +3,7 @@
  * removed; unfinished copies of ended operations are removed; people are told of copies that run without a config. A lower
  * epoch is never started, a higher one never stopped.
  */
+import { mayBeBackupLock } from '../../model/backup-lock.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { incarnationsOf, isAttempt, type Incarnations } from '../../decide/copies/incarnations.ts';
@@ -71,7 +72,7 @@ export function findings(
     }
     const counting = countingCopies(context, container, incarnations, observation);
     // Nobody can delete a copy that a backup has locked.
-    const isFree = (one: Incarnation): boolean => detailOfCopy(observation, one)?.lock !== 'backup';
+    const isFree = (one: Incarnation): boolean => !mayBeBackupLock(detailOfCopy(observation, one)?.lock);
     for (const one of [...pending, ...remains].filter(isFree)) {
       const down = counting.includes(one)
         ? keptDown(context, container, incarnations, one, observation)

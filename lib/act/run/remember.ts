@@ -2,7 +2,7 @@
 import { askedAt } from '../../decide/canaries.ts';
 import type { Assessment } from '../../decide/case.ts';
 import { allCopies } from '../../decide/copies/incarnations.ts';
-import { detailOf, memoryUsedBy } from '../../model/lookup.ts';
+import { detailOf, diskUsedBy, memoryUsedBy } from '../../model/lookup.ts';
 import { isNodeAt } from '../../model/node.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { ContainerState, State } from '../../model/state.ts';
@@ -69,7 +69,7 @@ function withCurrent(
   // The container's onboot stays off if ProxWarden starts it after a boot.
   const onbootOwed =
     record.onbootOwed && detail?.onboot !== true && container.failover.autostart !== 'proxwarden';
-  const identity =
+  const known =
     detail === undefined
       ? moved
         ? null
@@ -86,6 +86,8 @@ function withCurrent(
           memUsed: memoryUsedBy(observation.clusters[current.cluster], current) ?? record.identity?.memUsed,
           readAt: detail.readAt,
         };
+  const diskUsed = diskUsedBy(observation.clusters[current.cluster], current) ?? record.identity?.diskUsed;
+  const identity = known === null || diskUsed === undefined ? known : { ...known, diskUsed };
   return { ...record, current, identity, onbootOwed };
 }
 

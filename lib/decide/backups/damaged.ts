@@ -38,7 +38,7 @@ const BROKEN = [
 ];
 /** Messages about trouble of the storage, the network or the target. The archive may be whole then. */
 const ELSEWHERE =
-  /input\/output error|stale file handle|timed? ?out|transport endpoint|connection|broken pipe|no route to host|host is down|no space left|quota exceeded|cannot allocate memory|no such device|permission denied|interrupted by signal|read-only file system/i;
+  /input\/output error|stale file handle|timed? ?out|transport endpoint|connection|broken pipe|no route to host|host is down|no space left|quota exceeded|cannot allocate memory|no such device|permission denied|interrupted by signal|received interrupt|read-only file system/i;
 
 /** Finds the error in a failed restore's log that speaks against the archive itself; null: the archive may be whole. */
 export function readErrorIn(log: readonly string[]): ReadError | null {

@@ -3,6 +3,7 @@ import { ctOrVm, isAbout, pctOrQm } from '../../model/guest-kind.ts';
 import { formatAgo } from '../../units.ts';
 import { probesPass } from '../health/verdict.ts';
 import type { HaEntry } from '../../model/ha.ts';
+import type { GuestDetail } from '../../model/observation.ts';
 import type { Finding, Subject } from './facts.ts';
 import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
 import { checkReturns } from './returns.ts';
@@ -48,6 +49,35 @@ function missing(
   ];
 }
 
+/** Unlocking a guest during its backup would let others change or stop it, so that is never advised. */
+function locked({ view }: ClusterLook, detail: GuestDetail, about: Subject): Finding {
+  const { node, vmid, lock } = detail;
+  const what = `${ctOrVm(detail)} on ${node} is locked (${lock ?? ''})`;
+  const cut = view?.backupLocks?.find((one) => one.node === node && one.vmid === vmid)?.cut;
+  if (cut === false)
+    return {
+      ...finding('container-locked', about, `${what} while a backup is running there`, null),
+      level: 'note',
+    };
+  if (cut === undefined && lock === 'backup')
+    return {
+      ...finding(
+        'container-locked',
+        about,
+        `${what}, and whether its backup is still running could not be verified`,
+        'run `proxwarden doctor` again when its tasks have ended',
+      ),
+      level: 'warn',
+    };
+  return finding(
+    'container-locked',
+    about,
+    `${what}: it can be neither backed up, stopped nor started`,
+    `if no task is at work on it (a lock outlives a crash), on ${node}:`,
+    [pctOrQm(detail, 'unlock')],
+  );
+}
+
 function condition(
   cluster: ClusterLook,
   { container, at, detail, incarnations, isProtected }: ContainerLook,
@@ -88,16 +118,7 @@ function condition(
     );
   // Restoring a hibernated virtual machine is blocked (target/vm-issues.ts), and unlocking or starting it doesn't help.
   const isHibernated = detail.lock === 'suspended';
-  if (detail.lock !== null && !isHibernated && isProtected)
-    found.push(
-      finding(
-        'container-locked',
-        about,
-        `${ctOrVm(detail)} on ${detail.node} is locked (${detail.lock}): it can be neither backed up, stopped nor started`,
-        `if no task is at work on it (a lock outlives a crash), on ${detail.node}:`,
-        [pctOrQm(detail, 'unlock')],
-      ),
-    );
+  if (detail.lock !== null && !isHibernated && isProtected) found.push(locked(cluster, detail, about));
   if (detail.status === 'stopped' && !isHibernated && !detail.template)
     found.push(
       finding(

@@ -1,10 +1,11 @@
 /** Finds problems that would make each container's restore fail, on each node that it may go to. Pure. */
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { kindOnly, type Guest } from '../../model/guest-kind.ts';
-import { memoryUsedBy } from '../../model/lookup.ts';
+import { diskUsedBy, memoryUsedBy } from '../../model/lookup.ts';
 import { containerIssues, restoreTarget } from '../target/container-issues.ts';
 import { targetIssues } from '../target/node-issues.ts';
-import type { RestoreIssue } from '../target/issue.ts';
+import { diskNeed } from '../target/disk-space.ts';
+import type { Needs, RestoreIssue } from '../target/issue.ts';
 import type { Finding, Subject } from './facts.ts';
 import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
 import { usable } from './places.ts';
@@ -52,10 +53,14 @@ function ofItsNodes(cluster: ClusterLook, one: ContainerLook, about: Subject): F
   );
   if (view === null || places.length === 0) return [];
   const [config = null] = configsOf(one);
-  const needs = {
+  const content = {
+    rootUsed: one.at === null ? null : diskUsedBy(view, one.at),
+    backup: one.choice?.chosen ?? null,
+  };
+  const needs: Needs = {
     memory: config?.memory ?? one.detail?.memMax ?? null,
     memoryUsed: one.at === null ? null : memoryUsedBy(view, one.at),
-    content: null,
+    disk: (storage) => diskNeed(storage, one.container.failover, config, content),
   };
   const byIssue = new Map<string, { issue: RestoreIssue; nodes: string[] }>();
   let free = places.length;

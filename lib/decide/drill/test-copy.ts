@@ -3,13 +3,18 @@
  * real data or hardware, and which it does without. Pure.
  */
 import type { Container, Target } from '../../model/inventory.ts';
-import type { ArchivedConfig } from '../../model/guest-config.ts';
+import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
 import { isUsb } from '../../model/mappings.ts';
+import { isSnapshot } from '../../model/volid.ts';
+import { listed } from '../../text.ts';
 import { formatSize } from '../../units.ts';
+import { containerIn } from '../copies/clusters-and-vmids.ts';
 import { containerIssues } from '../target/container-issues.ts';
+import { reserveOf, type Content } from '../target/disk-space.ts';
 import { hazardsOf } from '../target/hazards.ts';
 import type { RestoreIssue, RestoreRights } from '../target/issue.ts';
-import { takesOf, type PlacementInput } from '../target/placement.ts';
+import { storageFor } from '../target/mounts.ts';
+import { contentOf, takesOf, type PlacementInput } from '../target/placement.ts';
 import { diskKey } from '../target/reservations.ts';
 
 export interface TestCopy {
@@ -56,17 +61,35 @@ export function testCopyOf(container: Container, config: ArchivedConfig, rights:
  * Why a node has no room for a copy that nobody needs yet, or null. A failover may hope that disks never fill up, but a test or
  * a standby must not fill a storage that others need. `copies`: how many there will be at the same time.
  */
-export function roomProblem(input: PlacementInput, { cluster, node }: Target, copies = 1): string | null {
-  const { observation, reserved } = input;
-  for (const [name, bytes] of Object.entries(takesOf(input, cluster).disks)) {
+export function roomProblem(input: PlacementInput, target: Target, copies = 1): string | null {
+  const { container, config, observation, reserved } = input;
+  const { cluster, node } = target;
+  const { failover } = containerIn(container, cluster);
+  const unsized = (config?.mounts ?? []).filter(
+    ({ kind, backup, bytes }) => kind === 'volume' && backup && !bytes,
+  );
+  for (const [name, sized] of Object.entries(takesOf(input, target).disks)) {
     const storage = observation.clusters[cluster]?.storages.find(
       (s) => s.node === node && s.storage === name,
     );
     if (storage === undefined || storage.total === null || storage.used === null)
       return `how much room ${name} has is not known`;
+    const here = unsized.filter(({ key }) => storageFor(failover, key) === name);
+    const data = dataWithoutSize(here, contentOf(input));
+    if (data === null)
+      return `${listed(here.map(({ key }) => key))} has no size limit, and its use is not known (\`pct resize\` sets a limit)`;
     const free = storage.total - storage.used - (reserved.get(diskKey(cluster, storage)) ?? 0);
-    if (free < copies * bytes)
-      return `${name} has ${formatSize(Math.max(free, 0))} free, and ${copies === 1 ? "the copy's disks" : `the disks of ${copies} copies in turn`} may take ${formatSize(copies * bytes)}`;
+    const most = copies * (sized + data) + (here.length > 0 ? reserveOf(storage) : 0);
+    if (free < most)
+      return `${name} has ${formatSize(Math.max(free, 0))} free, and ${copies === 1 ? "the copy's disks" : `the disks of ${copies} copies in turn`} may take ${formatSize(most)}`;
   }
   return null;
+}
+
+/** The data on volumes without a size, which takes the place of that size; null: unknown. A compressed archive doesn't tell. */
+function dataWithoutSize(volumes: readonly Mount[], { backup, rootUsed }: Content): number | null {
+  if (volumes.length === 0) return 0;
+  if (backup !== null && isSnapshot(backup.volid)) return backup.size;
+  const isMeasured = rootUsed !== null && volumes.every(({ key }) => key === 'rootfs');
+  return isMeasured ? Math.max(rootUsed, backup?.size ?? 0) : null;
 }

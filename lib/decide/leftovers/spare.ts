@@ -4,6 +4,7 @@
  * and nobody has used them since. The next copy's line says so. Copies that a dead node left behind are never among
  * them. Pure.
  */
+import { BACKUP_SNAPSHOT } from '../../model/backup-lock.ts';
 import { isTask } from '../../model/guest-kind.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { isAtHome, type Lineage } from '../../model/lineage.ts';
@@ -48,7 +49,9 @@ export interface SpareInput {
 
 /** Why a copy may hold data that is nowhere else; null: it holds none. */
 export function whyNotSpare(input: SpareInput): string | null {
-  const { old, detail, tasks, snapshots } = input;
+  const { old, detail, tasks } = input;
+  // An interrupted backup leaves its temporary snapshot behind.
+  const snapshots = input.snapshots.filter((name) => name !== BACKUP_SNAPSHOT || old.type === 'qemu');
   // The copy was restored for a way home that failed, and never started, so it holds no more than its archive.
   const unused = old.phase === 'restored';
   const next = unused ? null : handedOver(input, old);

@@ -7,7 +7,14 @@ import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { StorageView } from '../../model/storage.ts';
 import { roleIn } from '../../model/role.ts';
-import { blocks, loses, type RestoreIssue, type RestoreRights, type RestoreTarget } from './issue.ts';
+import {
+  blocks,
+  loses,
+  type PromisedSpace,
+  type RestoreIssue,
+  type RestoreRights,
+  type RestoreTarget,
+} from './issue.ts';
 import { mountsToName } from './mounts.ts';
 import { dataOfEntry, isDisk } from './node-data.ts';
 import { vmIssues } from './vm-issues.ts';
@@ -19,16 +26,14 @@ export function restoreTarget(
   reserved: {
     readonly memory: number;
     readonly memoryUsed: number;
-    readonly disk: (storage: StorageView) => number;
-  } = { memory: 0, memoryUsed: 0, disk: () => 0 },
+    readonly disk: (storage: StorageView) => PromisedSpace;
+  } = { memory: 0, memoryUsed: 0, disk: () => ({ size: 0, need: 0 }) },
 ): RestoreTarget {
   const seen = view.nodes.find((n) => n.name === node);
   const plus = (used: number | null, more: number): number | null => (used === null ? null : used + more);
   return {
     node,
-    storages: view.storages
-      .filter((s) => s.node === node)
-      .map((s) => ({ ...s, used: plus(s.used, reserved.disk(s)) })),
+    storages: view.storages.filter((s) => s.node === node).map((s) => ({ ...s, promised: reserved.disk(s) })),
     bridges: seen?.bridges ?? null,
     memory: {
       total: seen?.memTotal ?? null,

@@ -29,15 +29,21 @@ export interface Needs {
   readonly memory: number | null;
   /** Memory that the container used when it was last seen to run. */
   readonly memoryUsed: number | null;
-  /** The least that its disks contain. */
-  readonly content: number | null;
+  /** The space that its disks are known to need on a storage. */
+  readonly disk: (storage: StorageView) => number;
+}
+
+/** Bytes of a storage that other restores will take: by their disks' sizes, and by their known need. */
+export interface PromisedSpace {
+  readonly size: number;
+  readonly need: number;
 }
 
 /** The facts about a node that could take the copy. */
 export interface RestoreTarget {
   readonly node: string;
   /** The storages of this node. */
-  readonly storages: readonly StorageView[];
+  readonly storages: readonly (StorageView & { readonly promised?: PromisedSpace })[];
   /** Bridges and vnets; null: not read. */
   readonly bridges: readonly Bridge[] | null;
   /** Bytes. */

@@ -3,7 +3,16 @@ import { diskContent, pctOrQm, type Guest } from '../../model/guest-kind.ts';
 import type { Container } from '../../model/inventory.ts';
 import { formatSize } from '../../units.ts';
 import { volumeBytes, type ArchivedConfig, type Mount, type Net } from '../../model/guest-config.ts';
-import { blocks, loses, tight, type Needs, type RestoreIssue, type RestoreTarget } from './issue.ts';
+import {
+  blocks,
+  loses,
+  tight,
+  type Needs,
+  type PromisedSpace,
+  type RestoreIssue,
+  type RestoreTarget,
+} from './issue.ts';
+import { diskNeed, reserveOf } from './disk-space.ts';
 import { hardwareIssues } from './hardware.ts';
 import { storageFor } from './mounts.ts';
 import { addTo } from '../../lists.ts';
@@ -13,7 +22,11 @@ export function targetIssues(
   container: Container & Pick<Guest, 'type'>,
   archived: ArchivedConfig | null,
   target: RestoreTarget,
-  needs: Needs = { memory: archived?.memory ?? null, memoryUsed: null, content: null },
+  needs: Needs = {
+    memory: archived?.memory ?? null,
+    memoryUsed: null,
+    disk: (storage) => diskNeed(storage, container.failover, archived, { rootUsed: null, backup: null }),
+  },
 ): RestoreIssue[] {
   return [
     ...storageIssues(container, archived, target, needs),
@@ -45,7 +58,7 @@ function storageIssues(
   { failover, cluster, vmid, type }: Container & Pick<Guest, 'type'>,
   archived: ArchivedConfig | null,
   { node, storages }: RestoreTarget,
-  { content: held }: Needs,
+  { disk }: Needs,
 ): RestoreIssue[] {
   const content = diskContent({ type });
   const volumes = (archived?.mounts ?? []).filter(({ kind }) => kind === 'volume');
@@ -71,19 +84,31 @@ function storageIssues(
           `\`${pctOrQm({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node gives it one, then make a new backup; or name another failover.restoreStorage`,
         ),
       ];
-    const need = volumeBytes({ mounts });
-    const free = storage.total === null || storage.used === null ? null : storage.total - storage.used;
-    if (need === null || free === null || free >= need) return [];
-    // Only LVM takes the whole size at once; on other storages a disk grows with its content.
-    const least = storage.type === 'lvm' ? need : used.size === 1 ? (held ?? 0) : 0;
-    const fix = `free space on ${name} of ${node}, or name another failover.restoreStorage`;
-    const room = `storage ${name} has ${formatSize(Math.max(free, 0))} free`;
-    if (free > 0 && free >= least)
-      return [tight(`${room}, and its disks may grow to ${formatSize(need)}`, fix)];
-    return [
-      blocks(least > 0 ? `${room}, and ${formatSize(least)} are needed` : `storage ${name} is full`, fix),
-    ];
+    const size = volumeBytes({ mounts });
+    return size === null ? [] : spaceIssues(storage, { size, need: disk(storage) });
   });
+}
+
+/** The known need must fit with a reserve. That the disks could grow beyond the free space is only a warning. */
+function spaceIssues(storage: RestoreTarget['storages'][number], own: PromisedSpace): RestoreIssue[] {
+  const { storage: name, node, total, used, promised = { size: 0, need: 0 } } = storage;
+  if (total === null || used === null) return [];
+  const fix = `free space on ${name} of ${node}, or name another failover.restoreStorage`;
+  const has = (bytes: number): string => `storage ${name} has ${formatSize(Math.max(bytes, 0))} free`;
+  const free = total - used - promised.need;
+  const reserve = reserveOf(storage);
+  if (total <= used && own.need === 0) return [blocks(`storage ${name} is full`, fix)];
+  if (free < own.need + reserve) {
+    const others = promised.need > 0 ? ' after other restores' : '';
+    const including = reserve > 0 ? `, including a reserve of ${formatSize(reserve)}` : '';
+    return [
+      blocks(`${has(free)}${others}, and ${formatSize(own.need + reserve)} are needed${including}`, fix),
+    ];
+  }
+  const left = total - used - Math.max(promised.size, promised.need);
+  return left >= own.size
+    ? []
+    : [tight(`${has(left)}, and its disks may grow to ${formatSize(own.size)}`, fix)];
 }
 
 /** Storages whose disks are block devices, with their full size from the beginning (Proxmox's source, unmeasured). */

@@ -5,19 +5,20 @@ import { nodeInMaintenance } from '../brakes.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { apartBar, type Taken } from './keep-apart.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { BackupView } from '../../model/storage.ts';
+import type { BackupView, StorageView } from '../../model/storage.ts';
 import type { Incarnation, Takes } from '../../model/decision.ts';
 import { clustersOf, containerIn, samePlace } from '../copies/clusters-and-vmids.ts';
 import type { Reservations } from '../../model/under-way.ts';
-import { diskKey, memoryKey, usedKey } from './reservations.ts';
+import { diskKey, memoryKey, needKey, usedKey } from './reservations.ts';
 import { containerIssues, restoreTarget, UNREAD } from './container-issues.ts';
 import type { Bar, RestoreIssue, RestoreRights } from './issue.ts';
+import { diskNeed, type Content } from './disk-space.ts';
 import { targetIssues } from './node-issues.ts';
 import { storageFor } from './mounts.ts';
 import { withinCluster } from './vm-issues.ts';
 import type { WayHome } from './way-home.ts';
-import { memoryUsedBy } from '../../model/lookup.ts';
-import { archiveOf, isSnapshot } from '../../model/volid.ts';
+import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/lookup.ts';
+import { archiveOf } from '../../model/volid.ts';
 
 export interface PlacementInput {
   readonly container: Container;
@@ -28,6 +29,8 @@ export interface PlacementInput {
   readonly memory: number | null;
   /** Memory that the container used when it was last seen to run, in case the cluster's list no longer says. */
   readonly memoryUsed?: number | null;
+  /** The same for its root disk. */
+  readonly diskUsed?: number | null | undefined;
   /** The config that will be restored; null: unknown. */
   readonly config: ArchivedConfig | null;
   /** The vmid that the copy would take in a cluster; null: none is free there. */
@@ -119,8 +122,8 @@ export function place(input: PlacementInput): Placement {
 }
 
 /** The room that a copy will take on its target: memory up to its limit, and disks up to their size, not the archive's. */
-export function takesOf(input: PlacementInput, cluster: string): Takes {
-  const { container, current, memory, config } = input;
+export function takesOf(input: PlacementInput, { cluster, node }: Target): Takes {
+  const { container, current, memory, config, observation, reserved } = input;
   const { failover } = containerIn(container, cluster);
   const disks: Record<string, number> = {};
   for (const { kind, key, bytes } of config?.mounts ?? []) {
@@ -128,11 +131,18 @@ export function takesOf(input: PlacementInput, cluster: string): Takes {
     const storage = storageFor(failover, key);
     disks[storage] = (disks[storage] ?? 0) + (bytes ?? 0);
   }
+  const needs: Takes['needs'] = {};
+  for (const storage of observation.clusters[cluster]?.storages ?? []) {
+    if (storage.node !== node || disks[storage.storage] === undefined) continue;
+    const usedBefore = (storage.used ?? 0) + (reserved.get(needKey(cluster, storage)) ?? 0);
+    needs[storage.storage] = { bytes: needOn(cluster, storage, input), node, usedBefore };
+  }
   const memoryUsed = usedMemory(input);
   return {
     memory,
     ...(memoryUsed === null ? {} : { memoryUsed }),
     disks,
+    needs,
     backups: containerIn(container, current.cluster).backup.storage,
   };
 }
@@ -141,14 +151,23 @@ function usedMemory({ current, observation, memoryUsed }: PlacementInput): numbe
   return memoryUsedBy(observation.clusters[current.cluster], current) ?? memoryUsed ?? null;
 }
 
-/**
- * The least content of the disks. An archive is smaller than its content; but a snapshot's size may be larger than the room on
- * a disk that compresses.
- */
-function leastContent({ backup, current, observation }: PlacementInput): number | null {
-  if (backup !== null) return isSnapshot(backup.volid) ? null : backup.size;
-  const view = observation.clusters[current.cluster];
-  return view?.guests.find((g) => g.vmid === current.vmid && g.node === current.node)?.diskUsed ?? null;
+/** What is known about the data that the copy will get. */
+export function contentOf({ backup, current, observation, diskUsed }: PlacementInput): Content {
+  return { backup, rootUsed: diskUsedBy(observation.clusters[current.cluster], current) ?? diskUsed ?? null };
+}
+
+/** The space that the copy is known to need on a storage. An old copy that it replaces frees up to the size of its disks. */
+function needOn(cluster: string, storage: StorageView, input: PlacementInput): number {
+  const { container, config, observation, over = null } = input;
+  const need = diskNeed(storage, containerIn(container, cluster).failover, config, contentOf(input));
+  const old = over?.node === storage.node ? detailOfCopy(observation, over) : undefined;
+  // On LVM, a container's new disks are created before the old ones are deleted.
+  if (old === undefined || (storage.type === 'lvm' && old.type !== 'qemu')) return need;
+  const freed = old.config.mounts.filter(({ source }) => source.startsWith(`${storage.storage}:`));
+  return Math.max(
+    freed.reduce((rest, { bytes }) => rest - (bytes || Infinity), need),
+    0,
+  );
 }
 
 function isTight({ issues }: Candidate): boolean {
@@ -173,7 +192,7 @@ function unsureOf({ target, free, issues }: Candidate, input: PlacementInput): s
   const storages = (observation.clusters[target.cluster]?.storages ?? []).filter(
     (s) =>
       s.node === target.node &&
-      takesOf(input, target.cluster).disks[s.storage] !== undefined &&
+      takesOf(input, target).disks[s.storage] !== undefined &&
       (s.total === null || s.used === null),
   );
   return [
@@ -191,11 +210,18 @@ function issuesThere({ cluster, node }: Target, input: PlacementInput): RestoreI
   const there = restoreTarget(view, node, {
     memory: reserved.get(memoryKey({ cluster, node })) ?? 0,
     memoryUsed: reserved.get(usedKey({ cluster, node })) ?? 0,
-    disk: (storage) => reserved.get(diskKey(cluster, storage)) ?? 0,
+    disk: (storage) => ({
+      size: reserved.get(diskKey(cluster, storage)) ?? 0,
+      need: reserved.get(needKey(cluster, storage)) ?? 0,
+    }),
   });
   const { vmid, type } = input.current;
   const own = { ...containerIn(container, cluster), vmid, type };
-  const needs = { memory, memoryUsed: usedMemory(input), content: leastContent(input) };
+  const needs = {
+    memory,
+    memoryUsed: usedMemory(input),
+    disk: (storage: StorageView) => needOn(cluster, storage, input),
+  };
   // The container's own issues have been reported, so only the rights are listed here that the token of this other cluster
   // lacks.
   const barred = (rights: RestoreRights): RestoreIssue[] =>

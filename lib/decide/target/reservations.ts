@@ -20,6 +20,11 @@ export function diskKey(cluster: string, { node, storage, shared }: StorageView)
   return `${cluster}/${shared ? '' : node}/${storage}`;
 }
 
+/** The key of the space that restores are known to need on a storage. `diskKey` counts the size of their disks. */
+export function needKey(cluster: string, storage: StorageView): string {
+  return `${diskKey(cluster, storage)} need`;
+}
+
 export function memoryKey({ cluster, node }: Target): string {
   return `${cluster}/${node}`;
 }
@@ -34,13 +39,15 @@ export function reserve(
   reserved: Reservations,
   view: ClusterView | undefined,
   target: Target,
-  takes: Pick<Takes, 'memory' | 'memoryUsed' | 'disks'>,
+  takes: Pick<Takes, 'memory' | 'memoryUsed' | 'disks' | 'needs'>,
 ): void {
   add(reserved, memoryKey(target), takes.memory ?? 0);
   add(reserved, usedKey(target), takes.memoryUsed ?? 0);
   for (const [name, bytes] of Object.entries(takes.disks)) {
     const storage = view?.storages.find((s) => s.node === target.node && s.storage === name);
-    if (storage !== undefined) add(reserved, diskKey(target.cluster, storage), bytes);
+    if (storage === undefined) continue;
+    add(reserved, diskKey(target.cluster, storage), bytes);
+    add(reserved, needKey(target.cluster, storage), unwritten(storage, takes.needs?.[name]));
   }
 }
 
@@ -55,6 +62,7 @@ export function promised(observation: Observation, underWay: readonly UnderWay[]
       memory: Math.max((takes.memory ?? 0) - usedBy(copy), 0),
       memoryUsed: Math.max((takes.memoryUsed ?? 0) - usedBy(copy), 0),
       disks: restoring ? takes.disks : {},
+      needs: takes.needs,
     });
   }
   const counted = new Set(
@@ -68,6 +76,17 @@ export function promised(observation: Observation, underWay: readonly UnderWay[]
         add(reserved, memoryKey(target), Math.max((guest.memMax ?? 0) - usedBy(guest), 0));
     }
   return reserved;
+}
+
+/** The part of a restore's need that the storage's use does not include yet. */
+function unwritten(
+  { node, used }: StorageView,
+  need: NonNullable<Takes['needs']>[string] | undefined,
+): number {
+  if (need === undefined) return 0;
+  // After a failed attempt, the restore goes to a node whose earlier use is not known.
+  const written = node === need.node && used !== null ? Math.max(used - need.usedBefore, 0) : 0;
+  return need.bytes - written;
 }
 
 function add(reserved: Reservations, key: string, bytes: number): void {

@@ -133,10 +133,12 @@ const LOOKS = 5;
 async function stop(call: Call): Promise<unknown> {
   const task = taskOf(call);
   demandOwn(call, 'Sys.Modify');
-  if (task === null) return null;
-  const { core, tasks } = call.world;
+  if (task !== null) await stopTask(call.world, task);
+  return null;
+}
+
+export async function stopTask({ core, tasks }: World, task: Task): Promise<void> {
   tasks.abort(task);
   for (let looks = 0; looks < LOOKS && tasks.isRunning(task); looks += 1) await core.sleep(1_000);
   tasks.kill(task);
-  return null;
 }

@@ -81,6 +81,8 @@ function orderOf(kind: string, args: readonly string[]): ShellOrder | null {
       return { kind, from: first, to: second, sha1: third };
     case 'set-onboot':
       return { kind, path: first, sha1: second, onboot: third === '1', note: fourth };
+    case 'stop-task':
+      return { kind, upid: first };
     case 'unlock':
     case 'discard-restore':
     case 'stop-orphan':

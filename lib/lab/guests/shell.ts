@@ -1,6 +1,9 @@
 /** Root's shell on a node of the lab: the effect of the scripts in lib/shell/scripts.ts. */
 import { createHash } from 'node:crypto';
 import type { CopyQuestion, ShellOrder, ShellResult } from '../../model/runtime.ts';
+import { stopTask } from '../api/tasks.ts';
+import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
+import { parseConfig } from './config.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { ServiceSpec } from '../spec.ts';
 import type { World } from '../world.ts';
@@ -65,6 +68,11 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
         return refuse(`${node} has booted since it was last seen with quorum`);
       nodes.expectOne(node);
       return ended(0);
+    case 'stop-task': {
+      const task = world.tasks.find(node, order.upid);
+      if (task !== undefined) await stopTask(world, task);
+      return ended(0);
+    }
     case 'unlock': {
       const { vmid } = order;
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
@@ -72,7 +80,11 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
       if (text === null) return refuse(`${node} has no config of guest ${vmid}`);
       if (world.tasks.list().some((t) => t.node === node && t.type === 'vzdump' && world.tasks.isRunning(t)))
         return refuse(`a backup runs on ${node}`);
-      if (!/^lock: backup$/m.test(text)) return ended(0);
+      if (!isLockedByBackup(guests.kindOf(vmid), parseConfig(text))) return ended(0);
+      if (
+        world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t))
+      )
+        return refuse(`a task of guest ${vmid} is running on ${node}`);
       await guests.setLock(node, vmid, null, 0);
       core.event(`${node}: ${nameOfGuest(vmid)} unlocked`);
       return ended(0);

@@ -1,5 +1,6 @@
 /** The temporary snapshot of a container's backup in snapshot mode, and the locks that go with it (recorded on 9.2). */
 import { changedConfig, type GuestConfig } from '../guests/config.ts';
+import type { Kind } from '../guests/kind.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import type { Disk } from './storage.ts';
@@ -36,6 +37,16 @@ export async function removeSnapshot(world: World, worker: Worker, disk: Disk): 
 
 export function hasBackupSnapshot({ snapshots }: GuestConfig): boolean {
   return snapshots?.has(NAME) === true;
+}
+
+/** Whether a guest's lock is a backup's, as the script in lib/shell/scripts.ts decides it. */
+export function isLockedByBackup(kind: Kind, config: GuestConfig): boolean {
+  const lock = config.values.get('lock');
+  if (lock !== 'snapshot' && lock !== 'snapshot-delete') return lock === 'backup';
+  const others = [...(config.snapshots ?? [])].filter(([name]) => name !== NAME);
+  return (
+    kind === 'lxc' && hasBackupSnapshot(config) && others.every(([, { values }]) => !values.has('snapstate'))
+  );
 }
 
 interface Phase {

@@ -74,7 +74,10 @@ export function noticeOf(event: Event, at: number): Notice | null {
     }
     case 'note': {
       const { title, container, text } = event;
-      return title === undefined ? null : make(at, 'returned', 'info', container, title, text);
+      if (title === undefined) return null;
+      return event.urgent === true
+        ? make(at, 'needs-person', 'urgent', container, title, text)
+        : make(at, 'returned', 'info', container, title, text);
     }
     case 'counted':
     case 'verdict':

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { archiveOf } from '../../../lib/model/volid.ts';
+import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/units.ts';
 import type { Stage } from './stage.ts';
 
@@ -73,6 +74,7 @@ const checks: readonly (readonly [RegExp, Check])[] = [
         [],
       ),
   ],
+  [/^lock of (\d+) (\S+)$/, async (s, vmid, lock) => assert.equal(await lockOf(s, vmid), lock)],
   [
     /^damaged guests (.+)$/,
     (s, vmids) => assert.equal(s.lab.storages.harmed.map(({ vmid }) => vmid).join(' ') || 'none', vmids),
@@ -157,6 +159,15 @@ function nodesOf({ labs }: Stage, name = ''): string[] {
 function guest({ labs }: Stage, which = '') {
   const [vmid, node] = which.split('@');
   return labs.containers().find((c) => c.vmid === Number(vmid) && (node ?? c.node) === c.node);
+}
+
+const Locked = z.object({ data: z.object({ lock: z.string().default('none') }) });
+
+async function lockOf(stage: Stage, which = ''): Promise<string> {
+  const one = guest(stage, which);
+  assert.ok(one !== undefined, `there is no guest ${which}`);
+  const body = await stage.run(stage.labs.of(one.node).admin('GET', guestPath(one.node, one, 'config'), []));
+  return Locked.parse(JSON.parse(body)).data.lock;
 }
 
 function callsOf({ labs }: Stage, pattern = ''): string[] {

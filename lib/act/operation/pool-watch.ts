@@ -1,0 +1,196 @@
+/**
+ * Watches the storages that a restore writes to, and stops the restore before one is full. Proxmox VE does not: a full thin pool
+ * makes the file systems of its other guests read-only, and shows nothing of it once the failed restore has removed its disks.
+ */
+import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { stopLevelOf } from '../../decide/target/disk-space.ts';
+import { messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { isTask } from '../../model/guest-kind.ts';
+import { taskName, type TaskRecord } from '../../model/operation.ts';
+import type { StorageStatus } from '../../model/storage.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { formatSize } from '../../units.ts';
+import { orderShell, shellOf } from './shell.ts';
+import type { OperationContext } from './steps.ts';
+
+/** The next read comes before even a very fast restore could reach the stop level. */
+const FASTEST_BYTES_PER_MS = (5 * 1024 ** 3) / 1000;
+const POLL_MIN_MS = 100;
+const POLL_MAX_MS = 10_000;
+const RETRY_MS = 1_000;
+const READ_TIMEOUT_MS = 10_000;
+/** A storage whose status is unreadable for this long is reported. */
+const UNREAD_MS = 10_000;
+/** LVM reports a pool's use in steps of this share. */
+const PRECISION = 0.0001;
+/** The errors with which mkfs, tar, vma and the backup client fail to write to a full thin pool. */
+const WRITE_FAILED =
+  /(?:mkfs\S*|Cannot write|blk_\w+ \S+ failed|restore failed|extracting).*: Input\/output error/;
+
+interface Restore {
+  readonly api: PveApi;
+  readonly cluster: string;
+  readonly task: TaskRecord;
+  readonly upid: string;
+}
+
+/** Returns the result of `ended`, the wait for a task. If the task is a restore, its storages are watched meanwhile. */
+export async function watchingPools<T>(
+  context: OperationContext,
+  restore: Restore,
+  ended: Promise<T>,
+): Promise<T> {
+  if (!isTask(restore.task, 'restore')) return ended;
+  const { restoreStorage, mountStorage } = containerIn(context.container, restore.cluster).failover;
+  const over = new AbortController();
+  const signal = AbortSignal.any([over.signal, ...(context.signal === undefined ? [] : [context.signal])]);
+  const watches = [...new Set([restoreStorage, ...Object.values(mountStorage)])].map(
+    (storage) => new PoolWatch(context, restore, storage),
+  );
+  try {
+    const [result] = await Promise.all([
+      ended.finally(() => over.abort()),
+      ...watches.map((watch) => watch.run(signal)),
+    ]);
+    return result;
+  } catch (error) {
+    if (!(error instanceof PveError) || context.signal?.aborted === true) throw error;
+    if (error.outcome === 'refused') await Promise.all(watches.map((watch) => watch.checkLog()));
+    const reason = watches.find(({ stoppedFor }) => stoppedFor !== null)?.stoppedFor ?? null;
+    if (reason === null) throw error;
+    throw new PveError(`the ${taskName(restore.task)} was stopped, because ${reason}`, {
+      outcome: error.outcome,
+      cause: error,
+    });
+  }
+}
+
+class PoolWatch {
+  /** Why the restore was asked to stop; null: it was not. */
+  stoppedFor: string | null = null;
+  readonly #context: OperationContext;
+  readonly #restore: Restore;
+  readonly #storage: string;
+  readonly #reported = new Set<'unread' | 'unstoppable' | 'full'>();
+  #last: StorageStatus | null = null;
+
+  constructor(context: OperationContext, restore: Restore, storage: string) {
+    this.#context = context;
+    this.#restore = restore;
+    this.#storage = storage;
+  }
+
+  /** Polls the storage until `signal` aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context.runtime;
+    const { api, task } = this.#restore;
+    let readAt = clock.now();
+    try {
+      while (this.#last?.type !== 'lvm') {
+        let pauseMs = RETRY_MS;
+        try {
+          const status = await api.storageStatus(task.node, this.#storage, {
+            signal,
+            timeoutMs: READ_TIMEOUT_MS,
+          });
+          pauseMs = await this.#judge(status);
+          readAt = clock.now() + pauseMs;
+        } catch (error) {
+          if (!(error instanceof PveError) || signal.aborted) throw error;
+          // If the node is unreachable, the wait for the task reports that.
+          if (error.outcome === 'refused' && clock.now() - readAt >= UNREAD_MS)
+            this.#report(
+              'unread',
+              `the restore can't be stopped before ${this.#place()} is full: ${error.message}`,
+            );
+        }
+        await clock.sleep(pauseMs, signal);
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  /** Alerts if the log of the failed restore shows a full thin pool that no poll has seen. */
+  async checkLog(): Promise<void> {
+    const { signal } = this.#context;
+    const { api, upid } = this.#restore;
+    if (this.#reported.has('full') || (this.#last !== null && this.#last.type !== 'lvmthin')) return;
+    try {
+      const log = await api.taskLog(upid, { signal });
+      if (log.some((line) => WRITE_FAILED.test(line))) this.#alert('probably ran full');
+    } catch (error) {
+      if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+      this.#report('unread', `whether ${this.#place()} ran full is unknown: ${error.message}`);
+    }
+  }
+
+  /** Acts on a status, and returns the time until the next read. */
+  async #judge(status: StorageStatus | null): Promise<number> {
+    if (status === null) return RETRY_MS;
+    const before = this.#last;
+    this.#last = status;
+    if (status.type === 'lvm') return 0;
+    const free = freeOf(status);
+    const isFull = free <= status.total * PRECISION;
+    const margin = free - stopLevelOf(status);
+    if (isFull) this.#alert('ran full');
+    // A restore whose disks were reserved at its start takes no more space.
+    if (isFull || (margin < 0 && before !== null && free < freeOf(before))) await this.#stop(free);
+    return Math.min(Math.max(margin / FASTEST_BYTES_PER_MS, POLL_MIN_MS), POLL_MAX_MS);
+  }
+
+  /** Stops the task. That is idempotent, so a failed request is repeated after the next read. */
+  async #stop(free: number): Promise<void> {
+    const context = this.#context;
+    const { api, cluster, task, upid } = this.#restore;
+    this.stoppedFor ??= `${this.#storage} had only ${formatSize(free)} free, and a full storage damages its other guests`;
+    try {
+      // A token may stop only its own tasks.
+      if (task.owner === undefined) await api.stopTask(upid, { signal: context.signal });
+      else
+        await orderShell(context, api, {
+          shell: shellOf(context, cluster, 'restoreVia: shell'),
+          nodes: [task.node],
+          what: `stopping the ${taskName(task)}`,
+          order: { kind: 'stop-task', upid },
+        });
+    } catch (error) {
+      if (!(error instanceof ProxwardenError) || context.signal?.aborted === true) throw error;
+      this.#report(
+        'unstoppable',
+        `${this.#place()} is almost full, and the restore is still running: ${messageOf(error)}`,
+      );
+    }
+  }
+
+  #alert(what: string): void {
+    const { op, teller } = this.#context;
+    if (this.#reported.has('full')) return;
+    this.#reported.add('full');
+    const title = `${this.#place()} ${what}`;
+    teller.tell({
+      kind: 'note',
+      level: 'warn',
+      container: op.container,
+      title,
+      urgent: true,
+      text: `${title} during a restore. Its other guests may have read-only file systems, even if they show as running. On ${this.#restore.task.node}, run \`journalctl -k -g 'I/O error|read-only'\`, free some space, and restart the affected guests`,
+    });
+  }
+
+  #report(subject: 'unread' | 'unstoppable', text: string): void {
+    const { op, teller } = this.#context;
+    if (this.#reported.has(subject)) return;
+    this.#reported.add(subject);
+    teller.tell({ kind: 'note', level: 'warn', container: op.container, text });
+  }
+
+  #place(): string {
+    return `${this.#storage} on ${this.#restore.task.node}`;
+  }
+}
+
+function freeOf({ total, used }: StorageStatus): number {
+  return Math.max(total - used, 0);
+}

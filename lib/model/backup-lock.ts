@@ -1,0 +1,23 @@
+/** The locks and the snapshot that a backup puts on a guest. */
+
+/** The temporary snapshot of a container's backup in snapshot mode. Proxmox VE reserves the name for containers. */
+export const BACKUP_SNAPSHOT = 'vzdump';
+
+export interface Snapshot {
+  readonly name: string;
+  /** It is being created or removed, or that was interrupted. */
+  readonly isUnfinished: boolean;
+}
+
+/** Whether a backup may have set this lock. A backup in snapshot mode sets all three in turn. */
+export function mayBeBackupLock(lock: string | null | undefined): boolean {
+  return lock === 'backup' || lock === 'snapshot' || lock === 'snapshot-delete';
+}
+
+/** Whether a container's snapshot lock is for the backup's snapshot, and not for one that a user has requested. */
+export function isLockedForBackup(snapshots: readonly Snapshot[]): boolean {
+  return (
+    snapshots.some(({ name }) => name === BACKUP_SNAPSHOT) &&
+    snapshots.every(({ name, isUnfinished }) => name === BACKUP_SNAPSHOT || !isUnfinished)
+  );
+}

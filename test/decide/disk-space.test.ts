@@ -1,0 +1,88 @@
+/** The space that a restore is known to need, and what is refused because of it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { diskNeed, reserveOf, stopLevelOf, type Content } from '../../lib/decide/target/disk-space.ts';
+import type { StorageView } from '../../lib/model/storage.ts';
+import { configFacts, configFromText } from '../../lib/pve/parse.ts';
+
+const GIB = 1024 ** 3;
+const FILE = { volid: 'nas:backup/vzdump-lxc-101-2026_11_22-08_00_00.tar.zst', size: 3 * GIB };
+const PBS = { volid: 'pbs:backup/ct/101/2026-11-22T08:00:00Z', size: 20 * GIB };
+
+const THIN = 'rootfs: local-lvm:vm-101-disk-0,size=100G';
+const ZFS = 'rootfs: tank:subvol-101-disk-0,size=10G';
+const DATA = `${THIN}\nmp0: local-lvm:vm-101-disk-1,mp=/data,backup=1,size=50G`;
+const VM = 'scsi0: local-lvm:vm-101-disk-0,size=100G\nscsi1: local-lvm:vm-101-disk-1,backup=0,size=500G';
+
+interface Row {
+  readonly config: string;
+  readonly backup?: Content['backup'];
+  /** GiB; default 8. */
+  readonly used?: number | null;
+  readonly storage?: Partial<StorageView>;
+  readonly mountStorage?: Record<string, string>;
+}
+
+const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
+  ['the recorded use, not the compressed archive', { config: THIN, backup: FILE }, 8],
+  ['the archive, if no use is recorded', { config: THIN, backup: FILE, used: null }, 3],
+  ['the recorded use, before the backup exists', { config: THIN }, 8],
+  ['nothing, if only the nominal size is known', { config: THIN, used: null }, 0],
+  ['the size on a backup server, if no use is recorded', { config: THIN, backup: PBS, used: null }, 20],
+  ['the recorded use, where sparse files inflate that size', { config: THIN, backup: PBS }, 8],
+  [
+    'no more than the backup contains, if the guest has grown since',
+    { config: THIN, backup: PBS, used: 90 },
+    20,
+  ],
+  ['the size on a backup server, which includes mount points', { config: DATA, backup: PBS }, 20],
+  ['the uncompressed size of data from ZFS', { config: ZFS, backup: PBS }, 20],
+  ['its compressed size on ZFS', { config: ZFS, backup: PBS, storage: { type: 'zfspool' } }, 8],
+  [
+    'only the root disk, if mount points go elsewhere',
+    { config: DATA, backup: PBS, mountStorage: { mp0: 'big' } },
+    8,
+  ],
+  [
+    'not the use of the node, for a directory without a size',
+    { config: 'rootfs: local:101/subvol-101-disk-0.subvol,size=0T', backup: FILE, used: 500 },
+    3,
+  ],
+  ['all volumes in full on plain LVM', { config: DATA, backup: FILE, storage: { type: 'lvm' } }, 150],
+  ["a VM's archive", { config: VM, backup: FILE, used: null }, 3],
+  ["not a VM's size on a backup server, which is nominal", { config: VM, backup: PBS, used: null }, 0],
+  [
+    "a VM's saved disks in full on ZFS without sparse",
+    { config: VM, backup: FILE, storage: { reservesVmDisks: true } },
+    100,
+  ],
+  ["not a container's size there", { config: THIN, backup: FILE, storage: { reservesVmDisks: true } }, 8],
+];
+
+for (const [title, { config, backup = null, used = 8, storage, mountStorage = {} }, gib] of NEEDS)
+  test(`a restore needs ${title}`, () => {
+    const pool = {
+      storage: 'pool',
+      node: 'pve2',
+      active: true,
+      shared: false,
+      content: [],
+      total: 200 * GIB,
+      used: 0,
+    };
+    const need = diskNeed(
+      { ...pool, type: 'lvmthin', ...storage },
+      { restoreStorage: 'pool', mountStorage },
+      configFacts(configFromText(config), config === VM ? 'qemu' : 'lxc').config,
+      { backup, rootUsed: used === null ? null : used * GIB },
+    );
+    assert.equal(need / GIB, gib);
+  });
+
+test('a restore that was admitted is not stopped unless it writes more than was known', () => {
+  for (const total of [GIB / 2, 20 * GIB, 4000 * GIB]) {
+    const pool = { type: 'lvmthin', total };
+    assert.ok(0 < stopLevelOf(pool) && stopLevelOf(pool) < reserveOf(pool));
+    assert.ok(reserveOf(pool) <= Math.min(total / 10, 3 * GIB));
+  }
+});

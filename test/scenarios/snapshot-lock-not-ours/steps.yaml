@@ -1,0 +1,13 @@
+- cron 2
+- expect lock of 102 snapshot
+- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot compress=zstd
+- expect lock of 101 snapshot
+- run doctor
+- expect not said /unlock 101/
+- wait 2m
+- api POST /nodes/pve1/vzdump vmid=201 storage=nas mode=snapshot compress=zstd
+- wait 5s
+- expect lock of 201 backup
+- run doctor
+- expect said /VM 201 on pve1 is locked .backup. while/
+- expect not said /unlock 201/

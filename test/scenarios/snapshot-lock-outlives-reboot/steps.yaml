@@ -1,0 +1,25 @@
+- cron
+- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot compress=zstd
+- wait 3500ms
+- kill pve1
+- revive pve1
+- wait 50s
+- expect lock of 101 snapshot-delete
+- expect nothing runs of web
+- cron 5
+- expect lock of 101 none
+- expect running web on pve1
+- back up 101 on nas
+- expect 3 backups of 101
+- wait 2h
+- cron
+- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot compress=zstd
+- wait 500ms
+- kill pve1
+- revive pve1
+- wait 50s
+- expect lock of 101 snapshot
+- cron 5
+- expect lock of 101 none
+- expect running web on pve1
+- expect copies web 1

@@ -1,0 +1,11 @@
+- cron
+- wait 20s
+- kill pve1
+- wait 6m
+- cron 5
+- expect 0 calls of /POST .nodes.pve2.lxc /
+- expect 2 calls of /POST .nodes.pve3.lxc /
+- expect running web on pve3
+- expect running db on pve3
+- expect copies wiki 1
+- expect damaged guests none

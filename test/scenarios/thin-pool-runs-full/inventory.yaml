@@ -1,0 +1,21 @@
+cluster: home
+api:
+  endpoints: ['https://10.0.0.11:8006', 'https://10.0.0.12:8006', 'https://10.0.0.13:8006']
+  token: env:PROXWARDEN_TOKEN
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes:
+  pve1:
+    fence:
+      - http:
+          off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
+          status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
+notify:
+  to:
+    - email:
+        { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: anna@example.org }
+defaults:
+  nodes: [pve2, pve3]
+  backup: { storage: nas }
+  failover: { auto: true, restoreStorage: local-lvm }
+containers:
+  home: { vmid: 201, checks: [http: 'http://10.0.0.201/'], backup: { storage: pbs } }
