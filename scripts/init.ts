@@ -126,8 +126,8 @@ export const init = defineCommand({
         'asks nothing',
       ),
   async run(args, invocation) {
-    const { io, signal, cwd } = invocation;
-    const asker = askerAt(signal);
+    const { io, cwd } = invocation;
+    const asker = askerAt(invocation);
     const dir = args.output === undefined ? inventoryDir(args, invocation) : resolve(cwd, args.output);
     const context = {
       flags: { ...args, ports: portsOf(args.ports) },
@@ -179,7 +179,10 @@ export const init = defineCommand({
     const lines = await goOn({
       context: {
         ...context,
-        asker: askerAt(signal, `${file} is written; \`proxwarden doctor${where}\` says what is left to do`),
+        asker: askerAt(
+          invocation,
+          `${file} is written; \`proxwarden doctor${where}\` says what is left to do`,
+        ),
       },
       result,
       run: (words) => main([...words, ...folders], COMMANDS, invocation),

@@ -39,7 +39,7 @@ export const uninstall = defineCommand({
         inventory: await openInventory(args, invocation),
         invocation,
         stateDir: stateDir(args, invocation),
-        asker: askerAt(invocation.signal),
+        asker: askerAt(invocation),
         tell: (text) => say(io, text),
       });
       if (args.json) io.out(toJson({ removed }));

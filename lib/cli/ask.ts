@@ -77,8 +77,15 @@ export function terminalAsker(
   };
 }
 
-/** Asks at this process's terminal; null: there is none. */
-export function askerAt(signal: AbortSignal, interrupted?: string): Asker | null {
+/** Asks through the invocation's own asker, or else at this process's terminal; null: there is neither. */
+export function askerAt(
+  {
+    signal,
+    asker,
+  }: { readonly signal: AbortSignal; readonly asker?: ((signal: AbortSignal) => Asker) | undefined },
+  interrupted?: string,
+): Asker | null {
+  if (asker !== undefined) return asker(signal);
   const { stdin, stderr } = process;
   return stdin.isTTY && stderr.isTTY ? terminalAsker(stdin, stderr, signal, interrupted) : null;
 }

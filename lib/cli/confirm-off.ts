@@ -27,10 +27,10 @@ export async function decideWithConfirmation(
   decide: () => Promise<readonly Decision[]>,
 ): Promise<{ readonly decisions: readonly Decision[]; readonly isAgreed: boolean }> {
   const { invocation, teller, runtime } = session;
-  const { signal, io } = invocation;
+  const { io } = invocation;
   const note = (text: string): void => teller.tell({ kind: 'note', level: 'info', container: null, text });
   const decisions = await decide();
-  const asker = args.json || args.dryRun ? null : (invocation.asker?.(signal) ?? askerAt(signal));
+  const asker = args.json || args.dryRun ? null : askerAt(invocation);
   const agreed = new Set<Decision>();
   let isNoted = false;
   for (const place of new Set(decisions.flatMap(confirmable))) {

@@ -61,6 +61,11 @@ export class ProxWarden {
     return join(this.#driver.directory, 'state');
   }
 
+  /** `init` must be told this, since its default is in /etc. */
+  get tokenFile(): string {
+    return join(this.#driver.directory, 'token');
+  }
+
   /** Starts a command in the background. */
   start(line: CommandLine, answers?: Answers): Process {
     const words = typeof line === 'string' ? line.split(' ') : line;
@@ -101,7 +106,7 @@ export class ProxWarden {
 
   /** Runs `init` with root's password. It protects the guests that exist now. */
   async init(...flags: string[]): Promise<Result> {
-    const { site, directory } = this.#driver;
+    const { site } = this.#driver;
     const [first] = site.nodes;
     const nodes = z.array(z.object({ node: z.string(), ssl_fingerprint: z.string().optional() }));
     const listed = (await this.#cluster.get('/nodes', nodes)).find(({ node }) => node === first?.name);
@@ -110,7 +115,7 @@ export class ProxWarden {
       endpoint: `https://${first?.address ?? ''}:8006`,
       fingerprint: listed?.ssl_fingerprint ?? '',
       'password-file': site.passwordFile,
-      'token-file': join(directory, 'token'),
+      'token-file': this.tokenFile,
       'backup-storage': site.storage.backup,
       'restore-storage': site.storage.local,
     };

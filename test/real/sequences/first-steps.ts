@@ -1,0 +1,43 @@
+/** The README's first command, answered at a terminal. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import * as z from 'zod';
+import { Sequence } from '../sequence.ts';
+
+const Drills = z.array(z.object({ kind: z.string(), status: z.string() }));
+
+export const firstSteps = new Sequence('first-steps', { access: ['token'] }, async (t) => {
+  const { cluster, proxwarden, site } = t;
+  const [home] = t.nodes;
+  const web = await t.createContainer('web', { node: home });
+  const password = readFileSync(site.passwordFile, 'utf8').replace(/\n$/, '');
+
+  await t.step('init creates a backup job and tests a restore', async () => {
+    const { output } = await proxwarden.run(['init', '--token-file', proxwarden.tokenFile], {
+      answers: [
+        // Nothing may be installed on this machine. For the same reason, no pattern matches every question.
+        [/Install it|Show the command|act by itself/, 'no'],
+        [/Address of one node/, site.nodes[0]?.address ?? ''],
+        [/Is it the same there/, 'yes'],
+        [/Password of root/, password],
+        [/backups.*\(.*,/, site.storage.backup],
+        [/disks.*\(.*,/, site.storage.local],
+        [/Make it|Mend it now|Try it now/, 'yes'],
+      ],
+    });
+    assert.ok(!output.includes(password));
+    assert.deepEqual(await cluster.column('/cluster/backup', 'storage'), [site.storage.backup]);
+    const operations = await proxwarden.json('history', Drills);
+    assert.ok(operations.some(({ kind, status }) => kind === 'drill' && status === 'done'));
+    await web.expect({ node: home, vmid: web.vmid });
+  });
+
+  await t.step('uninstall --cluster', async () => {
+    const answers = [
+      [/Password of root/, password],
+      [/Remove it/, 'yes'],
+    ] as const;
+    await proxwarden.run('uninstall --cluster', { answers });
+    assert.ok(!(await cluster.column('/access/users', 'userid')).includes('proxwarden@pve'));
+  });
+});
