@@ -65,7 +65,8 @@ function listenBeforeFence(
   { op, inventory, state, runtime, silences }: OperationContext,
   { fence }: FailoverAction,
 ): void {
-  if (fence.length === 0 || op.steps.some(({ name }) => name.startsWith('fence '))) return;
+  const isPastFence = op.steps.some(({ name }) => name.startsWith('fence '));
+  if (fence.length === 0 || isPastFence || silences === undefined) return;
   for (const [name, { current }] of Object.entries(state.read().containers)) {
     const guest = inventory.containers[name];
     const isOnNode = current !== null && fence.includes(`${current.cluster}/${current.node}`);
