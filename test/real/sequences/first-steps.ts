@@ -22,7 +22,7 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
         [/Password of root/, password],
         [/backups.*\(.*,/, site.storage.backup],
         [/disks.*\(.*,/, site.storage.local],
-        [/Make it|Mend it now|Try it now/, 'yes'],
+        [/Make it|Create the job|Mend it now|Try it now/, 'yes'],
       ],
     });
     assert.ok(!output.includes(password));
