@@ -38,11 +38,13 @@ export function bootOrder(
   const waiting = outdated.filter(isUp);
   if (outdated.length === 0 || others.length === 0 || (waiting.length === 0 && others.some(isUp)))
     return null;
-  const first = waiting.length === 0 ? 'power on' : `power off ${listed(waiting)} first. Then power on`;
+  // A node that does not respond may be booting.
+  const first =
+    waiting.length === 0 ? `keep ${listed(outdated)} powered off` : `power off ${listed(waiting)} first`;
   const guests = [...new Set(outdated.flatMap(missedBy))];
   return {
     text: [
-      `${first} ${listed(others)}, wait for the boot to finish, and power on ${listed(outdated)} last.`,
+      `${first}. Then power on ${listed(others)}, wait for the boot to finish, and power on ${listed(outdated)} last.`,
       `${listed(outdated)} missed the failover of ${listed(guests)}, and can start the ${guests.length === 1 ? 'original' : 'originals'} (split-brain).`,
       'With the boot hold and no QDevice, any order is safe',
     ].join(' '),

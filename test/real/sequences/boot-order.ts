@@ -44,9 +44,9 @@ export const [advisedOnThree, advisedOnTwo] = onBothTopologies('boot-order-advis
   await step('the alert names the node to power off', async () => {
     await untilBooted(context, home);
     await cluster.untilTask(home, 'startall');
-    await proxwarden.run('check-and-failover', { exit: 5 });
-    const alert = proxwarden.notifications.find(({ title }) => title.includes(`power off ${home}`));
-    assert.match(alert?.text ?? '', new RegExp(`Then power on ${others.join(' and ')}, .* ${home} last`));
+    const alert = () => proxwarden.notifications.find(({ title }) => title.includes(`power off ${home}`));
+    await proxwarden.pollUntil('the alert is sent', alert, { seconds: 60 });
+    assert.match(alert()?.text ?? '', new RegExp(`Then power on ${others.join(' and ')}, .* ${home} last`));
   });
 
   await step('in the advised order no original starts', async () => {

@@ -1,5 +1,5 @@
 - cron
-- wait 20s
+- wait 15s
 - cut pve1
 - 'in 208s: mend pve1'
 - cron 3

@@ -5,7 +5,7 @@
 - kill pve2
 - kill pve3
 - cron
-- expect said /power on pve2 and pve3, wait for the boot to finish, and power on pve1 last/
+- expect said /keep pve1 powered off. Then power on pve2 and pve3, wait for the boot to finish, and power on pve1 last/
 - plug pve1 on
 - wait 30s
 - cron
