@@ -10,7 +10,10 @@
 - wait 30s
 - cron
 - expect mail /power off pve1 before .*Then power on pve2 and pve3/
-- cron 3
+- cron 2
+# A node that has just booted is slow.
+- 2 times /GET .cluster.status/ waits 1s
+- cron
 - expect said /power off pve1 first/
 - plug pve1 off
 - revive pve2

@@ -10,7 +10,7 @@
 - revive pve3
 - wait 30s
 - expect running dns on pve2 pve1
-- 'always /POST .*status.stop/ waits 5s'
+- '3 times /POST .*status.stop/ waits 5s'
 - cron
 - expect said /(?:runs and is stopped at once[^\n]*\n[^\n]*){2}runs and is stopped at once/
 - expect running web on pve2

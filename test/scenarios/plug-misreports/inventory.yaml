@@ -15,6 +15,7 @@ nodes:
     fence:
       - http:
           off: { url: 'http://10.0.0.8/plug/pve1/relay?turn=off' }
+          on: { url: 'http://10.0.0.8/plug/pve1/relay?turn=on' }
           status: { url: 'http://10.0.0.8/plug/pve1/relay', field: ison, off: false }
   pve2:
     fence:
