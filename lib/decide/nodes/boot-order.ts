@@ -5,6 +5,7 @@
 import type { ClusterView } from '../../model/observation.ts';
 import type { State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
+import { missedBy } from '../copies/outdated.ts';
 import { havingPower } from './silent-since.ts';
 
 export interface BootOrder {
@@ -21,17 +22,10 @@ export function bootOrder(
   const { cluster, via } = view;
   if (via !== null) return null;
   const nodes = (state.clusters[cluster]?.nodes ?? []).map(({ name }) => name);
-  const missedBy = (node: string): string[] =>
-    Object.entries(state.containers).flatMap(([name, { current, lastFailoverAt }]) =>
-      current?.cluster === cluster &&
-      current.epoch > 0 &&
-      current.node !== node &&
-      Math.max(current.since, lastFailoverAt ?? 0) > (state.lastSeenOnline[`${cluster}/${node}`] ?? 0)
-        ? [name]
-        : [],
-    );
-  // A node that was online at the last poll with quorum has also seen a failover that this poll began.
-  const outdated = nodes.filter((node) => `${cluster}/${node}` in state.silent && missedBy(node).length > 0);
+  const missed = Object.entries(state.containers).flatMap(([guest, record]) =>
+    record.current?.cluster === cluster ? missedBy(record, state).map((node) => ({ guest, node })) : [],
+  );
+  const outdated = nodes.filter((node) => missed.some((one) => one.node === node));
   const others = nodes.filter((node) => !outdated.includes(node));
   const up = havingPower(state, view);
   const isUp = (node: string): boolean => up.includes(`${cluster}/${node}`);
@@ -41,7 +35,7 @@ export function bootOrder(
   // A node that does not respond may be booting.
   const first =
     waiting.length === 0 ? `keep ${listed(outdated)} powered off` : `power off ${listed(waiting)} first`;
-  const guests = [...new Set(outdated.flatMap(missedBy))];
+  const guests = [...new Set(missed.map(({ guest }) => guest))];
   return {
     text: [
       `${first}. Then power on ${listed(others)}, wait for the boot to finish, and power on ${listed(outdated)} last.`,
