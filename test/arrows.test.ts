@@ -26,7 +26,7 @@ const FLOORS = {
   decide:
     'gate copies case canaries nodes proof limits brakes calm backups health source lock elsewhere rehearsal in-place ' +
     'alone-again target drill standby failover-gates gates failover reuse restart-order needs unasked leftovers recovery decide ' +
-    'brake-begin plan view-problems copy-proofs several times doctor',
+    'brake-begin plan view-problems copy-proofs several node-down times doctor',
   // The parts that a failover needs come first, so it reaches no file of a test, a standby or a rehearsal.
   act: 'operation backup fence copy original failover run drill standby rehearsal check-and-failover exit-code',
 };

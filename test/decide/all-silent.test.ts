@@ -22,7 +22,7 @@ test('it names the silent nodes, the one that was switched off, and what to do f
   );
   assert.match(
     said?.next ?? '',
-    /^give pve1 power.*, then see to the power and the switch of pve2 and pve3$/,
+    /^see to the power and the switch of pve2 and pve3; after the boot has finished, give pve1 power/,
   );
   w.state.fenced = {};
   assert.match(allSilent(w, w.view)?.next ?? '', /^see which of them have power; then/);
@@ -34,7 +34,7 @@ test('of two nodes the one that went on alone comes first', () => {
   const w = dead(['pve1', 'pve2']);
   assert.match(
     allSilent(w, w.view)?.next ?? '',
-    /^see to the power and the switch of pve2; when it answers, give pve1/,
+    /^see to the power and the switch of pve2; after the boot has finished, give pve1/,
   );
 });
 

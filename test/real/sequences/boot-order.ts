@@ -21,7 +21,8 @@ async function bootOutdated(context: Context, guests: readonly Guest[]): Promise
     // On two nodes, a plug that was never rehearsed proves nothing.
     if (topology === 'two') {
       await proxwarden.pollUntil('a confirmation is needed', ({ code }) => code === 4);
-      await proxwarden.run(`failover --node ${home} --confirm-off ${home}`);
+      // The polls fail over a guest whose first attempt was cancelled.
+      await proxwarden.run(`failover --node ${home} --confirm-off ${home}`, { exit: [0, 4] });
     }
     await proxwarden.pollUntil('all guests are healthy again', ({ code }) => code === 0);
     for (const guest of guests) await guest.write('on the copy');

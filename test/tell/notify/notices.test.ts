@@ -218,18 +218,18 @@ test('several notices are one message, with the most urgent on top and all of th
 });
 
 test('a template is filled, and no text can break out of its JSON', () => {
-  const message = composeMessage([about('a "quoted" title', { text: 'back\\slash\nand {{title}}' })]);
+  const message = composeMessage([about('web: a "quoted" title', { text: 'back\\slash\nand {{title}}' })]);
   const filled: unknown = JSON.parse(
     fillTemplate('{"msg": "{{title}}: {{text}}", "x": "{{unknown}}"}', message),
   );
-  assert.deepEqual(filled, { msg: 'a "quoted" title: back\\slash\nand {{title}}', x: '{{unknown}}' });
+  assert.deepEqual(filled, { msg: 'web: a "quoted" title: back\\slash\nand {{title}}', x: '{{unknown}}' });
   assert.equal(
     fillTemplate('{{urgency}}|{{containers}}|{{at}}', message),
     'warning|web|2026-11-22T12:00:00.000Z',
   );
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
-      const one = composeMessage([about('t', { text })]);
+      const one = composeMessage([about('web is down', { text })]);
       assert.deepEqual(JSON.parse(fillTemplate('{"a":"{{text}}"}', one)), { a: text });
     }),
   );
