@@ -81,6 +81,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/rehearsal/put-back.ts': poll('a minute', SCENARIOS),
   'lib/act/rehearsal/steps.ts': poll('30 s for a list, half an hour for a node', SCENARIOS),
   'lib/act/failover/in-place.ts': poll('three seconds', SCENARIOS),
+  'lib/act/fence/watch-plugs.ts': poll('15 s between two readings of a plug', SCENARIOS),
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
   'lib/act/fence/by-hand.ts': poll('15 s for the silence of what is off', 'act/fence-by-hand.test.ts'),
   'lib/act/fence/switch-power.ts': poll(
