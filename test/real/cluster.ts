@@ -133,6 +133,7 @@ export class Cluster {
     const { nodes, storage } = this.#driver.site;
     const names = named.length > 0 ? named : nodes.map(({ name }) => name);
     const isReady = async (via: string): Promise<boolean> => {
+      if (!this.#driver.observer.hasReport(via)) throw new Error(`the observer has no report from ${via}`);
       const members = await this.get('/cluster/status', z.array(Member), via);
       const resources = await this.get('/cluster/resources', z.array(Resource), via);
       const tasks = await this.get(`/nodes/${via}/tasks?source=active`, z.array(Task));

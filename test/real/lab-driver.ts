@@ -112,6 +112,7 @@ export class LabDriver implements Driver {
       },
     };
     lab.onChange(() => this.#observe());
+    this.#observe();
   }
 
   async network(node: string, state: 'connect' | 'disconnect'): Promise<void> {

@@ -43,6 +43,15 @@ export class Observer {
       }
   }
 
+  /** The node is off or restarting. */
+  forget(node: string): void {
+    this.#reports.delete(node);
+  }
+
+  hasReport(node: string): boolean {
+    return this.#reports.has(node);
+  }
+
   /** A disconnected node can't report, so its copies count as running until it loses power. */
   setDisconnected(node: string, isDisconnected: boolean): void {
     if (isDisconnected) this.#disconnected.add(node);

@@ -127,7 +127,7 @@ export class RealDriver implements Driver {
     if (state === 'off') {
       this.#watches.get(node)?.abort();
       this.#watches.delete(node);
-      this.observer.report(node, []);
+      this.observer.forget(node);
     } else if (!this.#watches.has(node)) {
       const watching = new AbortController();
       this.#watches.set(node, watching);

@@ -28,7 +28,7 @@ export async function watch(node: string, ssh: Ssh, observer: Observer, signal: 
       observer.report(node, line.split(' ').filter(Boolean).map(parse)),
     );
     // A connected node that ends the session is shutting down or has been reset.
-    if (!signal.aborted && !observer.isDisconnected(node)) observer.report(node, []);
+    if (!signal.aborted && !observer.isDisconnected(node)) observer.forget(node);
     await sleep(500);
   }
 }
