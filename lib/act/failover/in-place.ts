@@ -6,10 +6,10 @@ import { brakeOn, pastSafeStep } from '../../decide/brakes.ts';
 import type { ProbeResult } from '../../model/observation.ts';
 import { isOnlySeenToRun } from '../../model/only-runs.ts';
 import type { Incarnation } from '../../model/decision.ts';
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf, PveError } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { verifyCopy } from '../copy/verify.ts';
-import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { AnswersOtherwise, staysInHand, type Outcome } from '../operation/outcome.ts';
 import { waitForNeeds } from '../copy/needs.ts';
 import { keepingItsPlace, waitForEarlier } from '../copy/start-order.ts';
@@ -46,7 +46,11 @@ export async function runInPlace(context: OperationContext, kind: 'start' | 'res
   // first.
   const brake = pastSafeStep(op) ? null : brakeOn(context.state.read(), op, context.runtime.clock.now());
   if (brake !== null)
-    return { status: 'cancelled', text: `ended before anything was done: ${brake.evidence}` };
+    return {
+      status: 'cancelled',
+      text: `ended before anything was done: ${brake.evidence}`,
+      calledOff: true,
+    };
   try {
     for (const step of steps) await runStep(context, step);
   } catch (error) {
@@ -58,12 +62,21 @@ export async function runInPlace(context: OperationContext, kind: 'start' | 'res
         text: `${other.answers.probe} was answered while ${ctOrVm(at)} was stopped (${other.answers.reason}): something else answers its check, so it is neither restarted again nor moved; correct the address in the inventory`,
       };
     const next = error instanceof AnswersOtherwise ? '' : '; if it goes on failing, it is failed over';
-    return { status: 'cancelled', text: `${messageOf(error)}${next}` };
+    const calledOff = await isCalledOff(context, at, error);
+    return { status: 'cancelled', text: `${messageOf(error)}${next}`, calledOff };
   }
   return {
     status: 'done',
     text: `${op.container} ${isOnlySeenToRun(context.container) ? 'runs' : 'answers'} again on ${at.node}`,
   };
+}
+
+/** Whether a failure says nothing about the guest: Proxmox has accepted no task for the step, and refused none except for quorum. */
+async function isCalledOff(context: OperationContext, at: Incarnation, error: unknown): Promise<boolean> {
+  const failed = context.op.steps.at(-1);
+  if (failed?.task !== null || failed.name === 'verify') return false;
+  const isRefused = error instanceof PveError && error.outcome === 'refused';
+  return !isRefused || (await lostQuorum(context, at.cluster)) !== null;
 }
 
 async function stopToRestart(

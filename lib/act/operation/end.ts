@@ -66,18 +66,6 @@ function isInVain(op: Operation): boolean {
   );
 }
 
-/** Whether a start or restart in place has ended before Proxmox accepted a task, other than a successful stop. */
-function isCalledOff({ kind, status, steps }: Operation): boolean {
-  return (
-    (kind === 'start' || kind === 'restart') &&
-    status === 'cancelled' &&
-    steps.every(
-      (step) =>
-        (step.name === 'stop' && step.status === 'done') || (step.name !== 'verify' && step.task === null),
-    )
-  );
-}
-
 function after(
   before: ContainerState,
   { op, outcome, now }: { op: Operation; outcome: Outcome; now: number },
@@ -85,7 +73,7 @@ function after(
   const { status, text, whileAlive } = outcome;
   const record = { ...before };
   if (isInVain(op)) record.undone = { times: (before.undone?.times ?? 0) + 1, at: now };
-  if (isCalledOff(op)) record.calledOff = (before.calledOff ?? 0) + 1;
+  if (outcome.calledOff === true) record.calledOff = (before.calledOff ?? 0) + 1;
   else delete record.calledOff;
   if (status === 'error') {
     const only = whileAlive === undefined ? {} : { whileAlive };

@@ -41,6 +41,8 @@ export interface Outcome {
    * container must not stay dead.
    */
   readonly whileAlive?: true;
+  /** A start or restart in place has ended before the guest was tried, so it does not count as a restart. */
+  readonly calledOff?: boolean;
 }
 
 /** Only a person can decide how to go on. Until then everything is put back. */
