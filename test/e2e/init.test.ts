@@ -104,6 +104,7 @@ describe('init', { concurrency: 3 }, () => {
         [/That is the secret of a token\. Whose\?/, 'lab@pve!proxwarden'],
         [/File for the token, mode 600 .*home\.token\]/, file],
         [/Mend it now\? \[yes\]/, 'no'],
+        [/Show the command that installs it\? \[yes\] /, ''],
         [/Shall it act by itself from now on\? \[no\]/, 'yes'],
       ],
       { cwd: stage.folder },

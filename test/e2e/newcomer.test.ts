@@ -39,6 +39,7 @@ for (const pve of [8, 9] as const)
       [/proxwarden \(new, [^]*Create the job\? \[yes\] /, ''],
       [/there is no backup of[^]*Mend it now\? \[yes\] /, ''],
       [/Try it now\? \[yes\] /, ''],
+      [/Show the command that installs it\? \[yes\] /, 'no'],
       [/Shall it act by itself from now on\? \[no\] /, ''],
     ];
     assert.ok(answers.length <= QUESTIONS_MOST);

@@ -35,6 +35,7 @@ test('init in the lab goes to the end, and nothing of it gets among the files of
       [/Password of root@pam.*: /, shown(/password of root +(\S+)/)],
       [/a user {4}proxwarden@pve[^]*Make it\? /, ''],
       [/Would \w+ come back\?[^]*Try it now\? /, ''],
+      [/Show the command that installs it\? \[yes\] /, 'no'],
       [/Shall it act by itself from now on\? /, ''],
     ],
     { cwd, columns: 80, within: `env PROXWARDEN_INVENTORY='${inventory}'` },

@@ -116,7 +116,7 @@ function nodes(draft: Draft): string {
   if (draft.nodes.length === 0) return '';
   const about = [
     'How a node is made provably off before what ran there is started elsewhere. `manual` is your word: when a node is',
-    'dead, you look, and type `proxwarden fence confirm NODE`. REVIEW: a smart plug does it without you; for a Shelly:',
+    'down, check it, and run `proxwarden failover --node NODE`. REVIEW: a smart plug does it without you; for a Shelly:',
     '  - shelly: { host: 10.0.0.71, gen: 2 }',
     ...(draft.lacksThirdVote
       ? [
