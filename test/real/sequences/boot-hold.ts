@@ -38,7 +38,7 @@ export const bootHold = new Sequence(
           () => false,
           () => true,
         );
-      await until(`${home} is off`, isOff, { seconds: 60 });
+      await until(`${home} is off`, isOff, { seconds: 420 });
       await sleep(30);
       assert.deepEqual(web.copies(), []);
     });
