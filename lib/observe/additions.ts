@@ -8,6 +8,7 @@ import { detailOf, lineagesAt } from '../model/lookup.ts';
 import { parseLineage } from '../model/lineage.ts';
 import type { ArchivedConfig } from '../model/guest-config.ts';
 import type { ClusterView, NodeView } from '../model/observation.ts';
+import type { CallOptions } from '../pve/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /** How long a look waits for a node to say whether a container runs. One that is starting would make the whole look too old. */
@@ -159,15 +160,30 @@ export async function addNodeFacts(
           try {
             const options = { signal, timeoutMs: NODE_DEADLINE_MS };
             Object.assign(node, await api.nodeFacts(node.name, options));
-            // The cluster's list has no sizes while pvestatd doesn't report. Unknown ones would let any copy fit.
-            if (node.memTotal === null || node.memUsed === null)
-              ({ total: node.memTotal, used: node.memUsed } = await api.inspect.memory(node.name, options));
+            await addSizes(view, node, api, options);
           } catch (error) {
             if (!(error instanceof PveError)) throw error;
           }
         }),
       ),
   );
+}
+
+/**
+ * Asks a node for the sizes that the cluster's list lacks while pvestatd doesn't report: unknown ones would let any copy fit.
+ * Shared storages are not asked, since one that hangs is the usual cause.
+ */
+async function addSizes(
+  view: ClusterView,
+  node: NodeView,
+  api: ViewDeps['api'],
+  options: CallOptions,
+): Promise<void> {
+  if (node.memTotal === null || node.memUsed === null)
+    ({ total: node.memTotal, used: node.memUsed } = await api.inspect.memory(node.name, options));
+  const local = view.storages.filter((one) => one.node === node.name && one.active && !one.shared);
+  for (const storage of local.filter(({ total, used }) => total === null || used === null))
+    Object.assign(storage, await api.storageStatus(node.name, storage.storage, options));
 }
 
 /**

@@ -44,6 +44,10 @@ const REFUSALS: Readonly<Record<string, Refusal>> = {
     mode: 'planned',
     lab: { nodes: SPEC.nodes.map((node) => (node.name === 'pve1' ? node : { ...node, memoryMiB: 300 })) },
   },
+  'the other nodes’ storage is full': {
+    mode: 'planned',
+    prepare: (bench) => ['pve2', 'pve3'].forEach((node) => bench.pve.fill('local', node)),
+  },
 };
 
 /** Measurements and bookkeeping that the client has no schema for. Trying them would only take time. */

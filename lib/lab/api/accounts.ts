@@ -191,8 +191,7 @@ function listUsers({ world, caller, params }: Call): unknown {
   return [...users].map(([userid, comment]) => ({
     userid,
     enable: 1,
-    // A fresh installation has no entry for root in user.cfg.
-    ...(userid === 'root@pam' ? {} : { expire: 0 }),
+    expire: 0,
     'realm-type': userid.split('@').at(-1),
     ...(comment === '' ? {} : { comment }),
     ...(params.flag('full') ? { groups: '', tokens: tokensOf(userid) } : {}),
