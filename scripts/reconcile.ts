@@ -1,7 +1,7 @@
 import { clearDrills } from '../lib/act/drill/clear.ts';
 import { findings, reconcile } from '../lib/act/run/reconcile.ts';
 import { busyContainers } from '../lib/act/operation/running.ts';
-import { viewProblems } from '../lib/decide/view-problems.ts';
+import { outdatedProblems, viewProblems } from '../lib/decide/view-problems.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/options.ts';
 import { show, warn } from '../lib/cli/print.ts';
@@ -33,7 +33,10 @@ export const reconcileCommand = defineCommand({
       if (!args.dryRun) await clearDrills(session);
       await session.teller.end();
       const old = args.disks ? await readOldDisks({ ...session, observation, state: state.read() }) : null;
-      const unseen = viewProblems({ inventory, observation, state: state.read() });
+      const unseen = [
+        ...viewProblems({ inventory, observation, state: state.read() }),
+        ...outdatedProblems(observation),
+      ];
       if (args.json) {
         const told = found.map(({ container, text, act }) => ({
           container,

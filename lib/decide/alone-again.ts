@@ -10,6 +10,7 @@ import type { Inventory, Target } from '../model/inventory.ts';
 import type { BootedAlone, OffSince } from '../model/left-alone.ts';
 import { fencesOf } from '../model/node.ts';
 import type { ClusterView, FenceStatus, Observation } from '../model/observation.ts';
+import { guestName } from '../model/rehearsal.ts';
 import type { State } from '../model/state.ts';
 import { formatAgo } from '../units.ts';
 import { nodeInMaintenance, pauseText } from './brakes.ts';
@@ -177,8 +178,8 @@ function whyNotOff(
 function olderCopy({ inventory, state, cluster, alone }: Question): string | null {
   const at: Target = { cluster, node: alone.node };
   const current = Object.entries(state.containers).map(([name, record]) => ({ name, at: record.current }));
-  for (const line of alone.starts) {
-    const vmid = Number(/^CT (\d+) /.exec(line)?.[1]);
+  for (const guest of alone.guests) {
+    const { vmid } = guest;
     const isCurrent = current.some(
       (one) => one.at?.cluster === at.cluster && one.at.node === at.node && one.at.vmid === vmid,
     );
@@ -186,7 +187,7 @@ function olderCopy({ inventory, state, cluster, alone }: Question): string | nul
       (container) => container.mode !== 'off' && mayHaveVmid(container, cluster, vmid),
     );
     if (!isCurrent && owner !== undefined)
-      return `${line} would start there, and ${owner.name} was last seen elsewhere`;
+      return `${guestName(guest)} would start there, and ${owner.name} was last seen elsewhere`;
   }
   return null;
 }

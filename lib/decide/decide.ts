@@ -32,6 +32,7 @@ import { startInPlace, startWhereItIs } from './in-place.ts';
 import { oneByOne, pagesLast } from './restart-order.ts';
 import type { DecideInput, Assessment, Case } from './case.ts';
 import { outdatedAt } from '../model/outdated.ts';
+import { outdatedGate } from './copies/outdated.ts';
 import { afterStop, recoveryGate, withStop } from './recovery.ts';
 
 /** The verdict and the copies of every container that isn't `mode: off`, by priority and name. */
@@ -102,12 +103,17 @@ function decideOne(one: Case): Decision {
   return decideOutdated(one) ?? decideCurrent(one);
 }
 
-/** On an outdated view only an operator's failover acts. Null: the view is not outdated for this guest. */
+/** On an outdated view only an operator's failover acts. Null: the usual rules apply. */
 function decideOutdated(one: Case): Decision | null {
   const { container, incarnations, observation, request } = one;
   const view = observation.clusters[incarnations.current?.cluster ?? ''];
   const entry = outdatedAt(view, incarnations.current);
-  if (view === undefined || entry === undefined) return null;
+  if (view === undefined || entry === undefined) {
+    // The advice of any other gate would be refused.
+    const isDown = one.verdict.kind === 'unhealthy' && brakesOf(one).maintenance === null;
+    const held = isDown ? outdatedGate(observation, incarnations.current) : null;
+    return held === null ? null : blocked(one, [held], held);
+  }
   const asked: Request =
     request?.mode === 'by-hand'
       ? request

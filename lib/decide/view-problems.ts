@@ -4,6 +4,7 @@ import type { ClusterView, Observation } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
 import { allSilent, type Known } from './nodes/all-silent.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
+import { outdatedText } from './copies/outdated.ts';
 
 const POWER_ON = 'power on the nodes that do not respond, or check their network';
 /** Two nodes have a way on without the failed one. It has conditions, so a page explains it. */
@@ -72,6 +73,13 @@ function incomplete({ clusters }: Observation, decisions: readonly Decision[]): 
   );
   return Object.values(clusters).filter(
     (view) => view.via === null || (view.leftAlone !== undefined && !mended.has(view.cluster)),
+  );
+}
+
+/** The copies that outdated views lack, one sentence each. A poll reports them as decisions instead. */
+export function outdatedProblems({ clusters }: Observation): string[] {
+  return Object.values(clusters).flatMap((view) =>
+    (view.outdated ?? []).map((entry) => `${entry.container}: ${outdatedText(view, entry)}`),
   );
 }
 

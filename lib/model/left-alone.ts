@@ -1,5 +1,6 @@
 /** Two nodes without a third vote, of which one is left. */
 import * as z from 'zod';
+import { GuestKind } from './guest-kind.ts';
 
 /** The node that is left has no quorum until the votes that it expects are lowered. */
 export const LeftAlone = z.object({
@@ -11,10 +12,11 @@ export const LeftAlone = z.object({
 });
 export type LeftAlone = z.infer<typeof LeftAlone>;
 
-/**
- * A node that has booted without the other one. Its API works only with quorum, so these are the words of its root
- * shell.
- */
+/** A guest that starts with its node. */
+export const Autostart = z.object({ type: GuestKind, vmid: z.number().int(), name: z.string() });
+export type Autostart = z.infer<typeof Autostart>;
+
+/** A node that has booted without the other one, as its root shell describes it. Its API may not be up yet. */
 export const BootedAlone = z.object({
   node: z.string(),
   other: z.string(),
@@ -25,7 +27,9 @@ export const BootedAlone = z.object({
   upMs: z.number(),
   /** Who votes beside the two nodes, by corosync's configuration. */
   votes: z.enum(['nodes', 'two-node', 'device']),
-  /** The guests that start there once the node has quorum: `CT 101 (web)`. */
+  /** The guests that start there once the node has quorum. Observations of an earlier version lack them. */
+  guests: z.array(Autostart).default([]),
+  /** Their names, for messages: `CT 101 (web)`. */
   starts: z.array(z.string()),
   /** Something answers a ping at the other node's address. */
   otherAnswers: z.boolean(),

@@ -8,6 +8,7 @@ import { newestConfigs, oldConfigs } from '../decide/nodes/left-alone.ts';
 import { SAME_BOOT_MS, type BootedAlone } from '../model/left-alone.ts';
 import { isNodeAt } from '../model/node.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
+import { guestName } from '../model/rehearsal.ts';
 import type { State } from '../model/state.ts';
 import { listed } from '../text.ts';
 import { hostIn } from '../url.ts';
@@ -50,17 +51,18 @@ export async function bootedAlone(
     return { ...blind, problems: [`${both} refuse connections: ${why}`] };
   }
   const at = { node: up.name, host: up.host };
-  const [starts, boot] = await Promise.all([startsOn(deps, at), bootOf(deps, at)]);
+  const [guests, boot] = await Promise.all([startsOn(deps, at), bootOf(deps, at)]);
   const before = known.quorum?.booted[up.name] ?? -Infinity;
   // If the node has run since, its API may only be restarting, after an update or with a new certificate.
   const hasBooted = boot === undefined || Math.abs(boot.booted * 1000 - before) > SAME_BOOT_MS;
   if (!hasBooted) return blind;
   const alone = `${up.name} has booted and has no quorum without ${other.name}`;
-  if (starts === null)
+  if (guests === null)
     return {
       ...blind,
       problems: [`${up.name} refuses connections, as a node does that has booted without quorum`],
     };
+  const starts = guests.map(guestName);
   if (otherOf(known) !== other.name)
     return { ...blind, problems: [`${alone}, ${oldConfigs(up.name, starts)}`] };
   const problems = [`${alone}, ${newestConfigs(up.name, other.name, starts)}`];
@@ -76,6 +78,7 @@ export async function bootedAlone(
       bootedAt: booted * 1000,
       upMs: seconds * 1000,
       votes,
+      guests,
       starts,
       otherAnswers,
       mayGoOn: false,

@@ -116,7 +116,8 @@ async function throughIt(
       };
     const booted = not.old ? await bootedAlone(blind, deps, state) : blind;
     if (booted.bootedAlone !== undefined) return booted;
-    const more = not.old ? `, ${oldConfigs(node, await startsOn(deps, { node, host }))}` : '';
+    const starts = not.old ? await startsOn(deps, { node, host }) : null;
+    const more = not.old ? `, ${oldConfigs(node, starts?.map(guestName) ?? null)}` : '';
     return { ...blind, problems: [`${node} has no quorum without ${other.name}, and ${not.why}${more}`] };
   } catch (error) {
     if (!(error instanceof PveError)) throw error;

@@ -4,8 +4,10 @@ import { PveError } from '../errors.ts';
 import { apiAnswers } from '../model/alive.ts';
 import type { Incarnation } from '../model/decision.ts';
 import { diskContent, isTask } from '../model/guest-kind.ts';
+import { guestsAt } from '../model/lookup.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
 import type { Outdated } from '../model/outdated.ts';
+import { succeeded } from '../pve/guest.ts';
 import type { ObserveInput } from './input.ts';
 import { isHidden } from './old-disks.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
@@ -46,9 +48,11 @@ async function confirmed(view: ClusterView, entry: Outdated, deps: ViewDeps): Pr
   const { copy } = entry;
   if (entry.cause === 'missed' || !apiAnswers(view, copy.node)) return [entry];
   try {
+    if (await wasDestroyed(copy, deps)) return [];
     const disks = await disksOf(view, copy, deps);
-    if (disks !== null) return disks.length === 0 ? [] : [{ ...entry, disks }];
-    return (await wasRemoved(copy, deps)) ? [] : [entry];
+    if (disks !== null && disks.length > 0) return [{ ...entry, disks }];
+    // An older config at the copy's vmid must never pass for the copy's own.
+    return disks === null || guestsAt(view, copy.vmid).length > 0 ? [entry] : [];
   } catch (error) {
     if (!(error instanceof PveError)) throw error;
     return [entry];
@@ -75,15 +79,10 @@ async function disksOf(
   return lists.flat().map(({ volid }) => volid);
 }
 
-/** Whether the newest task that created or removed a guest with the copy's vmid on its node removed it. */
-async function wasRemoved({ node, vmid }: Incarnation, { api, signal }: ViewDeps): Promise<boolean> {
-  const tasks = await api.tasks(node, { vmid, since: 0 }, { signal, timeoutMs: NODE_DEADLINE_MS });
-  const [newest] = tasks
-    .filter(
-      (task) => ['vzmigrate', 'qmigrate'].includes(task.type) || isTask(task, 'destroy', 'restore', 'start'),
-    )
-    .toSorted((a, b) => b.startedAt - a.startedAt);
-  return newest !== undefined && !isTask(newest, 'restore', 'start');
+/** Whether a task has destroyed the guest at the copy's vmid since the copy took over. */
+async function wasDestroyed({ node, vmid, since }: Incarnation, { api, signal }: ViewDeps): Promise<boolean> {
+  const tasks = await api.tasks(node, { vmid, since }, { signal, timeoutMs: NODE_DEADLINE_MS });
+  return tasks.some((task) => isTask(task, 'destroy') && succeeded(task.exitstatus));
 }
 
 /** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be asked. */

@@ -24,6 +24,11 @@ const ALONE: BootedAlone = {
   bootedAt: NOW - MINUTE,
   upMs: MINUTE,
   votes: 'nodes',
+  guests: [
+    { type: 'lxc', vmid: 102, name: 'db' },
+    { type: 'lxc', vmid: 1_000_101, name: 'dns' },
+    { type: 'qemu', vmid: 300, name: 'desk' },
+  ],
   starts: ['CT 102 (db)', 'CT 1000101 (dns)', 'VM 300 (desk)'],
   otherAnswers: false,
   mayGoOn: false,
@@ -164,8 +169,13 @@ const REFUSED: readonly (readonly [string, (w: Rebooted) => unknown, RegExp])[] 
   ],
   [
     'an older copy would start',
-    (w) => (w.alone = { ...ALONE, starts: ['CT 101 (dns)'] }),
+    (w) => (w.alone = { ...ALONE, guests: [{ type: 'lxc', vmid: 101, name: 'dns' }] }),
     /CT 101 \(dns\) would start there/,
+  ],
+  [
+    'an older copy of a virtual machine would start',
+    (w) => (w.alone = { ...ALONE, guests: [{ type: 'qemu', vmid: 101, name: 'dns' }] }),
+    /VM 101 \(dns\) would start there/,
   ],
   ['there is no canary', (w) => (w.observation.canaries = []), /canaries do not answer/],
   [

@@ -10,7 +10,12 @@ import { World } from '../decide/world.ts';
 const BOOTED = 1_766_000_000;
 
 /** pve1 is off, pve2 refuses connections, and its root shell says when it was started. */
-async function seen(bootedAt: number, votes = 'nodes', forwarded = false): Promise<ClusterView> {
+async function seen(
+  bootedAt: number,
+  votes = 'nodes',
+  forwarded = false,
+  starts = 'CT 102 (db)\nVM 201 ()',
+): Promise<ClusterView> {
   const { view, inventory } = new World(['pve1', 'pve2']);
   const known = ['pve1', 'pve2'].map((name, index) => {
     const endpoint = `https://127.0.0.1:${8006 + index}`;
@@ -31,7 +36,7 @@ async function seen(bootedAt: number, votes = 'nodes', forwarded = false): Promi
   const { home } = inventory.clusters;
   assert.ok(home !== undefined);
   const said = ({ kind }: ShellOrder): string =>
-    kind === 'ask-boot' ? `booted ${bootedAt}\nup 60\nvotes ${votes}` : 'CT 102 (db)';
+    kind === 'ask-boot' ? `booted ${bootedAt}\nup 60\nvotes ${votes}` : starts;
   const runtime = {
     ...systemRuntime({}),
     shell: ({ order }: { order: ShellOrder }) =>
@@ -49,7 +54,11 @@ test('a node that has booted alone is asked by root when, and who votes', async 
     bootedAt: (BOOTED + 3_600) * 1000,
     upMs: 60_000,
     votes: 'two-node',
-    starts: ['CT 102 (db)'],
+    guests: [
+      { type: 'lxc', vmid: 102, name: 'db' },
+      { type: 'qemu', vmid: 201, name: '' },
+    ],
+    starts: ['CT 102 (db)', 'VM 201'],
     otherAnswers: false,
     mayGoOn: false,
   });
@@ -67,4 +76,9 @@ test('one that has run since the last quorum has not booted: only its API is awa
 test('it is known by the endpoint at which it answered, too, and root is asked at its own address', async () => {
   const { bootedAlone: alone } = await seen(BOOTED + 3_600, 'nodes', true);
   assert.deepEqual([alone?.node, alone?.host], ['pve2', '127.0.0.12']);
+});
+
+test('a node whose list of guests has an unreadable line is not given quorum', async () => {
+  const view = await seen(BOOTED + 3_600, 'nodes', false, 'CT 102 (db)\nVM ? (desk)');
+  assert.equal(view.bootedAlone, undefined);
 });

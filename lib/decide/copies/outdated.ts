@@ -112,6 +112,6 @@ export function outdatedGate(observation: Observation, current: Incarnation | nu
   return fail(
     'outdated',
     outdatedText(view, entry),
-    `recover ${entry.container} first; \`proxwarden decide\` shows how`,
+    `recover ${entry.container} first; \`proxwarden status ${entry.container}\` shows how`,
   );
 }

@@ -44,11 +44,14 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
     const owner = world.cfs.find(disk.vmid);
     const used = owner !== null && (world.cfs.read(owner, disk.vmid) ?? '').includes(disk.volid);
     const kind = used ? KINDS[world.guests.kindOf(disk.vmid)].content : 'images';
+    const pool = world.attached.pools.get(disk.vmid);
     // Callers without the right get a shorter list and no error, whether or not they asked for that guest.
     const shown =
       caller.may(`/storage/${storage.id}`, 'Datastore.Allocate') ||
       (caller.may(`/storage/${storage.id}`, 'Datastore.Audit') &&
-        caller.may(`/vms/${disk.vmid}`, 'VM.Config.Disk'));
+        [`/vms/${disk.vmid}`, ...(pool === undefined ? [] : [`/pool/${pool}`])].some((path) =>
+          caller.may(path, 'VM.Config.Disk'),
+        ));
     if ((type !== undefined && type !== kind) || !shown) continue;
     entries.push({
       volid: disk.volid,

@@ -20,6 +20,7 @@
 - expect recorded web as 1000101 on pve2
 - expect not said /forget-copy/
 - run reconcile --disks
+- expect exit 5
 - expect said /1000101.* on pve2, .* which no config names/
 - cron
 - expect running web on pve1

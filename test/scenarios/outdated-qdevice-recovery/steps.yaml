@@ -23,7 +23,8 @@
 - expect nothing runs of db
 - expect recorded web as 1000101 on pve2
 - expect 0 calls of /(PUT|POST|DELETE) .nodes.pve1.(lxc|vzdump)/
-- run status
+- run status web
+- expect said /proxwarden failover web/
 - expect exit 3
 - run failover db
 - expect exit 4

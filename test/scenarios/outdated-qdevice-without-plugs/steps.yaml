@@ -1,0 +1,24 @@
+- cron
+- kill pve1
+- cron 3
+- run failover --node pve1 --confirm-off pve1 --yes
+- expect running desk on pve2
+- kill pve2
+- wait 2m
+- revive pve1
+- wait 1m
+- cron
+- expect alert for web
+- expect alert for desk
+- answer yes
+- run failover desk
+- expect exit 0
+- expect recorded desk as 2000201 on pve1
+- expect recorded web as 1000101 on pve2
+- 'after /POST .*101.status.stop/: runner dies'
+- run failover web --yes
+- expect exit killed
+- cron 3
+- expect recorded web as 2000101 on pve1
+- expect running web on pve1
+- expect exit 0
