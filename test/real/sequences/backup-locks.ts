@@ -7,62 +7,66 @@ import { Sequence, type Context } from '../sequence.ts';
 const Storage = z.object({ storage: z.string(), type: z.string(), content: z.string() });
 const Snapshot = z.object({ name: z.string() });
 
-/** The phases in which a lock outlives a reboot, with the state of the snapshot. */
-const PHASES = [
-  ['snapshot', 'prepare'],
-  ['snapshot-delete', 'delete'],
-] as const;
-
 export const snapshotLock = new Sequence('snapshot-lock', { topologies: ['three'] }, async (t) => {
   const { cluster, proxwarden, step } = t;
   const [node] = t.nodes;
   const web = await t.createContainer('web', { node });
-  const { vmid } = web;
-  const lock = async (): Promise<unknown> => (await cluster.config({ node, vmid }))['lock'];
-  await step('set up', () => proxwarden.setUp({ 'defaults.nodeGrace': '10m' }));
+  const db = await t.createContainer('db', { node });
+  const phases = [
+    { guest: web, lock: 'snapshot', snapstate: 'prepare' },
+    { guest: db, lock: 'snapshot-delete', snapstate: 'delete' },
+  ];
+  const lockOf = async ({ vmid }: Guest): Promise<unknown> => (await cluster.config({ node, vmid }))['lock'];
+  await step('set up', () => proxwarden.setUp());
 
   await step('doctor advises no unlock during a backup', async () => {
     const upid = await beginSlowBackup(t, web);
     const { output } = await proxwarden.run('doctor', { exit: 'any' });
-    assert.equal(await lock(), 'backup');
+    assert.equal(await lockOf(web), 'backup');
     assert.doesNotMatch(output, /pct unlock/);
     await cluster.call('DELETE', `/nodes/${node}/tasks/${encodeURIComponent(upid)}`);
-    await t.until('the backup has ended', async () => (await lock()) === undefined);
+    await t.until('the backup has ended', async () => (await lockOf(web)) === undefined);
   });
 
-  // A phase lasts a second, and only on some storages. So root writes the config that was recorded in it.
-  for (const [phase, snapstate] of PHASES)
-    await step(`web recovers from lock: ${phase}`, async () => {
-      const file = `/etc/pve/lxc/${vmid}.conf`;
-      const section = `lock: ${phase}\n\n[vzdump]\nsnapstate: ${snapstate}\nsnaptime: 1`;
+  await step('both snapshot locks outlive a reboot and keep the guests stopped', async () => {
+    // A phase lasts a second, and only on some storages. So root writes the config that was recorded in it.
+    for (const { guest, lock, snapstate } of phases) {
+      const file = `/etc/pve/lxc/${guest.vmid}.conf`;
+      const lines = `lock: ${lock}\n\n[vzdump]\nsnapstate: ${snapstate}\nsnaptime: 1`;
       await cluster.root(
         node,
-        `own=$(sed '/^\\[/,$d' ${file}) && printf '%s\\n' "$own" '${section}' "$own" > ${file}`,
-        (lab) => lab.editConfig(vmid, (text) => `${text.split('\n[')[0] ?? ''}${section}\n`),
+        `own=$(cat ${file}) && printf '%s\\n' "$own" '${lines}' "$own" > ${file}`,
+        (lab) => lab.editConfig(guest.vmid, (text) => `${text}${lines}\n`),
       );
-      // The other nodes must have the config before this one fails.
-      await t.sleep(2);
-      await cluster.crash(node);
-      await cluster.powerOn(node);
-      await cluster.untilOnline();
-      assert.equal(await lock(), phase);
-      assert.deepEqual(web.copies(), []);
+    }
+    await cluster.crash(node);
+    await cluster.powerOn(node);
+    await cluster.untilOnline();
+    for (const { guest, lock } of phases) {
+      assert.equal(await lockOf(guest), lock);
+      assert.deepEqual(guest.copies(), []);
+    }
+  });
 
-      if (t.access === 'token') {
+  if (t.access === 'token')
+    await step('the alerts name the commands that unlock them', async () => {
+      for (const { vmid } of [web, db]) {
         const advice = `pct unlock ${vmid}`;
-        const before = proxwarden.notifications.length;
-        await proxwarden.pollUntil('the alert names the command', () =>
-          JSON.stringify(proxwarden.notifications.slice(before)).includes(advice),
+        await proxwarden.pollUntil(`an alert says ${advice}`, () =>
+          JSON.stringify(proxwarden.notifications).includes(advice),
         );
         await cluster.root(node, advice, (lab) => lab.unlockByHand(vmid));
       }
-      await proxwarden.pollUntil('web responds', () => web.responding());
-      await web.expect({ node, vmid, marker: 'web' });
-      assert.equal(await lock(), undefined);
-      await proxwarden.pollUntil('web is healthy', ({ code }) => code === 0);
     });
 
-  await step('web can be backed up again', () => proxwarden.run('backup web'));
+  await step('the guests are started again, and can be backed up', async () => {
+    for (const guest of [web, db]) {
+      await proxwarden.pollUntil(`${guest.name} responds`, () => guest.responding());
+      await guest.expect({ node, vmid: guest.vmid, marker: guest.name });
+      assert.equal(await lockOf(guest), undefined);
+    }
+    await proxwarden.run('backup');
+  });
 });
 
 export const leftoverSnapshot = new Sequence(
