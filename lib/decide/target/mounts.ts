@@ -50,7 +50,7 @@ function mountValue({ key, kind, source, path, bytes, backup, options }: Mount, 
   ].join(',');
 }
 
-/** Writes GiB as a decimal number without an exponent. */
+/** Writes GiB as a decimal number without an exponent. It rounds up, because Proxmox VE rounds down to whole MiB. */
 function gib(bytes: number): string {
-  return (bytes / GIB).toFixed(6).replace(/\.?0+$/, '');
+  return (Math.ceil((bytes / GIB) * 1e6) / 1e6).toFixed(6).replace(/\.?0+$/, '');
 }
