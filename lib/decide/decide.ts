@@ -12,7 +12,7 @@ import { fail } from './gate.ts';
 import { incarnationsOf } from './copies/incarnations.ts';
 import { failoversWithinDay, offNode } from './limits.ts';
 import type { Observation } from '../model/observation.ts';
-import type { Decision, FailoverAction, Gate, Request } from '../model/decision.ts';
+import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
 import { promised } from './target/reservations.ts';
 import { beginOf, preparesAhead, turnOf } from './target/restore-slots.ts';
 import { worthAMove } from './health/outages.ts';
@@ -114,12 +114,14 @@ function decideOutdated(one: Case): Decision | null {
     const held = isDown ? outdatedGate(observation, incarnations.current) : null;
     return held === null ? null : blocked(one, [held], held);
   }
-  const asked: Request =
-    request?.mode === 'by-hand'
-      ? request
-      : { container: container.name, mode: 'by-hand', despitePause: true };
-  const recovery = decideCurrent({ ...afterStop(one), request: asked });
-  if (asked === request) return withStop(recovery, one);
+  if (request?.mode === 'by-hand') return withStop(decideCurrent(afterStop(one)), one);
+  // This decision only shows what the command would do, so it reserves nothing for the others.
+  const recovery = decideCurrent({
+    ...afterStop(one),
+    request: { container: container.name, mode: 'by-hand', despitePause: true },
+    reserved: promised(observation, one.underWay),
+    chosen: new Map(),
+  });
   const gate = recoveryGate(one, view, entry, recovery);
   return blocked(one, [gate], gate);
 }

@@ -11,7 +11,7 @@ import { formatAgo } from '../units.ts';
 import type { Case } from './case.ts';
 import { homeOf } from './copies/home.ts';
 import { onlineNodes, outdatedText } from './copies/outdated.ts';
-import { fail } from './gate.ts';
+import { fail, pass } from './gate.ts';
 import { asIfStopped } from './proof/start.ts';
 
 /** The copy that the outdated view takes for the current one, if its node responds. A recovery stops it first. */
@@ -51,9 +51,16 @@ function withNewVmid({ container, incarnations, observation }: Case): Container 
 /** Adds the stop of the older copy to a decision that was made on the case `afterStop`. */
 export function withStop(decision: Decision, one: Case): Decision {
   const older = olderOf(one);
-  if (older === undefined || decision.action === null) return decision;
-  const why = `stop the older ${ctOrVm(older)} on ${older.node}, ${decision.why}`;
-  return { ...decision, why, action: { ...decision.action, stopsOlder: older } };
+  if (older === undefined) return decision;
+  const what = `the older ${ctOrVm(older)} on ${older.node}`;
+  // Its proof follows that of the current copy, and rests on a stop that has not happened yet.
+  const [, supposed] = decision.gates.filter(({ gate }) => gate === 'proof');
+  const gates = decision.gates.map((gate) =>
+    gate === supposed && gate.ok ? pass('proof', `${what} will be stopped first`) : gate,
+  );
+  if (decision.action === null) return { ...decision, gates };
+  const why = `stop ${what}, ${decision.why}`;
+  return { ...decision, why, gates, action: { ...decision.action, stopsOlder: older } };
 }
 
 /** The gate that alerts an operator. `recovery`: the decision on `proxwarden failover NAME` as things are. */

@@ -28,6 +28,9 @@
 - expect exit 3
 - run failover db
 - expect exit 4
+- run failover web --dry-run
+- expect said /the older CT 101 on pve1 will be stopped first/
+- expect running web on pve1
 - run failover web
 - expect exit 0
 - expect 1 calls of /POST .nodes.pve1.lxc vmid=2000101 ostemplate=\S*-1000101-/
