@@ -66,7 +66,7 @@ export async function restoreOnce(
     if (!(error instanceof PveError)) throw error;
     const there = await readCopy(context, api, copy);
     // There is no copy, and the retired one that it was to replace is untouched.
-    if (there === null || (action.ownVmid?.over != null && isRetired(there) && there.lock === null))
+    if (there === null || (action.ownVmid !== undefined && isRetired(there) && there.lock === null))
       throw error;
     if ((await ownRestore(context, copy, there)) !== null) throw error;
     assertOurs(context, there, copy, error);

@@ -70,11 +70,15 @@ export async function ownVmidAt(
  * own by now.
  */
 export async function replacesOld(context: OperationContext, { over }: OwnVmid): Promise<boolean> {
-  if (over === null) return false;
-  const { container, state } = context;
+  const { op, container, state } = context;
   const observation = await observeClosely(context, container, { backups: false, services: false });
   const incarnations = incarnationsOf(container, observation, state.read().containers[container.name]);
-  const old = incarnations.superseded.find((i) => samePlace(i, over) && i.epoch === over.epoch);
+  const old = incarnations.superseded.find((i) =>
+    // An earlier try of this very operation has left a placeholder (placeholder.ts).
+    i.operation === op.id && i.phase === 'restored'
+      ? i.vmid === container.vmid
+      : over !== null && samePlace(i, over) && i.epoch === over.epoch,
+  );
   if (old === undefined) return false;
   const why = await whyNotReplaced(context, container, { incarnations, observation }, old);
   if (why !== null) throw new BlockedError(`${container.name}: ${copyName(old)} is not replaced: ${why}`);

@@ -6,17 +6,18 @@
 import { isBare } from '../../decide/copies/half-restored.ts';
 import { BlockedError, FailedError, PveError } from '../../errors.ts';
 import { ctOrVm, isTask } from '../../model/guest-kind.ts';
-import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/lineage.ts';
+import { isRetired, parseLineage } from '../../model/lineage.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { startedSinceRestore } from '../../pve/guest.ts';
-import { setConfig, setTags } from '../operation/read-back.ts';
+import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
 import { isRunning } from './cut-short.ts';
 import { orderDiscard } from './half-made.ts';
+import { keepAsPlaceholder } from './placeholder.ts';
 
 export interface Removal extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<Copy, 'epoch'>;
@@ -84,7 +85,7 @@ export async function removeUnstarted(
     await assertUnused(context, api, there);
     // The protection came with the archive.
     if (there.protection) await setConfig(context, api, there, { protection: false });
-    return hasOwnVmid(context, copy) ? putAside(context, api, there) : null;
+    return hasOwnVmid(context, copy) ? keepAsPlaceholder(context, api, there) : null;
   };
   const instead = await removeCopy(context, record, { copy, release });
   if (instead !== null) return instead;
@@ -188,25 +189,4 @@ export function hasOwnVmid(
 ): boolean {
   const { failover } = container;
   return failover.identity !== 'same-vmid' && cluster === container.cluster && vmid === container.vmid;
-}
-
-/**
- * Keeps an unstarted copy under the container's own vmid, since a delete would also remove permissions and pool membership. It
- * becomes what it has replaced, a retired copy that holds nothing of its own, and the next way home replaces it in turn.
- * Idempotent.
- */
-async function putAside(context: OperationContext, api: PveApi, there: GuestDetail): Promise<string> {
-  const { op, operations } = context;
-  const line = parseLineage(there.description);
-  const sentence = `superseded by ${line?.supersedes ?? 'the copy before it'}, which ${op.container} has gone back to; it was never started.`;
-  const description = composeDescription({
-    sentence,
-    line: line === null ? null : { ...line, epoch: 0 },
-    previous: there.description,
-  });
-  operations.assertLease(op);
-  await setConfig(context, api, there, { description });
-  await setTags(context, api, there, [...new Set([...there.tags, RETIRED_TAG])]);
-  op.data.restored = false;
-  return `${ctOrVm(there)} stays on ${there.node}, unstarted, in the place of the one before, and with it the permissions of ${ctOrVm(there)}`;
 }

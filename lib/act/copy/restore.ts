@@ -6,6 +6,7 @@ import { triesAnotherBackup } from '../backup/damaged.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { readCopy, restoreOnce, type Copy } from './copy.ts';
 import { isCutShort } from './cut-short.ts';
+import { keepRemains } from './placeholder.ts';
 import { hasOwnVmid, removeRemains } from './remove.ts';
 
 /**
@@ -32,11 +33,11 @@ const CLEARED = 'clear restore';
 
 /**
  * Deletes the remains of a virtual machine, which would keep the vmid from the next attempt. A container's restore that breaks
- * off removes its own remains.
+ * off removes its own remains. Under the guest's own vmid they are kept, and the next attempt replaces them.
  */
 async function clearRemains(context: OperationContext, copy: Copy): Promise<void> {
   const { op } = context;
-  if (copy.type !== 'qemu' || hasOwnVmid(context, copy)) return;
+  if (copy.type !== 'qemu') return;
   const steps = op.steps.filter(({ name }) => name.startsWith(CLEARED));
   // A deletion that was cut off has to end first. Otherwise its task would be taken for the deletion of later remains.
   const open = steps.find(({ status }) => status === 'started');
@@ -45,5 +46,8 @@ async function clearRemains(context: OperationContext, copy: Copy): Promise<void
     if (there?.lock !== null || !(await isCutShort(context, copy, there))) return;
   }
   const name = open?.name ?? `${CLEARED} #${steps.length + 1}`;
-  await runStep(context, { name, run: (c, r) => removeRemains(c, r, copy) });
+  await runStep(context, {
+    name,
+    run: (c, r) => (hasOwnVmid(c, copy) ? keepRemains(c, copy) : removeRemains(c, r, copy)),
+  });
 }

@@ -1,9 +1,9 @@
 /** Deletes the remains of ProxWarden's own interrupted restores, or names the commands that do. */
-import { deletionAdvice, isBare } from '../../decide/copies/half-restored.ts';
+import { deletionAdvice, isBare, isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { BlockedError } from '../../errors.ts';
 import type { Attempt } from '../../model/attempt.ts';
-import { configPath, ctOrVm } from '../../model/guest-kind.ts';
+import { configPath, ctOrVm, pctOrQm } from '../../model/guest-kind.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
@@ -11,7 +11,8 @@ import { readCopy } from '../copy/copy.ts';
 import { ownRestore } from '../copy/cut-short.ts';
 import { orderDiscard } from '../copy/half-made.ts';
 import { rememberAttempt } from '../copy/left.ts';
-import { removeRemains } from '../copy/remove.ts';
+import { keepRemains } from '../copy/placeholder.ts';
+import { hasOwnVmid, removeRemains } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
 import { journalled } from '../operation/small.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -25,6 +26,7 @@ export function remainsFinding(
 ): Finding {
   const key = copyName(remains, container.cluster);
   const what = `${key} is left over from the restore of ${remains.operation ?? '?'}, which was cut short`;
+  if (hasOwnVmid({ container }, remains)) return placeholderFinding(container, { remains, detail, what });
   const isOwnVmid = remains.vmid === container.vmid;
   const hasShell = (inventory.clusters[remains.cluster]?.shell ?? null) !== null;
   const canDelete = isBare(detail) || (hasShell && detail.lock === 'create');
@@ -36,6 +38,30 @@ export function remainsFinding(
     act: (context) =>
       journalled(context, container, `delete what is left of ${key}`, () => [
         { name: 'delete', run: (c, r) => deleteRemains(c, r, remains, op) },
+      ]),
+  };
+}
+
+/** The remains of a failback are never deleted (copy/placeholder.ts). */
+function placeholderFinding(
+  container: Container,
+  { remains, detail, what }: { remains: Attempt; detail: GuestDetail; what: string },
+): Finding {
+  const tell = (advice: string): Finding => ({
+    container: container.name,
+    text: `${what}: ${advice}`,
+    act: null,
+  });
+  if (detail.lock !== null)
+    return tell(
+      `when no restore of it runs any more, run \`${pctOrQm(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would go with it`,
+    );
+  if (!isHalfRestored(detail)) return tell(deletionAdvice(detail, true));
+  return {
+    ...tell('it is marked as retired'),
+    act: (context) =>
+      journalled(context, container, `retire what is left of ${copyName(remains, container.cluster)}`, () => [
+        { name: 'keep its vmid', run: (c) => keepRemains(c, remains) },
       ]),
   };
 }

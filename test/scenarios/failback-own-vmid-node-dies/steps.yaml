@@ -11,10 +11,13 @@
 - cron
 - expect exit 4
 - 'expect said /pct unlock 101/'
-- destroy 101 by hand
+- expect not said /pct destroy/
+- unlock 101 by hand
 - cron
 - expect exit 0
 - run failback web
 - expect exit 0
 - expect running web on pve1
-- expect vmid 101 on pve1
+- expect onboot 101 on
+- look at what names 101
+- expect said /anna@pve/

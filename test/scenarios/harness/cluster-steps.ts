@@ -82,7 +82,8 @@ export function job({ jobs }: Stage, id = '', vmids = ''): void {
 
 export function attached(stage: Stage, vmid = ''): void {
   const found = stage.lab.attachedTo(Number(vmid));
-  stage.note('lab', `CT ${vmid}: ${found.join('; ') || 'nothing names it'}`);
+  const type = stage.lab.status().containers.find((one) => one.vmid === Number(vmid))?.type;
+  stage.note('lab', `${type === 'qemu' ? 'VM' : 'CT'} ${vmid}: ${found.join('; ') || 'nothing names it'}`);
 }
 
 export function byHand(stage: Stage, which = '', what: 'startByHand' | 'stopByHand'): Promise<void> {

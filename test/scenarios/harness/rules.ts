@@ -276,6 +276,8 @@ export class Rules {
     const guests = this.#labs.containers();
     const one = guests.find((c) => placeOf(c) === key);
     const until = this.#ranUntil.get(key) ?? 0;
+    // A restore has deleted its disks, and has ended before it wrote a config with a name.
+    if (this.#cleaned.has(key) && /^(CT|VM )\d+$/.test(one?.hostname ?? '')) return true;
     return (
       guests.some((c) => c !== one && c.hostname === one?.hostname) &&
       // The time of a backup is in whole seconds.

@@ -128,3 +128,6 @@
 'failover: stop original': outdated-qdevice-lost-from-backup
 'failover: onboot off': outdated-qdevice-lost-from-backup
 'failover: remove guard': outdated-qdevice-lost-from-backup
+'reconcile: keep its vmid': failback-own-vmid-node-dies
+'failover: leave test pool': standby-leaves-pool
+'warning of leave test pool': standby-stays-in-pool

@@ -1,0 +1,69 @@
+/**
+ * Keeps the guest's own vmid occupied after a failback has failed. Deleting what is there would also delete that vmid's
+ * permissions, pool membership and firewall rules. It becomes a retired copy instead, which the next failback replaces.
+ */
+import { isHalfRestored } from '../../decide/copies/half-restored.ts';
+import { BlockedError, PveError } from '../../errors.ts';
+import { ctOrVm, isTask } from '../../model/guest-kind.ts';
+import { composeDescription, isRetired, parseLineage, RETIRED_TAG, TAG } from '../../model/lineage.ts';
+import type { GuestDetail } from '../../model/observation.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { setConfig, setTags } from '../operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { readCopy, type Copy } from './copy.ts';
+import { isRunning } from './cut-short.ts';
+
+/** Keeps the unlocked remains of a restore. Throws BlockedError while a restore of that vmid is running. Idempotent. */
+export async function keepRemains(context: OperationContext, copy: Omit<Copy, 'epoch'>): Promise<string> {
+  const api = await quorateApi(context, copy.cluster);
+  const there = await readCopy(context, api, copy);
+  if (there?.lock !== null || !isHalfRestored(there)) return `${ctOrVm(copy)} stays as it is`;
+  for (const task of await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal }))
+    if (isTask(task, 'restore') && (await isRunning(context, api, task)))
+      throw new BlockedError(`${ctOrVm(copy)} is still being restored on ${there.node}`);
+  return keepAsPlaceholder(context, api, there);
+}
+
+/** `there`: a complete copy that was never started, or the unlocked remains of a restore. Idempotent. */
+export async function keepAsPlaceholder(
+  context: OperationContext,
+  api: PveApi,
+  there: GuestDetail,
+): Promise<string> {
+  const { op, runtime, signal } = context;
+  const { node, vmid } = there;
+  const name = ctOrVm(there);
+  const line = parseLineage(there.description) ?? {
+    container: op.container,
+    cluster: api.cluster,
+    node,
+    vmid,
+    supersedes: '',
+    operation: op.id,
+    source: '',
+    phase: 'restored' as const,
+    at: Math.round(runtime.clock.now()),
+  };
+  const description = composeDescription({
+    sentence: `superseded by ${line.supersedes || 'the copy before it'}, which ${op.container} has gone back to; it was never started.`,
+    line: { ...line, epoch: 0 },
+    previous: there.description,
+  });
+  const read = (): Promise<GuestDetail> => api.guestDetail(node, vmid, { signal });
+  await despiteError(setConfig(context, api, there, { description }), async () => isRetired(await read()));
+  const tags = [...new Set([...there.tags, TAG, RETIRED_TAG])];
+  await despiteError(setTags(context, api, there, tags), async () =>
+    (await read()).tags.includes(RETIRED_TAG),
+  );
+  op.data.restored = false;
+  return `${name} stays on ${node}, unstarted, and keeps the permissions of its vmid until the next failback replaces it`;
+}
+
+/** A change of an empty container's config is answered with `missing 'arch'`, and is written anyway. */
+async function despiteError(write: Promise<unknown>, isWritten: () => Promise<boolean>): Promise<void> {
+  try {
+    await write;
+  } catch (error) {
+    if (!(error instanceof PveError) || error.outcome !== 'refused' || !(await isWritten())) throw error;
+  }
+}

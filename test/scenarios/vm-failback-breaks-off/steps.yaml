@@ -1,0 +1,26 @@
+- cron
+- run failover app --planned --to pve2
+- cron
+- pve1 reads archives wrongly
+- run failback app
+- expect exit 4
+- expect running app on pve2
+- expect vmid 201 on pve1
+- look at what names 201
+- expect said /anna@pve/
+- expect said /shop/
+- expect said /firewall/
+- cron 2
+- expect exit 0
+- wipe state
+- cron 2
+- expect exit 0
+- pve1 reads archives rightly
+- run failback app
+- expect exit 0
+- expect running app on pve1
+- expect onboot 201 on
+- expect copies app 2
+- look at what names 201
+- expect said /anna@pve/
+- expect said /shop/

@@ -1,0 +1,19 @@
+- cron
+- run failover app --planned --to pve2
+- cron
+- 'after /POST .nodes.pve1.qemu vmid=201/: in 5s: kill pve1'
+- run failback app
+- expect exit 1
+- expect running app on pve2
+- revive pve1
+- wait 60s
+- cron 2
+- expect exit 0
+- expect 0 calls of /DELETE .*qemu/
+- run failback app
+- expect exit 0
+- expect running app on pve1
+- expect onboot 201 on
+- look at what names 201
+- expect said /anna@pve/
+- expect said /shop/
