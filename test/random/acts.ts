@@ -49,6 +49,7 @@ function worldly(): fc.Arbitrary<string> {
     { weight: 1, arbitrary: name.map((n) => `start of ${n} by hand`) },
     { weight: 2, arbitrary: name.map((n) => `save of ${n} by a job`) },
     { weight: 1, arbitrary: name.map((n) => `death of the save of ${n}`) },
+    { weight: 3, arbitrary: fc.tuple(name, node).map(([n, to]) => `migration of ${n} to ${to}`) },
     { weight: 1, arbitrary: name.map((n) => `hang of ${n}`) },
     { weight: 1, arbitrary: node.map((n) => `${n} reads archives wrongly`) },
     { weight: 1, arbitrary: fc.constantFrom('plugs silent', 'plugs stuck', 'plugs well', 'plugs well') },
@@ -169,6 +170,16 @@ export const interruption = fc
     'cron 4',
   ]);
 
+/** A container is moved away and fails back, so that a copy has its original's vmid, and is then migrated. */
+const homecoming = fc
+  .tuple(name, node)
+  .map(([n, to]) => [
+    `run failover ${n} --planned`,
+    `run failback ${n}`,
+    `migration of ${n} to ${to}`,
+    'cron 3',
+  ]);
+
 const steps = fc.array(
   fc.oneof(
     { weight: 6, arbitrary: command() },
@@ -183,9 +194,10 @@ const steps = fc.array(
 export const randomSteps: fc.Arbitrary<string[]> = fc
   .tuple(
     fc.oneof(
-      { weight: 2, arbitrary: death },
-      { weight: 1, arbitrary: interruption },
-      { weight: 1, arbitrary: fc.constant([]) },
+      { weight: 4, arbitrary: death },
+      { weight: 2, arbitrary: interruption },
+      { weight: 1, arbitrary: homecoming },
+      { weight: 2, arbitrary: fc.constant([]) },
     ),
     steps,
   )
