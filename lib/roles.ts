@@ -3,6 +3,10 @@
 /** The pool of the test copies that `drill` makes. */
 export const DRILL_POOL = 'proxwarden-drill';
 
+export function leavePoolCommand(vmid: number): string {
+  return `pveum pool modify ${DRILL_POOL} --vms ${vmid} --delete 1`;
+}
+
 /**
  * By role: each privilege and its purpose, in words that fit into a line of a terminal. To use a new privilege, add a line
  * here. Roles whose names begin with PVE come with Proxmox VE.

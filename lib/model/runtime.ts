@@ -150,6 +150,8 @@ export type ShellOrder =
   | { readonly kind: 'discard-restore'; readonly vmid: number }
   /** Ends at once a container that runs on this node while its config is on another. */
   | { readonly kind: 'stop-orphan'; readonly vmid: number }
+  /** Takes a guest out of the test pool, if it is in it. */
+  | { readonly kind: 'leave-pool'; readonly vmid: number }
   /** Prints the guests that start with the node, by its own configs, one a line: `CT 101 (web)`. */
   | { readonly kind: 'list-onboot' }
   /**

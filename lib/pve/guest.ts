@@ -70,11 +70,13 @@ export function standbyFrom(
   { status, tasks }: { readonly status: string | null; readonly tasks: readonly TaskListEntry[] },
 ): StandbySeen | undefined {
   const line = parseStandby(description);
-  if (line === null || line.cluster !== cluster || line.node !== node || line.vmid !== vmid) return undefined;
+  if (line === null || line.cluster !== cluster || line.vmid !== vmid) return undefined;
   const isRestoreKnown = tasks.some((task) => isTask(task, 'restore') || task.upid === line.tested);
   const isStarted = status === 'running' || startedSinceRestore(tasks, line.tested) !== undefined;
   return {
     ...line,
+    // After a migration its new node does not know the restore, so only an operator may delete it.
+    node,
     ...kindOnly({ type }),
     readAt,
     status,

@@ -6,6 +6,7 @@ import { HOLD_FILE, HOLD_INSTALLED, installHoldCommand, removeHoldCommand } from
 import { DEAF, SAME_BOOT_MS } from '../model/left-alone.ts';
 import { ONBOOT_MARK } from '../model/onboot-note.ts';
 import type { ShellOrder } from '../model/runtime.ts';
+import { DRILL_POOL } from '../roles.ts';
 import { ASK_COPY, askArguments } from './ask-copy.ts';
 import { ASK_VM, askVmArguments, FORGET_VM } from './ask-vm.ts';
 
@@ -134,6 +135,14 @@ set -- "$root"/nodes/*/lxc/"$vmid.conf"
 [ -e "$1" ] || refuse "no node has a config of CT $vmid: it may be the only copy"
 command -v lxc-stop >/dev/null || refuse "there is no lxc-stop on $node"
 lxc-stop -k -n "$vmid" 2>&1
+ended $?
+`;
+
+/** Argument: the vmid. A pool's line in user.cfg is `pool:NAME:COMMENT:VMIDS:STORAGES:`. */
+const LEAVE_POOL = `
+grep -Eq "^pool:${DRILL_POOL}:[^:]*:([0-9]+,)*$1[,:]" "$root/user.cfg" || ended 0
+command -v pveum >/dev/null || refuse "there is no pveum on $node"
+pveum pool modify ${DRILL_POOL} --vms "$1" --delete 1 2>&1
 ended $?
 `;
 
@@ -289,6 +298,8 @@ export function scriptOf(order: ShellOrder, node: string, root: string): string[
       return call(`${QUORUM}${STOP_ORPHAN}`, String(order.vmid));
     case 'stop-task':
       return call(STOP_TASK, order.upid);
+    case 'leave-pool':
+      return call(`${QUORUM}${LEAVE_POOL}`, String(order.vmid));
     case 'unlock':
       return call(`${QUORUM}${UNLOCK}`, String(order.vmid));
     case 'discard-restore':

@@ -1,5 +1,6 @@
 /** Faults of guests, their backups and copies that can't be there together with the others. */
 import { formatLineage, TAG } from '../../lib/model/lineage.ts';
+import { DRILL_POOL } from '../../lib/roles.ts';
 import { restored } from '../decide/times/journals.ts';
 import {
   container,
@@ -9,6 +10,7 @@ import {
   rights,
   small,
   storage,
+  takenOver,
   unplugged,
   withShell,
   yaml,
@@ -116,6 +118,16 @@ export const GUESTS: readonly Fault[] = [
       entry(p, 'ct1', 'standby: { node: pve2 }');
       rights(p, '/vms', (names) => [...names, 'VM.Config.Network']);
     },
+  ],
+  [
+    'standby-in-pool',
+    (p) => {
+      takenOver(p, DRILL_POOL);
+      rights(p, `/pool/${DRILL_POOL}`, () => ['VM.Config.Network']);
+    },
+    'check-fails',
+    'backup-missing',
+    'standby-saved',
   ],
   ['standby-worth', (p) => void p.journals.push(restored('other', 0.1))],
   [

@@ -1,4 +1,5 @@
 /** Plants single faults, and builds the worlds that they need. */
+import { formatLineage, TAG } from '../../lib/model/lineage.ts';
 import assert from 'node:assert/strict';
 import type { FindingId } from '../../lib/decide/doctor/facts.ts';
 import type { ContainerSpec, StorageSpec } from '../../lib/lab/spec.ts';
@@ -186,4 +187,34 @@ export function withHoldOn(...names: string[]): (patient: Patient) => void {
       output: names.includes(name) ? HOLD_INSTALLED : '',
     });
   };
+}
+
+/** A standby of ct1 has taken over as CT 999100101. */
+export function takenOver(p: Patient, pool?: string): void {
+  yaml(p, '    nodes: [pve2]\n', `    nodes: [pve2, pve1]\n`);
+  entry(p, 'ct1', 'standby: { node: pve2 }');
+  container(p, 101, { running: false, onboot: false });
+  const vmid = 999_100_101;
+  const description = formatLineage({
+    container: 'ct1',
+    cluster: 'home',
+    node: 'pve2',
+    vmid,
+    epoch: 1,
+    supersedes: 'pve1/101@0',
+    operation: 'op',
+    source: 'nas:x',
+    phase: 'live',
+    at: 0,
+  });
+  const copy = {
+    vmid,
+    node: 'pve2',
+    hostname: 'ct1',
+    running: true,
+    tags: [TAG],
+    description,
+    ...(pool === undefined ? {} : { pool }),
+  };
+  p.world = { ...p.world, containers: [...p.world.containers, copy] };
 }

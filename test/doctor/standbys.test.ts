@@ -1,9 +1,8 @@
 /** Tests doctor's findings about a container's standby, beyond the faults that are planted one by one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatLineage, TAG } from '../../lib/model/lineage.ts';
-import { visit, type Patient } from './clinic.ts';
-import { container, entry, jobOf, yaml } from './plants.ts';
+import { visit } from './clinic.ts';
+import { entry, jobOf, takenOver, yaml } from './plants.ts';
 
 const old = async (node: string): Promise<boolean> => {
   const { diagnosis } = await visit((p) => {
@@ -17,28 +16,6 @@ const old = async (node: string): Promise<boolean> => {
 test('a container that runs where its standby would be has none, and nothing is wrong with that', async () => {
   assert.deepEqual([await old('pve2'), await old('pve1')], [true, false]);
 });
-
-/** A standby of ct1 has taken over as CT 999100101. */
-function takenOver(p: Patient): void {
-  yaml(p, '    nodes: [pve2]\n', `    nodes: [pve2, pve1]\n`);
-  entry(p, 'ct1', 'standby: { node: pve2 }');
-  container(p, 101, { running: false, onboot: false });
-  const vmid = 999_100_101;
-  const description = formatLineage({
-    container: 'ct1',
-    cluster: 'home',
-    node: 'pve2',
-    vmid,
-    epoch: 1,
-    supersedes: 'pve1/101@0',
-    operation: 'op',
-    source: 'nas:x',
-    phase: 'live',
-    at: 0,
-  });
-  const copy = { vmid, node: 'pve2', hostname: 'ct1', running: true, tags: [TAG], description };
-  p.world = { ...p.world, containers: [...p.world.containers, copy] };
-}
 
 /** The commands with which doctor changes the guests that the nightly job leaves out. */
 const jobLines = async (excluded?: number): Promise<readonly string[]> => {

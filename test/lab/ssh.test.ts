@@ -28,6 +28,7 @@ const ORDERS: { readonly [Kind in ShellOrder['kind']]: Extract<ShellOrder, { kin
   unlock: { kind: 'unlock', vmid: 101 },
   'discard-restore': { kind: 'discard-restore', vmid: 1_000_101 },
   'stop-orphan': { kind: 'stop-orphan', vmid: 102 },
+  'leave-pool': { kind: 'leave-pool', vmid: 999_100_101 },
   'list-onboot': { kind: 'list-onboot' },
   'ask-boot': { kind: 'ask-boot' },
   'lower-votes': { kind: 'lower-votes', bootedAt: 1_766_000_000_000 },

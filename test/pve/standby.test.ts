@@ -63,7 +63,8 @@ test('a standby is what its notes say, as long as they are at home', () => {
       startedSinceRestore: false,
     },
   );
-  assert.equal(seen([], { node: 'pve3' }), undefined);
+  const migrated = seen([], { node: 'pve3' });
+  assert.deepEqual([migrated?.node, migrated?.startedSinceRestore], ['pve3', null]);
 });
 
 test('whether it was ever started is known only as long as its node remembers the restore', () => {

@@ -4,6 +4,8 @@ import type { GuestDetail } from '../../model/observation.ts';
 import { messageOf, ProxwardenError } from '../../errors.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { isRetired } from '../../model/lineage.ts';
+import { standbyVmids } from '../../model/standby.ts';
+import { leaveTestPool } from './leave-pool.ts';
 import { staysInHand } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
@@ -25,7 +27,11 @@ export function lastSteps(copy: Copy): Step[] {
 export async function runLastSteps(context: OperationContext, copy: Copy): Promise<string[]> {
   const { op } = context;
   const warnings: string[] = [];
-  for (const step of lastSteps(copy)) {
+  const steps = lastSteps(copy);
+  // The copy was made as a standby, in the test pool. It leaves that before the steps that may take long.
+  if (standbyVmids(context.container.vmid).includes(copy.vmid))
+    steps.splice(1, 0, { name: 'leave test pool', run: (c) => leaveTestPool(c, copy) });
+  for (const step of steps) {
     try {
       await runStep(context, step);
     } catch (error) {

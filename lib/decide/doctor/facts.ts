@@ -282,6 +282,7 @@ export const FINDINGS = {
   'drill-failed': ['warn', 'in its last test it did not come back from its backup'],
   'standby-old': ['warn', 'it has no standby of its newest backup'],
   'standby-touched': ['warn', 'somebody has started its standby, so only a person may delete it'],
+  'standby-in-pool': ['warn', 'its standby has taken over, and is still in the test pool'],
   'standby-saved': ['note', 'a backup job over all guests saves the standbys, too'],
   'standby-worth': ['note', 'a standby would save a long restore'],
   'standby-small': ['note', 'a standby saves little where a restore takes seconds'],

@@ -3,6 +3,8 @@
  * one. Pure.
  */
 import { ctOrVm, isTask } from '../../model/guest-kind.ts';
+import { standbyVmids } from '../../model/standby.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
 import { listed } from '../../text.ts';
 import { formatAgo } from '../../units.ts';
 import { containerIn } from '../copies/clusters-and-vmids.ts';
@@ -13,7 +15,7 @@ import { roughly, timesOf } from '../times/expected.ts';
 import { copiesIn } from './copies-saved.ts';
 import { mayMakeCopies } from './drills.ts';
 import type { Finding, Subject } from './facts.ts';
-import { rightsCommand } from './rights.ts';
+import { heldAt, rightsCommand } from './rights.ts';
 import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
 
 /** By then a new backup has been restored. */
@@ -26,9 +28,33 @@ export function checkStandbys(look: Look): Finding[] {
   return look.clusters.flatMap((cluster) => [
     ...rights(cluster),
     ...freshness(cluster, look),
+    ...stillInPool(cluster),
     ...savedToo(cluster),
     ...worth(cluster, look),
   ]);
+}
+
+/** The token can't list the pool, but a member shows by the privileges that the token has on it. */
+function stillInPool({ name: cluster, containers, facts: { privileges } }: ClusterLook): Finding[] {
+  if (privileges === null) return [];
+  const usual = heldAt(privileges, '/vms');
+  const extra = [...heldAt(privileges, `/pool/${DRILL_POOL}`)].filter(
+    (one) => one.startsWith('VM.') && !usual.has(one),
+  );
+  return containers.flatMap(({ container: { name, vmid }, at }) => {
+    if (at === null || extra.length === 0 || !standbyVmids(vmid).includes(at.vmid)) return [];
+    const held = heldAt(privileges, `/vms/${at.vmid}`);
+    if (!extra.every((one) => held.has(one))) return [];
+    return [
+      finding(
+        'standby-in-pool',
+        { cluster, kind: 'container', name },
+        `${ctOrVm(at)} is the live guest, and is still in the test pool, where the token has ${listed(extra)}`,
+        'take it out, as root on a node:',
+        [leavePoolCommand(at.vmid)],
+      ),
+    ];
+  });
 }
 
 function withStandby({ containers }: ClusterLook): readonly ContainerLook[] {

@@ -26,7 +26,7 @@ export function dueForRefresh(
 }
 
 /**
- * Returns the record without containers whose only standby somebody has started or deleted, so that they get another
+ * Returns the record without containers whose only standby somebody has started, migrated or deleted, so that they get another
  * one at once.
  */
 export function withoutTouched(
@@ -40,7 +40,7 @@ export function withoutTouched(
     if (states[container]?.current?.vmid === vmid) return true;
     if (view === undefined || !apiAnswers(view, node)) return kept === null;
     const there = guestsAt(view, vmid)[0];
-    return kept === null && there !== undefined && there.status !== 'running';
+    return kept === null && there?.node === node && there.status !== 'running';
   };
   return Object.fromEntries(
     Object.entries(containers).filter(([name, { problem }]) => {

@@ -86,6 +86,7 @@ function orderOf(kind: string, args: readonly string[]): ShellOrder | null {
     case 'unlock':
     case 'discard-restore':
     case 'stop-orphan':
+    case 'leave-pool':
     case 'forget-vm':
       return { kind, vmid };
     case 'lower-votes':

@@ -4,6 +4,7 @@ import type { CopyQuestion, ShellOrder, ShellResult } from '../../model/runtime.
 import { stopTask } from '../api/tasks.ts';
 import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
 import { parseConfig } from './config.ts';
+import { DRILL_POOL } from '../../roles.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { ServiceSpec } from '../spec.ts';
 import type { World } from '../world.ts';
@@ -177,6 +178,10 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
         core.event(`${node}: network of VM ${order.vmid} removed`);
       return ended(0);
     }
+    case 'leave-pool':
+      if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);
+      if (world.attached.pools.get(order.vmid) === DRILL_POOL) world.attached.pools.delete(order.vmid);
+      return ended(0);
     case 'stop-orphan': {
       const { vmid } = order;
       if (!nodes.quorate(node)) return refuse(`${node} has no quorum`);

@@ -5,7 +5,7 @@ import type { Consequence } from '../../decide/doctor/consequences.ts';
 import type { Finding } from '../../decide/doctor/facts.ts';
 import { isLeftAlone } from '../../decide/health/stopped-by-hand.ts';
 import { targetName } from '../../decide/copies/clusters-and-vmids.ts';
-import { isDrillVmid } from '../../model/drill.ts';
+import { roleIn } from '../../model/role.ts';
 import type { Observation } from '../../model/observation.ts';
 import { reason, remedy } from '../consequences.ts';
 import { groupBy } from '../../lists.ts';
@@ -77,7 +77,11 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
       // Uses all events: if a death leaves no quorum, its decisions do not know copies that have moved.
       const here = new Set(all.map(({ decision }) => decision.current?.vmid));
       const others = view.guests.filter(
-        (g) => g.node === name && g.status === 'running' && !here.has(g.vmid) && !isDrillVmid(g.vmid),
+        (g) =>
+          g.node === name &&
+          g.status === 'running' &&
+          !here.has(g.vmid) &&
+          ['copy', 'other'].includes(roleIn(view, g)),
       );
       return [
         {

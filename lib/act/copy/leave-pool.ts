@@ -1,0 +1,38 @@
+/**
+ * Takes a standby that has become the live guest out of the test pool, where the token may change network cards and run programs.
+ *
+ * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that pool.
+ */
+import { heldAt } from '../../decide/doctor/rights.ts';
+import { messageOf, PveError } from '../../errors.ts';
+import { ctOrVm } from '../../model/guest-kind.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
+import { orderShell } from '../operation/shell.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { Copy } from './copy.ts';
+
+/** Uses the root shell, or a token that happens to have the privilege. Otherwise it returns a warning. Idempotent. */
+export async function leaveTestPool(context: OperationContext, copy: Copy): Promise<string> {
+  const { inventory, signal } = context;
+  const { cluster, node, vmid } = copy;
+  const api = await quorateApi(context, cluster);
+  const shell = inventory.clusters[cluster]?.shell ?? null;
+  const left = `${ctOrVm(copy)} has left the pool ${DRILL_POOL}`;
+  const stays = `warning: ${ctOrVm(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
+  try {
+    if (shell !== null) {
+      const what = `removal of ${ctOrVm(copy)} from the pool ${DRILL_POOL}`;
+      await orderShell(context, api, { shell, nodes: [node], what, order: { kind: 'leave-pool', vmid } });
+      return left;
+    }
+    if (heldAt(await api.inspect.privileges({ signal }), `/pool/${DRILL_POOL}`).has('Pool.Allocate')) {
+      await api.accounts.leavePool(DRILL_POOL, vmid, { signal });
+      return left;
+    }
+  } catch (error) {
+    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    if (error.message.includes('is not a pool member')) return left;
+    return `${stays} (${messageOf(error)})`;
+  }
+  return stays;
+}

@@ -1,0 +1,10 @@
+- cron 2
+- kill pve1
+- cron 3
+- expect running app on pve3
+- expect said /pveum pool modify proxwarden-drill --vms 999100201 --delete 1/
+- run doctor
+- expect said /still in the test pool/
+- api PUT /pools poolid=proxwarden-drill vms=999100201 delete=1
+- run doctor
+- expect not said /test pool/
