@@ -119,12 +119,18 @@ export const failbackBreaksOff = new Sequence(
 
     await step('the home node fails during the restore, and the guest runs again where it was', async () => {
       const failback = proxwarden.start('failback web');
-      // Then the restore has deleted the original's disk.
+      let hasEnded = false;
+      const ended = failback.ended.finally(() => (hasEnded = true));
+      // Without a root disk in the config, the restore has deleted the original's disk.
       const isEmpty = async (): Promise<boolean> =>
         !('rootfs' in (await cluster.config({ node: home, vmid })));
-      await until('the original is overwritten', isEmpty, { seconds: 300, everySeconds: 0.05 });
+      await until('the original is overwritten', () => hasEnded || isEmpty(), {
+        seconds: 300,
+        everySeconds: 0.05,
+      });
+      if (hasEnded) assert.fail(`the failback ended before its node could fail:\n${(await ended).output}`);
       await cluster.crash(home);
-      assert.notEqual((await failback.ended).code, 0);
+      assert.notEqual((await ended).code, 0);
       await proxwarden.pollUntil('web responds', () => web.responding());
       await web.expect({ node: other, marker: 'while away' });
     });

@@ -10,10 +10,10 @@
 - look at what names 101
 - cron 2
 - expect exit 0
-- 'after /POST .nodes.pve1.lxc vmid=101/: fill local'
+- pve1 reads archives wrongly
 - run failback web
-- expect exit 1
-- drain local
+- expect exit 4
+- pve1 reads archives rightly
 - expect running web on pve2
 - expect no vmid 101
 - look at what names 101
