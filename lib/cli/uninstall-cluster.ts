@@ -36,7 +36,11 @@ export async function leaveCluster(leaving: Leaving): Promise<readonly string[]>
   if (mine === undefined && cluster?.shell != null) {
     await mustAgree(leaving, `This will be removed from ${name}: the boot hold.`);
     const { api } = await connectTo(cluster, invocation);
-    return removeHold(leaving, cluster, api).finally(() => api.close());
+    try {
+      return await removeHold(leaving, cluster, api);
+    } finally {
+      await api.close();
+    }
   }
   if (mine === undefined || cluster === undefined)
     throw new InputError(

@@ -7,7 +7,7 @@ import type { Cluster, Inventory } from '../../model/inventory.ts';
 import { toJson } from '../../tell/json.ts';
 import { capital, listed } from '../../text.ts';
 import { agreed } from '../ask.ts';
-import { changeHold, leftLines } from '../boot-hold.ts';
+import { changeHold, leftLines, type HoldChange } from '../boot-hold.ts';
 import { connectTo } from '../connect.ts';
 import type { InitContext } from './types.ts';
 
@@ -20,7 +20,12 @@ export async function installHold(
   const { io } = invocation;
   const { api } = await connectTo(cluster, invocation);
   const used = print || flags.dryRun ? { ...cluster, shell: null } : cluster;
-  const change = await changeHold('install-hold', used, api, invocation).finally(() => api.close());
+  let change: HoldChange;
+  try {
+    change = await changeHold('install-hold', used, api, invocation);
+  } finally {
+    await api.close();
+  }
   const { done, left, command } = change;
   if (done.length > 0) tell(`The boot hold is installed on ${listed(done)}. It applies from the next boot.`);
   if (left.length > 0) for (const line of leftLines(change, 'To install the boot hold')) tell(line);
