@@ -1,10 +1,10 @@
 /** Decides how long to wait for a service, or a canary, that does not answer. That depends on the purpose of the look. */
 import { onAbort } from '../abort.ts';
 import { abortReason } from '../clock.ts';
-import type { Container } from '../model/inventory.ts';
+import type { Container, Inventory } from '../model/inventory.ts';
 import type { ProbeSpec } from '../model/probe.ts';
 import { guestsAt } from '../model/lookup.ts';
-import type { ClusterView, ProbeResult } from '../model/observation.ts';
+import type { ClusterView, Observation, ProbeResult } from '../model/observation.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state.ts';
 import { PAUSE_BETWEEN_ATTEMPTS_MS } from './probe.ts';
@@ -88,6 +88,24 @@ export function listenAhead({ name, checks }: Container, runtime: Runtime, silen
     // The code that waits for the answer later gets the error.
     if (isRemembered(spec))
       listenTo(spec, name, { runtime, signal: undefined, silences }).catch(() => undefined);
+}
+
+/** Repeats the checks that got no response in an observation, and returns all results. A known silence takes only a moment. */
+export async function listenAgain(
+  probes: Observation['probes'],
+  containers: Inventory['containers'],
+  deps: Parameters<typeof listenTo>[2],
+): Promise<Observation['probes']> {
+  const entries = Object.entries(probes).map(async ([name, results]) => {
+    const renewed = results.map(async (result, index) => {
+      const spec = containers[name]?.checks[index];
+      return result.answered || spec === undefined || !isRemembered(spec)
+        ? result
+        : listenTo(spec, name, deps);
+    });
+    return [name, await Promise.all(renewed)] as const;
+  });
+  return Object.fromEntries(await Promise.all(entries));
 }
 
 /** Runs all attempts of a check, each begun soon after the one before, whether that has ended or not. The first good one counts. */

@@ -10,9 +10,12 @@ import type { Container, Target } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { fenceDrivers, readAll } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
+import { listenAgain } from '../../observe/services.ts';
 import { beginTry, byHand, endTry } from './one-try.ts';
 import { fencesOf } from '../../model/node.ts';
 import { switchPower } from './switch-power.ts';
+
+const SLOW_MS = 1_000;
 
 /**
  * Powers `node` off with the first driver that then reads "off" while no other driver contradicts it. Idempotent: a node that
@@ -121,8 +124,16 @@ async function mayFence(
   container: Container,
   { cluster, node }: Target,
 ): Promise<string[]> {
-  const { inventory, runtime, state } = context;
+  const { inventory, runtime, signal, silences, state } = context;
+  const startedAt = runtime.clock.now();
   const observation = await observeClosely(context, container, { neighbours: true, backups: false });
+  // A fence device that doesn't respond delays the observation by seconds, in which the node may have returned.
+  if (runtime.clock.now() - startedAt > SLOW_MS && silences !== undefined)
+    observation.probes = await listenAgain(observation.probes, inventory.containers, {
+      runtime,
+      signal,
+      silences,
+    });
   const view = observation.clusters[cluster];
   const now = runtime.clock.now();
   const forbidden =
