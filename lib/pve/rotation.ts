@@ -1,12 +1,12 @@
 /**
  * Chooses the endpoint for each request. Reads go to the present one and, when no complete answer comes, to the others in
- * order; after any answer no other endpoint is asked. Writes go only to the present one, and only once.
+ * order. They also do if an endpoint has no address for the node. Writes go only to the present one, and only once.
  */
 import type * as z from 'zod';
 import type { Clock } from '../clock.ts';
 import { InputError } from '../errors.ts';
 import type { CallOptions, Call } from './transport.ts';
-import { isNetworkFailure, RequestError } from './failure.ts';
+import { isNetworkFailure, isUnknownNode, RequestError } from './failure.ts';
 import type { Login } from './tickets.ts';
 
 /** An endpoint without an answer is left out for this long, so that a dead one costs its deadline once, not per call. */
@@ -73,7 +73,8 @@ export function createRotation(options: {
       try {
         return { data: await ask(endpoint, call, schema, callOptions) };
       } catch (error) {
-        if (!isNetworkFailure(error)) return { refusal: error };
+        // A node that has just booted may not know the address of another one yet.
+        if (!isNetworkFailure(error) && !isUnknownNode(error)) return { refusal: error };
         failures.push(error);
         throw error;
       }
@@ -87,7 +88,7 @@ export function createRotation(options: {
       if ('refusal' in answer) throw answer.refusal;
       return answer.data;
     }
-    throw combined(cluster, call, failures);
+    throw failures.find(isUnknownNode) ?? combined(cluster, call, failures);
   }
 
   function write<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {

@@ -1,11 +1,13 @@
 /** Tests dead endpoints: they are found once, remembered, not waited for again, and noticed when they live again. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import type { Dispatcher } from 'undici';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import { Lab } from '../../lib/lab/lab.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
+import { isUnknownNode } from '../../lib/pve/failure.ts';
 import { countingHex, TOKEN, WORLD } from '../lab/world.ts';
 
 const ENDPOINTS = ['https://10.88.0.1', 'https://10.88.0.2', 'https://10.88.0.3'];
@@ -18,11 +20,10 @@ interface Bench {
   readonly took: (work: () => Promise<unknown>) => Promise<number>;
 }
 
-function bench(t: TestContext, endpoints = ENDPOINTS): Bench {
-  const clock = new VirtualClock();
-  const lab = new Lab({ clock, world: WORLD, randomHex: countingHex() });
-  const dispatcher = labDispatcher(lab, clock, (origin) => `pve${origin.slice(-1)}`);
-  const api = createPveClient({
+const nodeOf = (origin: string): string => `pve${origin.slice(-1)}`;
+
+function clientOf(dispatcher: Dispatcher, clock: VirtualClock, endpoints: string[]): PveApi {
+  return createPveClient({
     cluster: 'home',
     endpoints,
     credentials: { kind: 'token', token: TOKEN.slice('PVEAPIToken='.length) },
@@ -30,6 +31,12 @@ function bench(t: TestContext, endpoints = ENDPOINTS): Bench {
     timeoutMs: 10_000,
     runtime: { clock, dispatcher: () => Promise.resolve(dispatcher) },
   });
+}
+
+function bench(t: TestContext, endpoints = ENDPOINTS): Bench {
+  const clock = new VirtualClock();
+  const lab = new Lab({ clock, world: WORLD, randomHex: countingHex() });
+  const api = clientOf(labDispatcher(lab, clock, nodeOf), clock, endpoints);
   t.after(() => lab.close());
   const took: Bench['took'] = async (work) => {
     const begun = clock.now();
@@ -98,4 +105,21 @@ test('a node that hangs costs two deadlines, however many endpoints there are', 
   api.useEndpoint(ENDPOINTS[1] ?? '');
   lab.kill('pve3');
   assert.equal(await took(() => api.netstat('pve3', { timeoutMs: 2000 })), 4000);
+});
+
+test('a read goes to another endpoint if one has no address for the node', async (t) => {
+  const clock = new VirtualClock();
+  const lab = new Lab({ clock, world: WORLD, randomHex: countingHex() });
+  t.after(() => lab.close());
+  // Seen on 9.2.11, a minute after a node had booted under heavy load.
+  const statusText = "hostname lookup 'pve2' failed - failed to get address info for: pve2";
+  const ignorant = new Set(['pve1']);
+  const handle: Lab['handle'] = async (node, request) =>
+    ignorant.has(node) ? { status: 500, statusText, headers: {}, body: '' } : lab.handle(node, request);
+  const api = clientOf(labDispatcher({ handle }, clock, nodeOf), clock, ENDPOINTS);
+  assert.deepEqual(await clock.run(api.runningTasks('pve2', 'vzdump')), []);
+  // The error stays if no endpoint knows better, as after `pvecm delnode`.
+  ignorant.add('pve3');
+  lab.kill('pve2');
+  await assert.rejects(clock.run(api.runningTasks('pve2', 'vzdump')), isUnknownNode);
 });
