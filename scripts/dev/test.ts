@@ -42,6 +42,7 @@ if (files.length === 0) {
 /** The longest test files, the longest first. Each has a process of its own, and they begin first, so that none runs alone at the end. */
 const LONGEST = [
   'scenarios/scenarios',
+  'real/lab',
   'faults/kill',
   'state/cut',
   'scenarios/typed',
