@@ -152,9 +152,11 @@ async function otherDirectories(
   for (const cluster of Object.values(inventory.clusters).filter(({ name }) => name !== own))
     try {
       const { api } = await connectTo(cluster, invocation);
-      found.push(
-        ...(await backupDirectories(cluster.name, api, inventory, { signal }).finally(() => api.close())),
-      );
+      try {
+        found.push(...(await backupDirectories(cluster.name, api, inventory, { signal })));
+      } finally {
+        await api.close();
+      }
     } catch (error) {
       if (!(error instanceof PveError || error instanceof InputError) || signal.aborted) throw error;
       tell(`Not verified whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
