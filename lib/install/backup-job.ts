@@ -165,7 +165,7 @@ function olderBackups(
   guests: readonly JobGuest[],
   storage: StorageDefinition,
 ): Pick<Job, 'protect' | 'prune'> {
-  const { maxProtected: limit = PROTECTIONS } = storage;
+  const limit = storage.maxProtected ?? PROTECTIONS;
   const each = guests.map(({ backups }) => {
     const older = backups.filter((one) => !one.protected && parseNotes(one.notes) === null);
     const count = older.length + backups.filter((one) => one.protected).length;

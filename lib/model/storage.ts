@@ -147,7 +147,7 @@ export interface StorageDefinition {
   readonly retention: Retention;
   /** Proxmox Backup Server: the fingerprint of the cluster's key for this storage, or `1`; null: it has none. */
   readonly encryptionKey: string | null;
-  /** How many protected backups a guest may have; undefined: five for a token, any number for root. */
-  readonly maxProtected?: number | undefined;
+  /** How many protected backups a guest may have; null: five for a token, any number for root. */
+  readonly maxProtected?: number | null;
   readonly location: StorageLocation;
 }

@@ -214,7 +214,7 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
         sparse: one.sparse,
         retention: retention(one['prune-backups'] ?? ''),
         encryptionKey: one['encryption-key'] ?? null,
-        maxProtected: one['max-protected-backups'],
+        maxProtected: one['max-protected-backups'] ?? null,
         location: locationOf(one),
       }));
     },

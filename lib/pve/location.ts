@@ -9,7 +9,7 @@ export function locationOf(definition: z.infer<typeof StorageDefinitionsReply>[n
   const { type, server, path, share, subdir = '', datastore, username, fingerprint, port } = definition;
   if (type === 'pbs') {
     const directory = posix.join(datastore ?? '', definition.namespace ?? '');
-    return { server, directory, pbs: { datastore, username, fingerprint, port } };
+    return { directory, ...present({ server }), pbs: present({ datastore, username, fingerprint, port }) };
   }
   const root = definition.export ?? share ?? path ?? '';
   const directory = posix.join(root, subdir, definition['content-dirs']?.backup ?? 'dump', '.');
@@ -17,5 +17,11 @@ export function locationOf(definition: z.infer<typeof StorageDefinitionsReply>[n
   const { is_mountpoint: mounted = ['dir', 'btrfs'].includes(type) ? '0' : '1' } = definition;
   const isMountPoint = flag.safeParse(mounted).data;
   const mountPoint = isMountPoint === undefined ? mounted : isMountPoint ? path : undefined;
-  return { server, directory, path, mountPoint };
+  return { directory, ...present({ server, path, mountPoint }) };
+}
+
+function present(values: Readonly<Record<string, string | undefined>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
+  );
 }
