@@ -98,18 +98,20 @@ export const failbackBreaksOff = new Sequence(
   'failback-breaks-off',
   { topologies: ['three'], access: ['token'] },
   async ({ cluster, proxwarden, nodes: [home, other], createContainer, step, until, defer }) => {
-    const pool = 'suite-shop';
+    const [pool, user] = ['suite-shop', 'suite-anna@pve'];
     await cluster.call('POST', '/pools', { poolid: pool });
     const web = await createContainer('web', { node: home });
     const { vmid } = web;
     const path = `/vms/${vmid}`;
     await cluster.call('PUT', '/pools', { poolid: pool, vms: vmid });
-    await cluster.call('PUT', '/access/acl', { path, roles: 'PVEAuditor', users: 'root@pam' });
+    await cluster.call('POST', '/access/users', { userid: user });
+    await cluster.call('PUT', '/access/acl', { path, roles: 'PVEAuditor', users: user });
     defer(async () => {
       await cluster.untilOnline();
       for (const member of await membersOf(cluster, pool))
         await cluster.call('PUT', '/pools', { poolid: pool, vms: member, delete: 1 });
       await cluster.call('DELETE', `/pools/${pool}`);
+      await cluster.call('DELETE', `/access/users/${user}`);
     });
     await step('set up', async () => {
       await proxwarden.setUp();
