@@ -57,6 +57,10 @@ export class ProxWarden {
     return this.#driver.devices.notifications;
   }
 
+  get inventoryDirectory(): string {
+    return join(this.#driver.directory, 'inventory');
+  }
+
   get stateDirectory(): string {
     return join(this.#driver.directory, 'state');
   }
@@ -69,9 +73,9 @@ export class ProxWarden {
   /** Starts a command in the background. */
   start(line: CommandLine, answers?: Answers): Process {
     const words = typeof line === 'string' ? line.split(' ') : line;
-    const inventory = join(this.#driver.directory, 'inventory');
+    const places = ['--inventory', this.inventoryDirectory, '--state', this.stateDirectory];
     this.#driver.log(`$ proxwarden ${words.join(' ')}`);
-    return this.#driver.start([...words, '--inventory', inventory, '--state', this.stateDirectory], answers);
+    return this.#driver.start([...words, ...places], answers);
   }
 
   /** Runs a command to its end and asserts its exit code. */
@@ -128,7 +132,7 @@ export class ProxWarden {
 
   /** Edits the inventory that `init` wrote. */
   configure(settings: Settings): void {
-    const file = join(this.#driver.directory, 'inventory', `${CLUSTER}.yaml`);
+    const file = join(this.inventoryDirectory, `${CLUSTER}.yaml`);
     const document = parseDocument(readFileSync(file, 'utf8'));
     for (const [path, value] of Object.entries(settings))
       if (value === undefined) document.deleteIn(path.split('.'));

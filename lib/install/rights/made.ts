@@ -14,6 +14,8 @@ const Made = z.object({
   /** Whether `init` has made the user; false: the user existed. */
   madeUser: z.boolean(),
   tokens: z.array(z.string()),
+  /** Epoch ms before which none of the tokens existed; absent: unknown. */
+  since: z.number().optional(),
   roles: z.array(z.string()),
   pool: z.boolean(),
   grants: z.array(Grant),
@@ -47,6 +49,7 @@ export function noteMade(given: string, clock: Clock, cluster: string, plan: Rig
       user: plan.user,
       madeUser: plan.makesUser || same?.madeUser === true,
       tokens: [...(same?.tokens ?? []), ...(plan.token === null ? [] : [plan.token])],
+      since: same === undefined ? clock.now() : same.since,
       roles: [
         ...new Set([
           ...(before?.roles ?? []),

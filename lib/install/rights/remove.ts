@@ -26,7 +26,7 @@ export interface Kept {
 /** Reasons why nothing can be removed yet, one sentence each. Throws PveError. */
 export async function obstacles(
   root: Pick<PveApi, 'haResources' | 'resources' | 'accounts' | 'guestDetail'>,
-  { user, tokens }: Made,
+  { user, tokens, since = 0 }: Made,
   { cluster, state, running, journals, now }: Kept & { readonly cluster: string },
   signal: AbortSignal,
 ): Promise<string[]> {
@@ -57,6 +57,8 @@ export async function obstacles(
     (one) =>
       ids.includes(one.user) &&
       now - one.startedAt < DAY_MS &&
+      // An earlier installation may have had a token of the same name. Tasks have whole seconds.
+      one.startedAt > since - 1_000 &&
       !journals.includes(one.upid) &&
       // A rehearsal deletes its own backups without journaling each task.
       !(one.type === 'imgdel' && isDrillVmid(Number.parseInt(one.id, 10))),

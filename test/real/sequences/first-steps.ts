@@ -1,6 +1,6 @@
 /** The README's first command, answered at a terminal. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import * as z from 'zod';
 import { Sequence } from '../sequence.ts';
 
@@ -39,5 +39,13 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
     ] as const;
     await proxwarden.run('uninstall --cluster', { answers });
     assert.ok(!(await cluster.column('/access/users', 'userid')).includes('proxwarden@pve'));
+  });
+
+  await t.step('a new installation is not blocked by the tasks of the previous token', async () => {
+    for (const path of [proxwarden.stateDirectory, proxwarden.inventoryDirectory, proxwarden.tokenFile])
+      rmSync(path, { recursive: true });
+    await t.sleep(2);
+    await proxwarden.init();
+    await proxwarden.run(['uninstall', '--cluster', '--yes', '--password-file', site.passwordFile]);
   });
 });
