@@ -19,8 +19,8 @@ containers:
 `;
 
 /** Plays the steps, checks the rule, and returns how many guests needed an advised command. */
-function recover(steps: readonly string[]): Promise<number> {
-  const stage = new Stage(WorldFile.parse(WORLD), { inventory: INVENTORY });
+function recover(steps: readonly string[], inventory = INVENTORY): Promise<number> {
+  const stage = new Stage(WorldFile.parse(WORLD), { inventory });
   return playOn(stage, async (step) => {
     for (const text of ['cron', ...steps]) await step(text);
     await step('expect nothing runs of web');
@@ -40,6 +40,12 @@ test(`${RULE}: a move that lost quorum and its target is rolled back automatical
 test(`${RULE}: after an operation that is too old to resume, the advised command works`, async () => {
   const faults = [`${RESTORE}: in 1s: runner dies`, `${RESTORE}: in 1s: kill pve2`];
   assert.equal(await recover([...faults, MOVE, 'wait 3h', 'revive pve2', 'wait 60s']), 1);
+});
+
+test(`${RULE}: a rollback that waits for an operator names its commands in the guest's alert`, async () => {
+  const sameVmid = `${INVENTORY.replace('auto: true', 'auto: true, identity: same-vmid')}shell: { ssh: { user: root } }\n`;
+  const faults = [`${RESTORE}: in 1s: kill pve2`, MOVE, 'revive pve2', 'wait 60s'];
+  assert.equal(await recover(faults, sameVmid), 1);
 });
 
 test(`${RULE}: the checker notices a guest that is down without an alert`, async () => {

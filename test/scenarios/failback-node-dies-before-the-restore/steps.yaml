@@ -3,8 +3,8 @@
 - cron
 - 'after /POST .nodes.pve2.vzdump/: kill pve1'
 - run failback web
+- expect running web on pve2
 - cron 2
-- expect nothing runs of web
 - revive pve1
 - wait 60s
 - cron
