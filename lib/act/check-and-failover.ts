@@ -21,7 +21,8 @@ import { goOnAlone, noteOtherNode } from './fence/alone-again.ts';
 import { noteHandOver } from './operation/hand-over.ts';
 import { noteDay } from './run/availability.ts';
 import { carryOut, takeOver } from './failover/operate.ts';
-import type { Outcome } from './operation/outcome.ts';
+import { NotYet, type Outcome } from './operation/outcome.ts';
+import { NoQuorum } from './operation/steps.ts';
 import { removeSpare } from './original/spare.ts';
 import { endCutRehearsals } from './rehearsal/put-back.ts';
 import { findings, reconcile } from './run/reconcile.ts';
@@ -60,7 +61,7 @@ export interface RunResult {
 /** Makes one run. Rejects only if the run can't say anything at all. */
 export async function runOnce(context: ActContext, options: RunOptions): Promise<RunResult> {
   const outcomes: RunResult['outcomes'][number][] = [];
-  const failures: string[] = [];
+  const failures: Problem[] = [];
   const carry: Carry = (op) => {
     if (options.handOver !== undefined && noteHandOver(context, op)) {
       options.handOver(op);
@@ -70,7 +71,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
       (outcome) => void outcomes.push({ operation: op.id, kind: op.kind, container: op.container, outcome }),
       (error: unknown) => {
         if (context.signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
-        failures.push(error.hint === undefined ? messageOf(error) : `${messageOf(error)} → ${error.hint}`);
+        failures.push(problemOf(op, error));
       },
     );
   };
@@ -120,8 +121,16 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   }
   const state = context.state.read();
   const known = { inventory: context.inventory, observation: last.observation, state };
-  const found = [...[...problems, ...failures].map(fault), ...sightProblems(known, last.decisions)];
+  const found = [...problems.map(fault), ...failures, ...sightProblems(known, last.decisions)];
   return { ...last, state, outcomes, problems: found };
+}
+
+function problemOf({ container }: Operation, error: ProxwardenError): Problem {
+  const { hint } = error;
+  // Lost quorum has one alert for the whole cluster.
+  if (error instanceof NotYet && !(error.cause instanceof NoQuorum) && hint !== undefined)
+    return { ...fault(messageOf(error)), container, next: hint };
+  return fault(hint === undefined ? messageOf(error) : `${messageOf(error)} → ${hint}`);
 }
 
 function waitsForTurn({ kind, gates }: Decision): boolean {

@@ -16,6 +16,8 @@ export interface Problem {
   readonly text: string;
   /** The cluster whose view is incomplete. */
   readonly cluster?: string;
+  /** The guest whose operation is waiting, so that the problem belongs in that guest's alert. */
+  readonly container?: string;
   /** The first step for a person. */
   readonly next?: string;
 }

@@ -63,6 +63,8 @@ function ofContainers(result: RunResult, inventory: Inventory, now: number): Nee
   for (const { container, outcome } of outcomes)
     if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
       addTo(whys, container, { text: outcome.text, next: outcome.next, patienceMs: PATIENCE_MS });
+  for (const { container, text, next } of result.problems)
+    if (container !== undefined) addTo(whys, container, { text, ...(next === undefined ? {} : { next }) });
   for (const { container, text, later } of findings) if (later !== true) addTo(whys, container, { text });
   const urgent = [...whys].map(([container, all]) => {
     const next = all.find((why) => why.next !== undefined)?.next;
@@ -163,7 +165,8 @@ function ofBootOrder({ state, observation }: RunResult): Need[] {
 /** A need for trouble with the view: a cluster that can't be seen, and a view that says nothing, count as one. */
 function ofSight({ state, problems: all, decisions, observation }: RunResult): Need[] {
   // If the last of two nodes lacks something, each container that waits for it has a need with the remedy.
-  const problems = all.filter(
+  const general = all.filter(({ container }) => container === undefined);
+  const problems = general.filter(
     ({ cluster }) =>
       cluster === undefined ||
       observation.clusters[cluster]?.leftAlone === undefined ||
