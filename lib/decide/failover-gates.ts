@@ -3,7 +3,14 @@ import { ctOrVm } from '../model/guest-kind.ts';
 import { knownMacs, NO_MACS } from './backups/identity.ts';
 import type { Container } from '../model/inventory.ts';
 import { formatDuration } from '../units.ts';
-import { ageText, chooseBackup, lossOf, type BackupChoice, type BackupRules } from './backups/choose.ts';
+import {
+  acceptance,
+  ageText,
+  chooseBackup,
+  lossOf,
+  type BackupChoice,
+  type BackupRules,
+} from './backups/choose.ts';
 import type { BackupView } from '../model/storage.ts';
 import type { Case } from './case.ts';
 import { fail, notYet, pass } from './gate.ts';
@@ -252,15 +259,4 @@ function noBackupGate(
 /** Whether two volids name the same archive, whatever their storages are called. */
 function isSame(one: string, other: string): boolean {
   return archiveOf(one) === archiveOf(other);
-}
-
-/** The command with which a person accepts this backup, whatever would be lost. */
-function acceptance(
-  { name }: Container,
-  backup: BackupView,
-  rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
-): string {
-  // Adds a minute, since `doctor` names the command before the node has died.
-  const hours = Math.ceil((lossOf(backup, rules) + 60_000) / 3_600_000);
-  return `\`proxwarden failover ${name} --backup ${backup.volid} --accept-data-loss ${hours}h\``;
 }

@@ -24,7 +24,7 @@ import { busyGate } from './backups/one-at-a-time.ts';
 import { standbyName, usableStandbys, type Standbys } from './standby/choose.ts';
 import { madeByOurs } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
-import { unreadableOn } from './backups/unreadable.ts';
+import { unreadableOn } from './target/unreadable.ts';
 import type { StandbySeen } from '../model/standby.ts';
 import {
   notLookedAt,

@@ -25,7 +25,7 @@ const LOG_MS = 1000;
  */
 const SILENCE_MS = 60_000;
 const SILENT_POLLS_MIN = 3;
-/** Lines kept for messages and reports. */
+/** Lines kept to explain a failure. */
 const LOG_TAIL = 100;
 
 export interface TaskWait {
@@ -46,8 +46,6 @@ export interface TaskWait {
 export interface TaskResult {
   /** `OK` or `WARNINGS: n`. */
   readonly exitstatus: string;
-  /** The last lines of its log. */
-  readonly log: readonly string[];
 }
 
 /**
@@ -139,7 +137,7 @@ function isTransient(error: unknown): error is PveError {
 }
 
 function ended(name: string, user: string, exitstatus: string, log: readonly string[]): TaskResult {
-  if (succeeded(exitstatus)) return { exitstatus, log };
+  if (succeeded(exitstatus)) return { exitstatus };
   const line = decisiveLine(log);
   if (exitstatus === 'unexpected status' || exitstatus === '')
     throw unknownEnd(

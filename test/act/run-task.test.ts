@@ -15,7 +15,7 @@ interface Staged {
   readonly record: StepRecord;
   readonly api: PveApi;
   /** Asks for a vzstop of CT 101 on pve1 in a step. */
-  readonly run: (issue: (api: PveApi) => Promise<string>) => Promise<readonly string[]>;
+  readonly run: (issue: (api: PveApi) => Promise<string>) => Promise<void>;
   /** How many vzstop tasks were carried out. */
   readonly asked: () => number;
 }

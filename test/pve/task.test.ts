@@ -47,7 +47,7 @@ test('the end is noticed late by little of its length, at most 5 s; log lines co
     limitMs: 3_600_000,
     onLog: (more) => lines.push(...more),
   });
-  assert.deepEqual(result, { exitstatus: 'OK', log: ['a', 'b', 'c', 'TASK OK'] });
+  assert.deepEqual(result, { exitstatus: 'OK' });
   assert.deepEqual(lines, ['a', 'b', 'c', 'TASK OK']);
   assert.equal(clock.slept[0], 100);
   assert.equal(clock.slept.at(-1), 5000);

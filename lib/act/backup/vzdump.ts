@@ -46,7 +46,7 @@ export async function makeBackup(
     purpose: what.purpose,
     operation: op.id,
   });
-  const dump = (prune: boolean): Promise<unknown> =>
+  const dump = (prune: boolean): Promise<void> =>
     runTask(context, record, {
       cluster,
       node,

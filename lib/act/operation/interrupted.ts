@@ -165,7 +165,8 @@ export async function finishCut(context: OperationContext): Promise<Outcome> {
   try {
     const task = await adoptTask(context, cut.record, { cluster, endsWithNode: true });
     if (task === null) return { status: 'cancelled', text: `no ${name} was begun; ${notRepeated}` };
-    const log = await awaitTask(context, cut.record, { cluster, endsWithNode: true });
+    await awaitTask(context, cut.record, { cluster, endsWithNode: true });
+    const log = await (await quorateApi(context, cluster)).taskLog(task.upid, { signal });
     cut.record.status = 'done';
     cut.record.note =
       createdArchive(log, containerIn(container, cluster).backup.storage) ?? `the ${name} has ended well`;

@@ -42,13 +42,13 @@ export interface TaskRequest {
 /**
  * Asks for a PVE task and waits for its end. If the journal already knows the task, it is adopted: with a UPID it is waited
  * for; without one it is looked up in the node's task list, and only a proven absence leads to another request. Throws PveError
- * with the task's decisive log line when it fails. Returns its log's tail.
+ * with the task's decisive log line when it fails.
  */
 export async function runTask(
   context: OperationContext,
   record: StepRecord,
   request: TaskRequest,
-): Promise<readonly string[]> {
+): Promise<void> {
   const { op, operations } = context;
   let askedAt: number | undefined;
   return onceUnlocked(context, async () => {
@@ -76,7 +76,7 @@ export async function adoptTask(
   return upid === null ? null : { ...task, upid };
 }
 
-/** Waits for the end of the task that the step's journal names, and notes it there. Returns the log's tail. */
+/** Waits for the end of the task that the step's journal names, and notes it there. */
 export async function awaitTask(
   context: OperationContext,
   record: StepRecord,
@@ -84,7 +84,7 @@ export async function awaitTask(
     /** When it was first asked for, if the first task was refused. */
     readonly askedAt?: number;
   },
-): Promise<readonly string[]> {
+): Promise<void> {
   const { op, operations } = context;
   const { task } = record;
   if (task?.upid == null) throw new Error(`bug: step ${record.name} of ${op.id} has no task to wait for`);
@@ -135,7 +135,6 @@ export async function awaitTask(
   if (request.work?.bytes != null) task.bytes = request.work.bytes;
   task.exitstatus = result.exitstatus;
   operations.save(op);
-  return result.log;
 }
 
 /** Whether a quorate view says that the node is offline. */

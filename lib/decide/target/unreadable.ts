@@ -3,9 +3,9 @@ import type { Incarnation } from '../../model/decision.ts';
 import type { BackupView } from '../../model/storage.ts';
 import { archiveOf } from '../../model/volid.ts';
 import type { Case } from '../case.ts';
-import type { Bar } from '../target/issue.ts';
-import { acceptance, chooseBackup } from './choose.ts';
-import { knownMacs } from './identity.ts';
+import type { Bar } from './issue.ts';
+import { acceptance, chooseBackup } from '../backups/choose.ts';
+import { knownMacs } from '../backups/identity.ts';
 
 /** By `cluster/node`. An operator who names the backup may try it anywhere. */
 export function unreadableOn(input: Case, current: Incarnation, backup: BackupView | null): Map<string, Bar> {
