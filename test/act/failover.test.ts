@@ -118,7 +118,7 @@ test('undone: the source is started again, with its onboot and without our words
   assert.equal(onboot, true);
   assert.deepEqual(tags, []);
   assert.doesNotMatch(description, /must not be started/);
-  assert.match(outcome.text, /no space left.*CT 101 runs on pve1 again/);
+  assert.match(outcome.text, /local had only 0 B free.*CT 101 runs on pve1 again/);
   const record = bench.context.state.read().containers['dns'];
   assert.equal(record?.error, null, 'nobody has to decide anything');
   assert.equal(record.undone?.times, 1);

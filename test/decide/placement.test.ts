@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { roomProblem } from '../../lib/decide/drill/test-copy.ts';
 import { promised } from '../../lib/decide/target/reservations.ts';
 import type { ArchivedConfig } from '../../lib/model/guest-config.ts';
-import { place, takesOf, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
+import { takesOf } from '../../lib/decide/target/takes.ts';
+import { place, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, incarnationOf } from './parts.ts';
 import { dueWorld, world, type World } from './world.ts';
 

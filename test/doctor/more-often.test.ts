@@ -138,14 +138,14 @@ test('one command makes a job run more often, with what that costs', async () =>
   );
   assert.equal(
     step.fix,
-    'back up every hour, and go on keeping all days that are kept now: 2 s of work each time, and up to 16.4 GiB more on nas, where 98.9 GiB are free. Standbys and test copies are left out',
+    'back up every hour, and go on keeping all days that are kept now: 4 s of work each time, and up to 16.4 GiB more on nas, where 98.9 GiB are free. Standbys and test copies are left out',
   );
 });
 
 test('a backup server keeps what differs, and its own prune jobs are asked for first', async () => {
   const [step] = await steps((p) => saved(p, { server: true }));
   const advice =
-    'back up every hour: a backup server stores only what has changed, so that costs little (at most 2 s of work each time). First look at the server’s own prune jobs, which can’t be seen from here: they, too, have to keep 24 by the hour (keep-hourly)';
+    'back up every hour: a backup server stores only what has changed, so that costs little (at most 4 s of work each time). First look at the server’s own prune jobs, which can’t be seen from here: they, too, have to keep 24 by the hour (keep-hourly)';
   assert.equal(step?.fix, `${advice}. Standbys and test copies are left out`);
   assert.deepEqual(step.commands, [
     `pvesh set /cluster/backup/nightly --schedule '*:00' --prune-backups keep-hourly=24,keep-daily=7 --pbs-change-detection-mode metadata ${EXCLUDE}`,

@@ -14,7 +14,8 @@ import { reserveOf, type Content } from '../target/disk-space.ts';
 import { hazardsOf } from '../target/hazards.ts';
 import type { RestoreIssue, RestoreRights } from '../target/issue.ts';
 import { storageFor } from '../target/mounts.ts';
-import { contentOf, takesOf, type PlacementInput } from '../target/placement.ts';
+import type { PlacementInput } from '../target/placement.ts';
+import { contentOf, takesOf } from '../target/takes.ts';
 import { diskKey } from '../target/reservations.ts';
 
 export interface TestCopy {

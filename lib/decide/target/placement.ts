@@ -6,18 +6,16 @@ import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { apartBar, type Taken } from './keep-apart.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { BackupView, StorageView } from '../../model/storage.ts';
-import type { Incarnation, Takes } from '../../model/decision.ts';
+import type { Incarnation } from '../../model/decision.ts';
 import { clustersOf, containerIn, samePlace } from '../copies/clusters-and-vmids.ts';
 import type { Reservations } from '../../model/under-way.ts';
 import { diskKey, memoryKey, needKey, usedKey } from './reservations.ts';
 import { containerIssues, restoreTarget, UNREAD } from './container-issues.ts';
 import type { Bar, RestoreIssue, RestoreRights } from './issue.ts';
-import { diskNeed, type Content } from './disk-space.ts';
 import { targetIssues } from './node-issues.ts';
-import { storageFor } from './mounts.ts';
+import { needOn, takesOf, usedMemory } from './takes.ts';
 import { withinCluster } from './vm-issues.ts';
 import type { WayHome } from './way-home.ts';
-import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/lookup.ts';
 import { archiveOf } from '../../model/volid.ts';
 
 export interface PlacementInput {
@@ -119,55 +117,6 @@ export function place(input: PlacementInput): Placement {
     losses: first?.issues.filter((issue) => issue.severity === 'loses') ?? [],
     unsure: first === undefined ? [] : unsureOf(first, input),
   };
-}
-
-/** The room that a copy will take on its target: memory up to its limit, and disks up to their size, not the archive's. */
-export function takesOf(input: PlacementInput, { cluster, node }: Target): Takes {
-  const { container, current, memory, config, observation, reserved } = input;
-  const { failover } = containerIn(container, cluster);
-  const disks: Record<string, number> = {};
-  for (const { kind, key, bytes } of config?.mounts ?? []) {
-    if (kind !== 'volume') continue;
-    const storage = storageFor(failover, key);
-    disks[storage] = (disks[storage] ?? 0) + (bytes ?? 0);
-  }
-  const needs: Takes['needs'] = {};
-  for (const storage of observation.clusters[cluster]?.storages ?? []) {
-    if (storage.node !== node || disks[storage.storage] === undefined) continue;
-    const usedBefore = (storage.used ?? 0) + (reserved.get(needKey(cluster, storage)) ?? 0);
-    needs[storage.storage] = { bytes: needOn(cluster, storage, input), node, usedBefore };
-  }
-  const memoryUsed = usedMemory(input);
-  return {
-    memory,
-    ...(memoryUsed === null ? {} : { memoryUsed }),
-    disks,
-    needs,
-    backups: containerIn(container, current.cluster).backup.storage,
-  };
-}
-
-function usedMemory({ current, observation, memoryUsed }: PlacementInput): number | null {
-  return memoryUsedBy(observation.clusters[current.cluster], current) ?? memoryUsed ?? null;
-}
-
-/** What is known about the data that the copy will get. */
-export function contentOf({ backup, current, observation, diskUsed }: PlacementInput): Content {
-  return { backup, rootUsed: diskUsedBy(observation.clusters[current.cluster], current) ?? diskUsed ?? null };
-}
-
-/** The space that the copy is known to need on a storage. An old copy that it replaces frees up to the size of its disks. */
-function needOn(cluster: string, storage: StorageView, input: PlacementInput): number {
-  const { container, config, observation, over = null } = input;
-  const need = diskNeed(storage, containerIn(container, cluster).failover, config, contentOf(input));
-  const old = over?.node === storage.node ? detailOfCopy(observation, over) : undefined;
-  // On LVM, a container's new disks are created before the old ones are deleted.
-  if (old === undefined || (storage.type === 'lvm' && old.type !== 'qemu')) return need;
-  const freed = old.config.mounts.filter(({ source }) => source.startsWith(`${storage.storage}:`));
-  return Math.max(
-    freed.reduce((rest, { bytes }) => rest - (bytes || Infinity), need),
-    0,
-  );
 }
 
 function isTight({ issues }: Candidate): boolean {
