@@ -231,7 +231,7 @@ function inItsPlace({ op }: OperationContext, { node, vmid, type }: Copy): NotYe
   return new NotYet(
     `${op.container}: ${op.id} can't be undone yet: ${ctOrVm({ vmid, type })} on ${node} is left over from its restore, which was cut short`,
     {
-      hint: `on ${node}, \`${pctOrQm({ vmid, type }, 'unlock')}\`, \`${pctOrQm({ vmid, type }, 'destroy')}\`: the next \`proxwarden check-and-failover\` then puts the original back`,
+      hint: `on ${node}, \`${pctOrQm({ vmid, type }, 'unlock')}\`, \`${pctOrQm({ vmid, type }, 'destroy')}\` (which also deletes the permissions and pool membership of that vmid): the next \`proxwarden check-and-failover\` then puts the original back`,
     },
   );
 }

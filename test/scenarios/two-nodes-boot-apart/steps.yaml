@@ -5,7 +5,7 @@
 - revive pve2
 - wait 30s
 - cron
-- 'expect said /pve2 refuses connections, as a node does that has booted without quorum: bring pve1 back/'
+- 'expect said /pve2 refuses connections, as a node does that has booted without quorum → power on the nodes that do not respond/'
 - link of pve1 cut
 - kill pve2
 - revive pve2
