@@ -2,6 +2,7 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
 import type { Container } from '../../model/inventory.ts';
+import { outdatedCopy } from '../../model/outdated.ts';
 import type { ContainerState } from '../../model/state.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
@@ -84,7 +85,9 @@ export function knownMacs(
   cached: ContainerState | undefined,
 ): string[] {
   if (container.macs.length > 0) return [...container.macs];
-  const detail = detailOfCopy(observation, current);
+  // An outdated view has an older config at that vmid, such as a standby's with other MACs.
+  const isOutdated = outdatedCopy(observation, current) !== undefined;
+  const detail = isOutdated ? undefined : detailOfCopy(observation, current);
   const identity = cached?.identity ?? null;
   const remembered = identity?.vmid === current.vmid ? identity.macs : undefined;
   const filed = observation.clusters[current.cluster]?.silentConfigs?.find(
