@@ -18,11 +18,11 @@ const rest = process.argv.includes('--rest');
 const fast = process.argv.includes('--fast');
 const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--rest' && a !== '--fast');
 /**
- * Files that test nothing without an extra program: sshd, curl, a browser, dpkg, network namespaces, or npm's cache. In the other
+ * Files that test nothing without an extra program: sshd, curl, ping, a browser, dpkg, network namespaces, or npm's cache. In the other
  * files, the few tests that need such a program skip where it is missing.
  */
 const REST =
-  /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|newcomer-installs)|tell\/report\/page)\./;
+  /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|tell\/report\/page)\./;
 /** Left out by `--fast`, which also plays only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
 const SLOW = [
   /^test\/(ci|contract|fuzz|random|real|waits)\//,

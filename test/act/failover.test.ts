@@ -293,8 +293,11 @@ test('from a copy: it keeps its lineage line when it is retired, so that it stil
 });
 
 /** `dns` was failed over to pve2. pve1 came back, its original was retired, and now pve1 is dead again, without any guard. */
-async function deadAgain(t: ConstructorParameters<typeof ActBench>[0]): Promise<ActBench> {
-  const bench = new ActBench(t, { failover: { ...P1.failover, cooldownMs: 0 } });
+async function deadAgain(
+  t: ConstructorParameters<typeof ActBench>[0],
+  failover: { proof?: 'stopped' } = {},
+): Promise<ActBench> {
+  const bench = new ActBench(t, { failover: { ...P1.failover, cooldownMs: 0, ...failover } });
   await bench.look();
   await bench.act(PLANNED);
   await bench.look();
@@ -318,21 +321,24 @@ test('a superseded original whose node is dead again is guarded before anything 
   ]);
 });
 
-test('a hanging copy is not stopped to be restarted while that start would be forbidden', async (t) => {
+test('a hanging copy is restarted after the autostart of its offline original is blocked', async (t) => {
   const bench = await deadAgain(t);
   bench.pve.breakService('dns');
   await bench.fail();
-  const { op, outcome } = await bench.act();
-  assert.equal(op.kind, 'restart');
-  assert.equal(outcome.status, 'cancelled');
-  assert.match(outcome.text, /is not stopped, because it could not be started again: the guard/);
-  assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
-  await bench.fail();
   bench.pve.onWrite = (call) => void (call.startsWith('vzstart') && bench.pve.mendService('dns'));
-  const next = await bench.act();
-  assert.equal(next.op.kind, 'failover');
-  assert.equal(next.outcome.status, 'done', next.outcome.text);
-  assert.deepEqual(bench.pve.violations, []);
+  const { op, outcome } = await bench.act();
+  assert.deepEqual([op.kind, outcome.status], ['restart', 'done'], outcome.text);
+  assert.deepEqual(bench.pve.writes.slice(0, 2), ['create group pw-guard-pve1', 'create ha ct:101']);
+  assert.deepEqual([bench.pve.copies(), bench.pve.violations], [['pve2/1000101'], []]);
+});
+
+test('a hanging copy is not stopped to be restarted while that start would be forbidden', async (t) => {
+  const bench = await deadAgain(t, { proof: 'stopped' });
+  bench.pve.breakService('dns');
+  await bench.fail();
+  const { op, outcome } = await bench.act();
+  assert.deepEqual([op.kind, outcome.status], ['restart', 'cancelled'], outcome.text);
+  assert.deepEqual([bench.pve.copies(), bench.pve.writes], [['pve2/1000101'], []]);
 });
 
 test('restarted in place: stopped, started, verified', async (t) => {

@@ -29,7 +29,12 @@ test('a dead, fenced node: the action says everything that will be done', () => 
     sourceAlive: false,
     fence: [],
     retire: 'ha-guard',
-    takes: { memory: GIB, disks: { local: 8 * GIB }, backups: 'nas' },
+    takes: {
+      memory: GIB,
+      disks: { local: 8 * GIB },
+      backups: 'nas',
+      needs: { local: { bytes: GIB, node: 'pve2', usedBefore: 0 } },
+    },
   });
 });
 

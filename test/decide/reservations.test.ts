@@ -182,7 +182,12 @@ test('operations that make no copy, or have ended, are not under way', () => {
     restoring: true,
     turn: true,
     backups: 'home/nas',
-    takes: { memory: GIB, disks: { local: 8 * GIB }, backups: 'nas' },
+    takes: {
+      memory: GIB,
+      disks: { local: 8 * GIB },
+      backups: 'nas',
+      needs: { local: { bytes: GIB, node: 'pve2', usedBefore: 0 } },
+    },
   });
   assert.equal(read({ status: 'done' }), null);
   assert.equal(read({ kind: 'restart', action: null }), null);

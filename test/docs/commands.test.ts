@@ -30,6 +30,7 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   'forget db': /is in the inventory/,
   'failover db --resume OP': /has ended: done/,
   'fence off pve1 --yes pve1': /names nothing that could switch pve1/,
+  'fence on pve1 --yes pve1': /names nothing that could switch pve1/,
   'notify test': /names nobody to be told/,
   'rehearse pve1': /only while a person sits at the terminal/,
   'rehearse pve1 --dry-run': /pve1 has no fence that cuts its power/,

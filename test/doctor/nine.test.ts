@@ -3,12 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { healthyInventory, healthyWorld, visit } from './clinic.ts';
 
-test('three nodes with plugs on Proxmox VE 9.1: nothing is found, and the death of each is handled by itself', async () => {
+test('three nodes with plugs on Proxmox VE 9.1: only the boot hold is not verified, and the failure of each node is handled automatically', async () => {
   const { diagnosis } = await visit((patient) => {
     patient.world = { ...healthyWorld([1, 2, 3]), version: '9.1.10' };
     patient.files['home.yaml'] = healthyInventory([1, 2, 3]);
   });
-  assert.deepEqual(diagnosis.findings, []);
+  assert.deepEqual(
+    diagnosis.findings.map(({ level, id }) => `${level} ${id}`),
+    ['note boot-hold-unverified'],
+  );
   const deaths = diagnosis.consequences.filter(({ event }) => event === 'node-dies');
   assert.deepEqual(
     deaths.map(({ node, outcome }) => `${node} ${outcome}`),

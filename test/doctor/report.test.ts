@@ -61,7 +61,7 @@ is cut off                     cluster home
 
 How long a restore takes here is not known: \`proxwarden drill NAME\` measures it.
 
-2 failures, 0 warnings, 2 notes.`,
+2 failures, 0 warnings, 3 notes.`,
   );
 });
 
@@ -88,6 +88,12 @@ test('for programs: findings with ids and commands, and what would happen', asyn
   assert.ok(typeof json === 'object' && json !== null && 'findings' in json && 'consequences' in json);
   assert.deepEqual(
     diagnosis.findings.map((f) => `${f.level} ${f.id} ${f.name}`),
-    ['fail fence-missing pve2', 'fail backup-old ct3', 'note fence-manual pve1', 'note auto-off ct3'],
+    [
+      'fail fence-missing pve2',
+      'fail backup-old ct3',
+      'note fence-manual pve1',
+      'note boot-hold-unverified home',
+      'note auto-off ct3',
+    ],
   );
 });

@@ -151,7 +151,7 @@ test('flags that make no sense', async (t) => {
       /there is no operation op-20261122T231930-0519e2 in /,
     ],
     ['failover dns --plan abcdef123456 --to pve2', /--plan and --to don't go together/],
-    ['failover dns --plan abcdef123456 --planned', /--plan and --planned don't go together/],
+    ['failover dns --plan abcdef123456 --backup x', /--plan and --backup don't go together/],
     ['failover dns --to', /--to needs a value \(see `proxwarden failover --help`\)/],
     ['failover', /something is missing: proxwarden failover NAME/],
     ['restore dns --vmid some', /--vmid needs a whole number from 100 to 999999999/],

@@ -13,8 +13,8 @@ const cases: readonly (readonly [string, (bench: ActBench) => unknown, boolean |
     ({ pve }) => pve.admin('POST', '/nodes/pve1/vzdump', { vmid: '102', storage: 'nas' }),
     false,
   ],
-  ['the backup has ended meanwhile', ({ pve }) => pve.edit(101, { lock: null }), null],
-  ['something else has locked it since', ({ pve }) => pve.edit(101, { lock: 'snapshot' }), null],
+  ['the backup has ended meanwhile', ({ pve }) => pve.edit(101, { lock: null }), false],
+  ['something else has locked it since', ({ pve }) => pve.edit(101, { lock: 'snapshot' }), false],
   ['its node does not answer any more', ({ pve }) => pve.cut('pve1'), null],
 ];
 for (const [what, change, cut] of cases)

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { NotYet } from '../../lib/act/operation/outcome.ts';
 import { foldObservation } from '../../lib/act/run/update-state.ts';
 import * as operate from '../../lib/act/failover/operate.ts';
 import { StateError } from '../../lib/errors.ts';
@@ -113,7 +114,7 @@ test('rule 4, no quorum, no act: quorum lost in the middle stops the next write'
   bench.pve.onWrite = (call) => {
     if (call.startsWith('vzshutdown')) for (const node of ['pve2', 'pve3']) bench.pve.link(node, false);
   };
-  await bench.act(PLANNED);
+  await assert.rejects(bench.act(PLANNED), NotYet);
   assert.deepEqual([bench.pve.writes, bench.pve.astray], [['vzshutdown pve1/101'], []]);
 });
 

@@ -35,6 +35,7 @@ function kindOf(text: string): string {
   return text
     .replaceAll(/backup-of-\d+\([^)]*\)|vzdump-lxc-\S+?\.tar\.zst/g, 'BACKUP')
     .replaceAll(/op#\d+|op-\d{8}T\d{6}-[0-9a-f]{6}/g, 'OP')
+    .replaceAll(/< '[^']+'/g, '< FILE')
     .replaceAll(/plan#\d+|\b[0-9a-f]{12}\b/g, 'PLAN')
     .replaceAll(
       /`proxwarden (maintenance end|backup (?:list|prune)|[a-z-]+) [a-z][\w-]*/g,
@@ -43,9 +44,9 @@ function kindOf(text: string): string {
     .replaceAll(/\d+/g, '0');
 }
 
-/** The commands to type, without those in which a person has to fill in something. */
+/** The commands to run, without those that have placeholders, or that the advice itself calls blocked. */
 function commandsIn(text: string): string[] {
-  return [...text.matchAll(/`(proxwarden [^`]+)`/g)].flatMap(([, command = '']) =>
+  return [...text.matchAll(/`(proxwarden [^`]+)`(?!, which is blocked)/g)].flatMap(([, command = '']) =>
     /\b[A-Z]{2,}\b/.test(command) ? [] : [command],
   );
 }
@@ -124,9 +125,13 @@ async function typed({ scenario, text }: Advice): Promise<string> {
     stage.program = here;
     if (real.includes('`- manual`')) takeWords(stage, real);
     for (const line of commandsIn(real)) {
+      // `failover` asks whether a node is powered off where that proof is missing.
+      if (line.startsWith('proxwarden failover ')) stage.answers.push('yes', 'yes');
       await stage.command(line.split(' ').slice(1));
+      stage.answers.length = 0;
       const isRefused = stage.exit === null || REFUSED.includes(stage.exit);
       if (isRefused && !LOOKS.test(line) && !NEEDLESS.test(stage.log.recent())) return stage.log.recent();
+      if (line.startsWith('proxwarden fence on ')) await carryOut(stage, 'wait 60s');
     }
     return '';
   } finally {

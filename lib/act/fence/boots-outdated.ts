@@ -31,7 +31,7 @@ export async function refuseOutdatedBoot(context: ActContext, { cluster, node }:
   throw new BlockedError(
     `${node} stays off: it missed the failover of ${listed(names)}, and would get quorum alone with its outdated configs and start guests with old data`,
     {
-      hint: `start ${first} first, and wait for it to be online; if it can't boot, run \`proxwarden fence on ${node} --yes ${node} --force\`, then \`proxwarden failover ${names.join(' ')}\``,
+      hint: `start ${first} first, and wait for it to be online; if it can't boot, run \`proxwarden fence on ${node} --yes ${node} --force\`, wait until ${node} is online, then run \`proxwarden failover ${names.join(' ')}\``,
     },
   );
 }
