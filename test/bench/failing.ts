@@ -72,7 +72,7 @@ function worldOf(restoreMs: number, service: number): WorldSpec {
         onboot: true,
         running: true,
         memoryMiB: 512,
-        diskMiB: ((restoreMs - RESTORE_BASE_MS) / 1000) * THROUGHPUT_MIB,
+        diskMiB: Math.round(((restoreMs - RESTORE_BASE_MS) / 1000) * THROUGHPUT_MIB),
         storage: 'local',
         mac: 'BC:24:11:00:00:01',
         ip: '192.0.2.101/24',
