@@ -57,6 +57,12 @@ export class BlockedError extends ProxwardenError {
   }
 }
 
+/**
+ * Thrown when an operation can neither go on nor be undone now. It stays open, and each of the next runs tries again until the
+ * operation is too old to be resumed.
+ */
+export class NotYet extends BlockedError {}
+
 /** ProxWarden could not see enough of the clusters to say anything. Exit 5. */
 export class InconclusiveError extends ProxwardenError {
   constructor(message: string, extra: Extra = {}) {
@@ -105,4 +111,62 @@ export class PveError extends ProxwardenError {
 /** The message of any thrown value; never a stack. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * Whether an error only ends this process's part of an operation and says nothing about the world: the process was interrupted,
+ * another one has the lease or the lock, the journal can't be written, or the operation can't be undone yet. Then the operation
+ * is neither failed nor undone: it stays in the journal as it is, and the next run goes on.
+ */
+export function staysInHand(
+  error: unknown,
+  { signal }: { readonly signal: AbortSignal | undefined },
+): boolean {
+  return (
+    signal?.aborted === true ||
+    error instanceof LockedError ||
+    error instanceof StateError ||
+    error instanceof NotYet
+  );
+}
+
+/*
+ * Error policies. A catch clause that continues after a failure begins with one of these calls, unless it tests for one specific
+ * condition (ENOENT, a 403, a held lock). `signal` is the one that the failed work listened to. The signal decides what is an
+ * interruption, not the error's class: an aborted request throws PveError too.
+ */
+
+/**
+ * "A read may fail": returns only for a failed request to Proxmox VE, so that the caller can treat the answer as unknown. It also
+ * suits a single write whose failure the caller handles. Rethrows everything else.
+ */
+export function rethrowUnlessRequestFailed(
+  error: unknown,
+  signal: AbortSignal | undefined,
+): asserts error is PveError {
+  rethrowUnlessExpected(error, signal);
+  if (!(error instanceof PveError)) throw error;
+}
+
+/**
+ * "A step may fail": returns for an expected failure inside an operation, so that the caller can record it and continue. Rethrows
+ * what must stop this process's work on the operation: a lost lock or lease, an unwritable journal, a postponement.
+ */
+export function rethrowUnlessStepFailed(
+  error: unknown,
+  signal: AbortSignal | undefined,
+): asserts error is ProxwardenError {
+  rethrowUnlessExpected(error, signal);
+  if (staysInHand(error, { signal })) throw error;
+}
+
+/**
+ * What both policies share: bugs and interruptions are rethrown. Call it directly only around a whole job (one guest of several,
+ * one run of a loop), where even a lost lock ends that job alone.
+ */
+export function rethrowUnlessExpected(
+  error: unknown,
+  signal: AbortSignal | undefined,
+): asserts error is ProxwardenError {
+  if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
 }

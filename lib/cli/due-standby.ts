@@ -4,7 +4,7 @@ import { allRunning } from '../act/operation/journals.ts';
 import { isWell, whyNotNow, whyNotThere } from '../decide/calm.ts';
 import { containerIn } from '../decide/copies/clusters-and-vmids.ts';
 import { dueForRefresh, needsClearing, withoutTouched } from '../decide/standby/due.ts';
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Container } from '../model/inventory.ts';
 import type { BackupView } from '../model/storage.ts';
 import { roleIn } from '../model/role.ts';
@@ -84,7 +84,7 @@ async function newestBackups(
         ({ listed }) => listed,
         (error: unknown) => {
           // `doctor` and the next failover report a storage that can't be read.
-          if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           return [];
         },
       );
@@ -104,7 +104,7 @@ async function isBackingUp({ apis, signal }: Session, { observation }: RunResult
         try {
           return (await apis.get(cluster)?.runningTasks(name, 'vzdump', { signal })) ?? [];
         } catch (error) {
-          if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           return [];
         }
       }),

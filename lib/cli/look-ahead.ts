@@ -4,7 +4,7 @@ import { releaseBackups } from '../act/backup/release.ts';
 import { aheadOf } from '../decide/doctor/ahead.ts';
 import { withoutBrakes } from '../decide/doctor/consequences.ts';
 import { lookAt } from '../decide/doctor/look.ts';
-import { messageOf, ProxwardenError } from '../errors.ts';
+import { messageOf, rethrowUnlessExpected } from '../errors.ts';
 import { lookClosely } from './examine.ts';
 import type { Session } from './session.ts';
 import { tellTrial } from './trial.ts';
@@ -57,7 +57,7 @@ export async function lookAhead(session: Session, result: RunResult): Promise<Ru
     );
     return await tellTrial(session, after);
   } catch (error) {
-    if (!(error instanceof ProxwardenError) || invocation.signal.aborted) throw error;
+    rethrowUnlessExpected(error, invocation.signal);
     teller.tell({
       kind: 'note',
       level: 'warn',

@@ -3,7 +3,14 @@ import { actOn } from '../act/run/batch.ts';
 import { checkCoverage } from '../act/backup/jobs.ts';
 import { carryOut } from '../act/failover/operate.ts';
 import type { Outcome } from '../act/operation/outcome.ts';
-import { BlockedError, EXIT, FailedError, messageOf, ProxwardenError, type ExitCode } from '../errors.ts';
+import {
+  BlockedError,
+  EXIT,
+  FailedError,
+  messageOf,
+  rethrowUnlessExpected,
+  type ExitCode,
+} from '../errors.ts';
 import type { Decision, Plan } from '../model/decision.ts';
 import type { Operation } from '../model/operation.ts';
 import { decisionLine } from '../tell/format.ts';
@@ -79,7 +86,7 @@ async function endOf(session: Session, op: Operation): Promise<Ended> {
     const { status, text } = await carryOut(session, op);
     return { ...about, status, text };
   } catch (error) {
-    if (session.signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessExpected(error, session.signal);
     return { ...about, status: 'running', text: messageOf(error) };
   }
 }

@@ -3,7 +3,7 @@ import { kindOnly } from '../model/guest-kind.ts';
 import { apiAnswers } from '../model/alive.ts';
 import pLimit from 'p-limit';
 import { flagsOf, machineOf } from '../decide/target/hardware.ts';
-import { PveError, messageOf } from '../errors.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../errors.ts';
 import { detailOf, lineagesAt } from '../model/lookup.ts';
 import { parseLineage } from '../model/lineage.ts';
 import type { ArchivedConfig } from '../model/guest-config.ts';
@@ -70,7 +70,7 @@ export async function addPowerTasks(
         return await read;
       } catch (error) {
         // Without the right to see others' tasks, or without an answer, they stay unknown.
-        if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+        rethrowUnlessRequestFailed(error, signal);
         return [];
       }
     }),

@@ -10,7 +10,7 @@ import type { BackupView, StorageDefinition } from '../model/storage.ts';
 import type { State } from '../model/state.ts';
 import { archiveOf, isSnapshot } from '../model/volid.ts';
 import { otherMacs } from '../decide/backups/identity.ts';
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../errors.ts';
 import { isSilence } from '../pve/failure.ts';
 import type { PveReads, TaskListEntry } from '../pve/api.ts';
 import { groupBy } from '../lists.ts';
@@ -93,7 +93,7 @@ async function clocksOf({ api, view, signal }: StoreInput): Promise<number[]> {
       try {
         return [(await api.inspect.nodeTime(name, { signal })) - view.at];
       } catch (error) {
-        if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+        rethrowUnlessRequestFailed(error, signal);
         return [];
       }
     }),
@@ -114,7 +114,7 @@ async function addLeftOut({ api, view, storage, wanted, signal }: StoreInput): P
         try {
           node.leftOut = await api.inspect.leftOut(node.name, storage, { signal });
         } catch (error) {
-          if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+          rethrowUnlessRequestFailed(error, signal);
         }
       }),
   );
@@ -138,7 +138,7 @@ export async function listThrough(
     try {
       return { node, listed: await api.backups(node, storage, { signal, ...limits }) };
     } catch (error) {
-      if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       failures.set(node, error);
       return null;
     }

@@ -9,7 +9,7 @@ import type { Observation } from '../model/observation.ts';
 import type { Volume } from '../model/storage.ts';
 import { heldAt, type Privileges } from '../decide/doctor/rights.ts';
 import { oldDisks, type OldDisk } from '../decide/leftovers/old-disks.ts';
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Container, Inventory } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { State } from '../model/state.ts';
@@ -87,7 +87,7 @@ export async function readOldDisks(
               try {
                 return await api.volumes(node, storage, vmid, { signal });
               } catch (error) {
-                if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+                rethrowUnlessRequestFailed(error, signal);
                 problems.push(messageOf(error));
                 return [];
               }
@@ -125,7 +125,7 @@ async function privilegesOf(
   try {
     return await api.inspect.privileges({ signal });
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     problems.push(messageOf(error));
     return {};
   }

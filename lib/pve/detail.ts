@@ -1,7 +1,7 @@
 /** Reads one guest from its own node: its config, whether it runs, and who has started or stopped it. */
 import type * as z from 'zod';
 import type { Clock } from '../clock.ts';
-import { PveError } from '../errors.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../errors.ts';
 import { ctOrVm, type Guest } from '../model/guest-kind.ts';
 import type { GuestDetail } from '../model/observation.ts';
 import type { PveApi, TaskListEntry } from './api.ts';
@@ -59,8 +59,8 @@ export function detailMethods(
       const lastTask = last === null || !forBackup ? last : { ...last, forBackup };
       return { lastTask, starting: startUnderWay(newest), tasks: newest };
     } catch (error) {
-      if (error instanceof PveError && options?.signal?.aborted !== true) return NO_TASKS;
-      throw error;
+      rethrowUnlessRequestFailed(error, options?.signal);
+      return NO_TASKS;
     }
   }
 

@@ -3,7 +3,7 @@
  * (PROXMOX.md, “Virtual machines”).
  */
 import type * as z from 'zod';
-import { PveError } from '../errors.ts';
+import { rethrowUnlessRequestFailed } from '../errors.ts';
 import { SKEW_MS } from '../model/clock-skew.ts';
 import { isTask } from '../model/guest-kind.ts';
 import type { GuestDetail } from '../model/observation.ts';
@@ -77,8 +77,8 @@ export async function isWithoutGuest(
     }
     return await isEmpty();
   } catch (error) {
-    if (error instanceof PveError && callOptions?.signal?.aborted !== true) return false;
-    throw error;
+    rethrowUnlessRequestFailed(error, callOptions?.signal);
+    return false;
   }
 }
 
@@ -113,8 +113,8 @@ export async function isStoppedForBackup(
     }
     return false;
   } catch (error) {
-    if (error instanceof PveError && callOptions?.signal?.aborted !== true) return false;
-    throw error;
+    rethrowUnlessRequestFailed(error, callOptions?.signal);
+    return false;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Waits for a task, and reads its log. */
 import { ctOrVm } from '../model/guest-kind.ts';
 import { abortReason, type Clock } from '../clock.ts';
-import { PveError } from '../errors.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { PveApi, TaskStatus } from './api.ts';
 import { succeeded } from './guest.ts';
 import { lackedRight } from './messages.ts';
@@ -97,7 +97,7 @@ async function followTask(
         logAt = clock.now();
         mute = null;
         await fetchLog().catch((error: unknown) => {
-          if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           mute = error.message;
         });
       }

@@ -1,7 +1,7 @@
 /** Judges a restore that has broken off inside its archive: is it the archive that is damaged, or does the node read it wrongly? */
 import { isTask } from '../../model/guest-kind.ts';
 import { readErrorIn } from '../../decide/backups/damaged.ts';
-import { PveError } from '../../errors.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { parseUpid } from '../../pve/upid.ts';
@@ -72,7 +72,7 @@ async function isListedWhole(
     await api.archivedConfig(node, volid, { signal: context.signal });
     return true;
   } catch (error) {
-    if (!(error instanceof PveError) || context.signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     return false;
   }
 }

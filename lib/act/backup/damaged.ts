@@ -6,7 +6,7 @@
 import { acceptance, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
 import { withDamage } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { BackupView } from '../../model/storage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -110,7 +110,7 @@ export async function markDamaged(context: OperationContext, volid: string, why:
     const marked = withDamage(notes, why);
     if (marked !== notes) await api.noteBackup(target.node, volid, marked, { signal });
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     teller.tell({
       kind: 'note',
       level: 'warn',
@@ -160,7 +160,7 @@ async function replace(
   try {
     await liftProtection(context);
   } catch (error) {
-    if (!(error instanceof PveError) || context.signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     say(`${broken} stays protected: ${messageOf(error)}`);
     op.data.weProtected = false;
   }

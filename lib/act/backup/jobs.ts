@@ -1,7 +1,7 @@
 /** Checks, in the runs that need it, whether a backup job covers containers that were moved to another vmid. Reads only. */
 import { uncovered } from '../../decide/backups/jobs.ts';
 import type { Incarnation } from '../../model/decision.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { ContainerState } from '../../model/state.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -67,7 +67,7 @@ async function checkCluster(
       });
     }
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     teller.tell({
       kind: 'note',
       level: 'debug',

@@ -6,7 +6,7 @@ import { assess } from '../../decide/decide.ts';
 import { lastBefore } from '../../decide/backups/keep.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Verdict } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
@@ -149,7 +149,7 @@ async function isPruned(
     );
     return all !== 1 && limit > 0 && there.length >= limit;
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return true;
   }
 }

@@ -3,7 +3,7 @@ import { ctOrVm } from '../../model/guest-kind.ts';
 import { waitingFor } from '../../waits.ts';
 import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { dumpText } from '../../decide/backups/one-at-a-time.ts';
-import { BlockedError, messageOf, PveError } from '../../errors.ts';
+import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { formatDuration } from '../../units.ts';
 import { Cancelled } from '../operation/outcome.ts';
@@ -55,7 +55,7 @@ async function wait(
   let lookedAt = begun;
   for (;;) {
     const why = await whatIsBefore(context, from).catch(async (error: unknown) => {
-      if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       await look();
       return messageOf(error);
     });

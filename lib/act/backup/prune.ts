@@ -2,7 +2,7 @@
 import { prunePlan, type PruneEntry } from '../../decide/backups/prune.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf, isSnapshot } from '../../model/volid.ts';
-import { BlockedError, FailedError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Container, KeepPolicy } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { waitForTask } from '../../pve/task.ts';
@@ -96,7 +96,7 @@ async function removeOne(
       await waitForTask(api, record.task.upid, { clock: runtime.clock, signal, limitMs: REMOVAL_LIMIT_MS });
     record.task.exitstatus = 'OK';
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     // Whatever became of the request, it counts only whether the backup is still there.
     if ((await entryOf(context, api, node, volid)) !== undefined) throw error;
   }

@@ -5,13 +5,12 @@
 import { isMended } from '../../decide/backups/keep.ts';
 import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import type { ContainerLook } from '../../decide/doctor/look.ts';
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { BackupView } from '../../model/storage.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { leftProtected, liftProtection } from './protect.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginByHand, endByHand } from '../operation/interrupted.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 
 /**
@@ -45,7 +44,7 @@ export async function releaseBackups(
         await runStep(own, { name: 'lift protection', run: lift });
         endByHand(own, 'done', own.op.steps.at(-1)?.note ?? '');
       } catch (error) {
-        if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+        rethrowUnlessStepFailed(error, context.signal);
         endByHand(own, 'failed', `${messageOf(error)}; tried again tomorrow`);
       }
     }

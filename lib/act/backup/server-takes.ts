@@ -5,7 +5,7 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Incarnation } from '../../model/decision.ts';
-import { BlockedError, messageOf, PveError } from '../../errors.ts';
+import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /**
@@ -30,7 +30,7 @@ export async function serverTakes(
     await api.noteBackup(node, newest.volid, notes, { signal });
     return true;
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(
       `${ctOrVm({ vmid, type })} on ${node} is not stopped, because ${storage} would not take its backup: ${messageOf(error)}`,
       { hint: error.hint, cause: error },
@@ -43,7 +43,7 @@ async function isServer({ apis, signal }: OperationContext, cluster: string, id:
     const all = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
     return all.some(({ storage, type }) => storage === id && type === 'pbs');
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return false;
   }
 }

@@ -9,7 +9,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { BlockedError, FailedError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { isUnknownNode } from '../../pve/failure.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -102,7 +102,7 @@ async function noteWhole(
     if (leftOut !== undefined && notInBackup(config, leftOut).length === 0) op.data.whole = volid;
   } catch (error) {
     // If this is not known, only a person may remove the source.
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Cleans up after operations beside the running originals (tests, standbys) that were cut off. */
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessExpected } from '../../errors.ts';
 import type { Target } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -52,7 +52,7 @@ async function clearOne(
     const left = await clear({ ...context, op, container: entryOf(op) });
     if (left !== null) teller.tell({ kind: 'note', level: 'debug', container, text: left });
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessExpected(error, signal);
     teller.tell({ kind: 'note', level: 'warn', container, text: messageOf(error) });
   }
 }

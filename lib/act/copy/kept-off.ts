@@ -9,7 +9,13 @@ import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
 import { apiAnswers } from '../../model/alive.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { retirement } from '../../decide/proof/return.ts';
-import { FailedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import {
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessExpected,
+  rethrowUnlessStepFailed,
+} from '../../errors.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import { fencesOf } from '../../model/node.ts';
@@ -19,7 +25,6 @@ import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText } from '../../pve/parse.ts';
 import type { ActContext } from '../operation/context.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { orderShell, shellNodes, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
@@ -73,7 +78,7 @@ export async function keepOff(
       ? `${ctOrVm(original)} has onboot=0 in its config: it will not start when ${node} returns`
       : null;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     // It may have been written all the same, and then an undo has to revert it.
     if (!(error instanceof PveError) || error.outcome !== 'unknown') op.data.guard = guard;
     const text = `${ctOrVm(original)} gets an HA guard, since its onboot could not be turned off: ${messageOf(error)}`;
@@ -143,7 +148,7 @@ export async function addOnbootOff(
       if (onboot) continue;
       view.onbootOff = [...(view.onbootOff ?? []), { node, vmid }];
     } catch (error) {
-      if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+      rethrowUnlessExpected(error, signal);
     }
   }
 }

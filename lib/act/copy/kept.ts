@@ -9,10 +9,9 @@ import type { StepRecord } from '../../model/operation.ts';
 import { attemptsOf } from '../../model/attempt.ts';
 import { isAttempt } from '../../decide/copies/incarnations.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { ProxwardenError } from '../../errors.ts';
+import { rethrowUnlessStepFailed } from '../../errors.ts';
 import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { wasToStart } from './take-standby.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
@@ -50,7 +49,7 @@ export async function keepCopy(
     await setConfig(context, api, copy, { description });
     return `${ctOrVm(copy)} stays on ${copy.node}, stopped, until ${op.container} answers: another failover need not restore it`;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     await forgetAttemptAt(context, copy);
     return null;
   }

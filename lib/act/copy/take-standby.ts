@@ -7,7 +7,13 @@ import { knownMacs } from '../../decide/backups/identity.ts';
 import { volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { connected } from '../../model/nets.ts';
 import { foreignNets, standbyName, unready } from '../../decide/standby/choose.ts';
-import { FailedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import {
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../errors.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { parseLineage } from '../../model/lineage.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -16,7 +22,7 @@ import type { PveApi } from '../../pve/api.ts';
 import { protectBackup } from '../backup/protect.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
 import { notesOf, tagsOf } from './notes.ts';
-import { Cancelled, staysInHand } from '../operation/outcome.ts';
+import { Cancelled } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
@@ -73,7 +79,7 @@ export async function protectSource(context: OperationContext, action: FailoverA
   try {
     return await protectBackup(context, action);
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     Object.assign(op.data, { volid: action.volid, backupAt: action.backupAt });
     return `not needed: the standby holds it (${messageOf(error)})`;
   }
@@ -136,7 +142,7 @@ export async function wasToStart(
   try {
     return (await api.archivedConfig(node, volidIn(container, cluster, op.data.volid), { signal })).onboot;
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return true;
   }
 }

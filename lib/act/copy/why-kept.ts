@@ -2,7 +2,7 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { whyNotSpare } from '../../decide/leftovers/spare.ts';
 import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { detailOf } from '../../model/lookup.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -25,7 +25,7 @@ export async function whyCopyStays(
     const about = { container: container.name, old, incarnations, observation, detail };
     return whyNotSpare({ ...about, tasks, snapshots: snapshots.map(({ name }) => name) });
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return messageOf(error);
   }
 }

@@ -1,7 +1,7 @@
 /** Asks a check of a virtual machine's test copy through its guest agent, with programs that run in the copy itself. */
 import type { Clock } from '../../clock.ts';
 import { lacksOption, programsFor, type Asked, type Program } from '../../decide/drill/programs.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
 import { isAgentSilent, type Ended, type GuestAgent } from '../../pve/agent.ts';
 import type { Copy } from '../copy/copy.ts';
@@ -35,7 +35,7 @@ export async function askByAgent(way: Way, spec: ProbeSpec): Promise<Asked> {
     }
     return { flaw };
   } catch (error) {
-    if (!(error instanceof PveError) || way.signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, way.signal);
     if (isAgentSilent(error)) return { flaw: SILENT };
     return error.outcome === 'refused' ? { unable: messageOf(error) } : { flaw: messageOf(error) };
   }

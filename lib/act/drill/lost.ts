@@ -1,7 +1,7 @@
 /** Finds test copies whose journal is gone together with its state folder. */
 import { kindOnly, taskType } from '../../model/guest-kind.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessExpected } from '../../errors.ts';
 import { readDrillNotes } from '../../model/drill.ts';
 import { connected } from '../../model/nets.ts';
 import type { GuestView, Observation } from '../../model/observation.ts';
@@ -34,7 +34,7 @@ export async function adoptLostDrills(context: ActContext, { clusters }: Observa
     try {
       await adopt(context, cluster, guest, known);
     } catch (error) {
-      if (context.signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+      rethrowUnlessExpected(error, context.signal);
       const text = `the test copy ${ctOrVm(guest)} on ${guest.node}: ${messageOf(error)}`;
       context.teller.tell({ kind: 'note', level: 'debug', container: null, text });
     }

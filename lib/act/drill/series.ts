@@ -1,5 +1,5 @@
 /** Runs several tests, one after the other, so that there is room for the restores that people need. */
-import { BlockedError, FailedError, ProxwardenError } from '../../errors.ts';
+import { BlockedError, FailedError, ProxwardenError, rethrowUnlessExpected } from '../../errors.ts';
 import type { DrillResult } from '../../model/drill.ts';
 import type { Container } from '../../model/inventory.ts';
 import { archiveOf } from '../../model/volid.ts';
@@ -48,7 +48,7 @@ export async function drillSeries(
       const plan = await planned(context, one, wish);
       tested.push({ container, result: await tryOnTwoNodes(context, one, plan, wish) });
     } catch (error) {
-      if (!(error instanceof ProxwardenError) || signal?.aborted === true) throw error;
+      rethrowUnlessExpected(error, signal);
       problems.push({ container, error });
     }
   }
@@ -77,7 +77,7 @@ async function tryOnTwoNodes(
     if (wish.on === undefined)
       again = await planDrill(context, container, { ...wish, backup: plan.backup.volid, not: plan.copy });
   } catch (error) {
-    if (!(error instanceof ProxwardenError) || context.signal?.aborted === true) throw error;
+    rethrowUnlessExpected(error, context.signal);
   }
   const text = `${again.copy.node} tries the same backup ${again === plan ? 'once more' : `now: ${plan.copy.node} may have read it wrongly`}`;
   context.teller.tell({ kind: 'note', level: 'warn', container: container.name, text });

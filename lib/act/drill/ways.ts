@@ -6,7 +6,7 @@
 import { isIP } from 'node:net';
 import { flawIn, type Question } from '../../decide/drill/questions.ts';
 import { programsFor, type Asked } from '../../decide/drill/programs.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ShellOrder } from '../../model/runtime.ts';
 import { plainText } from '../../text.ts';
 import type { Copy } from '../copy/copy.ts';
@@ -101,7 +101,7 @@ export async function answersAtHome({ apis, op, state, signal }: OperationContex
     await api.agent.ping(current.node, current.vmid, { signal });
     return true;
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return false;
   }
 }

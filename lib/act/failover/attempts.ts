@@ -3,7 +3,7 @@ import { ctOrVm, isTask, kindOnly } from '../../model/guest-kind.ts';
 import { vmidElsewhere } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, FailedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { formatDuration } from '../../units.ts';
 import type { Copy } from '../copy/copy.ts';
@@ -296,6 +296,6 @@ async function fenceTarget(
       run: (c) => fenceSilent(c, { cluster, node }),
     });
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
   }
 }

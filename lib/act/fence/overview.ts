@@ -4,7 +4,7 @@ import { fenceName, switchesPower } from '../../model/fence.ts';
 import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
 import { wordOn } from '../../decide/nodes/confirmed-off.ts';
 import type { FenceConfig } from '../../model/fence.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { clusterView } from '../../observe/view.ts';
 import { formatAgo, formatUntil } from '../../units.ts';
@@ -126,7 +126,7 @@ async function mayShutDown(
     const here = held[`/nodes/${node}`] ?? held['/nodes'] ?? held['/'] ?? [];
     return here.includes('Sys.PowerMgmt') ? null : `the token lacks Sys.PowerMgmt on /nodes/${node}`;
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return null;
   }
 }

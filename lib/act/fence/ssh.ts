@@ -2,7 +2,7 @@
  * Powers a node off through its root shell, for people, when its API is dead but the node lives. A node that can be reached is
  * on; one that can't be reached may be on or off, so this is never a proof.
  */
-import { FailedError, messageOf, PveError } from '../../errors.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ShellConfig } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { Runtime, ShellOrder, ShellResult } from '../../model/runtime.ts';
@@ -21,7 +21,7 @@ export function createSshFence({ api, shell, node }: Way, runtime: Pick<Runtime,
       const host = await addressOf(api, node, signal);
       return await runtime.shell({ shell, node, host, order, signal });
     } catch (error) {
-      if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       return { kind: 'not-sent', why: messageOf(error) };
     }
   }

@@ -4,7 +4,7 @@
  * is left.
  */
 import { saysArmed } from '../../decide/nodes/watchdog.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 import { lookUntil } from '../operation/read-back.ts';
@@ -47,7 +47,7 @@ export async function closeWatchdog(
     });
     return isClosed === null ? 'it has been armed again' : null;
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return messageOf(error);
   }
 }

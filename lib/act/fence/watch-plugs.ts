@@ -3,7 +3,7 @@
  * would later prove a disconnected node off.
  */
 import { distrust, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import { fenceDrivers, readAll } from '../../fence/driver.ts';
 import type { Target } from '../../model/inventory.ts';
 import { fencesOf } from '../../model/node.ts';
@@ -47,8 +47,8 @@ async function misreports(
       return (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true;
     } catch (error) {
       // A question that could not be asked is no response. The next poll asks again.
-      if (error instanceof PveError && signal?.aborted !== true) return false;
-      throw error;
+      rethrowUnlessRequestFailed(error, signal);
+      return false;
     }
   };
   // The first question spares the wait if the node has just lost its power.

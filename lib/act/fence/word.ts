@@ -1,5 +1,5 @@
 /** Takes a person's word that a node is off. Before it is noted, ProxWarden checks that it can be that node. */
-import { BlockedError, InputError, messageOf, PveError } from '../../errors.ts';
+import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { formatUntil } from '../../units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -96,7 +96,7 @@ async function mustBeSilent({ apis, signal }: WordContext, { cluster, node }: Pl
   try {
     answers = await api.nodeAnswers(node, { signal });
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return [`ProxWarden could not ask whether ${node} answers: ${messageOf(error)}`];
   }
   if (answers) throw alive({ cluster, node }, `its API answers through ${quorate.endpoint}`);

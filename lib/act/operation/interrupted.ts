@@ -4,7 +4,7 @@
  */
 import { ctOrVm, pctOrQm } from '../../model/guest-kind.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { FailedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { createdArchive } from '../../pve/task.ts';
 import type { Container } from '../../model/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
@@ -176,7 +176,7 @@ export async function finishCut(context: OperationContext): Promise<Outcome> {
       ? { status: 'done', text: cut.record.note }
       : { status: 'cancelled', text: `${cut.record.note}; ${notRepeated}` };
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return { status: 'cancelled', text: messageOf(error) };
   }
 }

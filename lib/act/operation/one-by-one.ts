@@ -1,9 +1,8 @@
 /** Removes several things one by one, in one journalled operation. If one removal fails, the others go on. */
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { ActContext } from './context.ts';
 import { beginByHand, endByHand } from './interrupted.ts';
-import { staysInHand } from './outcome.ts';
 import { runStep, type Step } from './steps.ts';
 
 export interface Removals {
@@ -43,7 +42,7 @@ export async function removeOneByOne(
         await runStep(own, { name: `${verb} ${name}`, run });
         removed.push(name);
       } catch (error) {
-        if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+        rethrowUnlessStepFailed(error, context.signal);
         failures.push(`${name}: ${messageOf(error)}`);
       }
   } catch (error) {

@@ -1,31 +1,10 @@
-import { BlockedError, FailedError, LockedError, messageOf, StateError } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf } from '../../errors.ts';
 import type { Cause, Operation } from '../../model/operation.ts';
+
+export { NotYet, staysInHand } from '../../errors.ts';
 
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */
 export class Cancelled extends Error {}
-
-/**
- * Thrown when an operation can neither go on nor be undone now. It stays open, and each of the next runs tries again until the
- * operation is too old to be resumed.
- */
-export class NotYet extends BlockedError {}
-
-/**
- * Whether an error only ends this process's part of an operation and says nothing about the world: the process was interrupted,
- * another one has the lease or the lock, the journal can't be written, or the operation can't be undone yet. Then the operation
- * is neither failed nor undone: it stays in the journal as it is, and the next run goes on.
- */
-export function staysInHand(
-  error: unknown,
-  { signal }: { readonly signal: AbortSignal | undefined },
-): boolean {
-  return (
-    signal?.aborted === true ||
-    error instanceof LockedError ||
-    error instanceof StateError ||
-    error instanceof NotYet
-  );
-}
 
 /**
  * How an operation has ended, with one sentence. `cancelled`: everything is as it was. `failed`: not all of it could be put

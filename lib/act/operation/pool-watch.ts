@@ -4,7 +4,7 @@
  */
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { stopLevelOf } from '../../decide/target/disk-space.ts';
-import { messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { isTask } from '../../model/guest-kind.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { StorageStatus } from '../../model/storage.ts';
@@ -54,7 +54,7 @@ export async function watchingPools<T>(
     ]);
     return result;
   } catch (error) {
-    if (!(error instanceof PveError) || context.signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'refused') await Promise.all(watches.map((watch) => watch.checkLog()));
     const reason = watches.find(({ stoppedFor }) => stoppedFor !== null)?.stoppedFor ?? null;
     if (reason === null) throw error;
@@ -96,7 +96,7 @@ class PoolWatch {
           pauseMs = await this.#judge(status);
           readAt = clock.now() + pauseMs;
         } catch (error) {
-          if (!(error instanceof PveError) || signal.aborted) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           // If the node is unreachable, the wait for the task reports that.
           if (error.outcome === 'refused' && clock.now() - readAt >= UNREAD_MS)
             this.#report(
@@ -120,7 +120,7 @@ class PoolWatch {
       const log = await api.taskLog(upid, { signal });
       if (log.some((line) => WRITE_FAILED.test(line))) this.#alert('probably ran full');
     } catch (error) {
-      if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       this.#report('unread', `whether ${this.#place()} ran full is unknown: ${error.message}`);
     }
   }
@@ -156,7 +156,7 @@ class PoolWatch {
           order: { kind: 'stop-task', upid },
         });
     } catch (error) {
-      if (!(error instanceof ProxwardenError) || context.signal?.aborted === true) throw error;
+      rethrowUnlessExpected(error, context.signal);
       this.#report(
         'unstoppable',
         `${this.#place()} is almost full, and the restore is still running: ${messageOf(error)}`,

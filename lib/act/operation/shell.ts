@@ -1,5 +1,5 @@
 /** Sends orders to root shells on the nodes: chooses the node, finds its address, and interprets failures. */
-import { FailedError, messageOf, PveError } from '../../errors.ts';
+import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ShellConfig, Target } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -44,7 +44,7 @@ export async function orderShell(
     try {
       host = await addressOf(api, node, signal);
     } catch (error) {
-      if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       reasons.push(messageOf(error));
       continue;
     }

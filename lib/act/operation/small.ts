@@ -1,11 +1,10 @@
 /** Runs a small operation of reconcile: its steps are journalled, and people are told. */
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type Step } from './steps.ts';
 import { newOperation } from './new.ts';
-import { staysInHand } from './outcome.ts';
 
 /**
  * Runs the operation and returns whether it has worked. People are told of a failure, and the next run tries again. Throws
@@ -25,7 +24,7 @@ export async function journalled(
     op.status = 'done';
     teller.tell({ kind: 'reconciled', container: container.name, text: reason });
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     op.status = 'failed';
     teller.tell({
       kind: 'note',

@@ -10,7 +10,7 @@ import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
 import { movingObstacles, RETIRED_FOLDER } from '../../decide/copies/same-vmid.ts';
 import { knownMacs, NO_MACS, otherMacs } from '../../decide/backups/identity.ts';
-import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/parse.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -194,7 +194,7 @@ async function lookInto(
       order: { kind: 'read-config', path: places(op, from).from },
     });
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(messageOf(error), { hint: error.hint, cause: error });
   }
   const [, sha1] = /^([0-9a-f]{40})\b/.exec(text) ?? [];
@@ -246,7 +246,7 @@ async function replicatedVmids(api: PveApi, { signal }: OperationContext): Promi
   try {
     return await api.inspect.replicated({ signal });
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(`whether it is replicated can't be read: ${messageOf(error)}`, { cause: error });
   }
 }

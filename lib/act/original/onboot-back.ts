@@ -1,11 +1,10 @@
 /** Gives an original its onboot back that was turned off while its node was dead (kept-off.ts), if its failover has failed. */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/onboot-note.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -39,7 +38,7 @@ export async function giveOnbootBack(
       ? `${ctOrVm(original)} on ${node} has its onboot=${Number(before.note.was)} back`
       : `${ctOrVm(original)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     // `reconcile` finds the note later (leftovers.ts).
     return `${ctOrVm(original)} gets its onboot back, and is started, when ${node} is back (${messageOf(error)})`;
   }
@@ -74,7 +73,7 @@ export async function startAsBefore(
   try {
     return `${said}; ${await startHere(context, record, api, { copy: current, ranHere: false })}`;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     return `${said}; the next runs see to its start (${messageOf(error)})`;
   }
 }
@@ -96,7 +95,7 @@ export async function startUnguarded(
     if (!onboot || status !== 'stopped') return null;
     return await startHere(context, record, api, { copy: original, ranHere: false });
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     return `the next runs see to the start of ${ctOrVm(original)} (${messageOf(error)})`;
   }
 }

@@ -2,7 +2,7 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { targetName } from '../../decide/copies/clusters-and-vmids.ts';
-import { BlockedError, FailedError, ProxwardenError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { listenAhead } from '../../observe/services.ts';
 import { proveBackup } from '../backup/before-stop.ts';
@@ -12,7 +12,6 @@ import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { whileAtWork } from './at-work.ts';
 import { unretire } from './retire.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { runTask } from '../operation/task.ts';
 import { gatedStart, stopGate } from '../copy/start-gate.ts';
 import { probeOnce } from '../copy/verify.ts';
@@ -223,7 +222,7 @@ export async function startHere(
       }),
     });
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     // Somebody was faster, and the copy runs as wanted.
     const now = await api.guestDetail(node, vmid, { signal });
     if (now.status !== 'running') throw error;

@@ -3,11 +3,10 @@ import { cleanupPlan, removable, type CleanupPlan } from '../../decide/leftovers
 import { copyName } from '../../decide/copies/names.ts';
 import { volumeBytes } from '../../model/guest-config.ts';
 import { formatSize } from '../../units.ts';
-import { LockedError, messageOf, ProxwardenError } from '../../errors.ts';
+import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import { whyCopyStays } from '../copy/why-kept.ts';
 import type { ActContext } from '../operation/context.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { cleanUp, lookForCleanup } from './cleanup.ts';
 
 const DAY_MS = 86_400_000;
@@ -44,7 +43,7 @@ export async function removeSpare(context: ActContext, held: (name: string) => b
         plan: planSpare,
       });
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     // Another run is doing it.
     if (error instanceof LockedError) return;
     const text = `its older copies could not be looked after (${messageOf(error)}); tried again tomorrow`;

@@ -3,7 +3,7 @@
  * is put back.
  */
 import { isTask } from '../../model/guest-kind.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import { endByHand } from '../operation/interrupted.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { adoptTask, awaitTask } from '../operation/task.ts';
@@ -41,7 +41,7 @@ async function endTasks(context: OperationContext, cluster: string): Promise<voi
       await awaitTask(context, record, { cluster, endsWithNode: true, limitMs: LIMIT_MS });
     } catch (error) {
       // Only the look afterwards counts, not this answer.
-      if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+      rethrowUnlessRequestFailed(error, signal);
     }
     record.status = 'done';
     operations.save(op);

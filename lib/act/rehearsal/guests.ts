@@ -1,6 +1,6 @@
 /** Shuts down the node's other guests for the rehearsal, and starts them again after it. */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { BlockedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { BlockedError, messageOf, ProxwardenError, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -118,7 +118,7 @@ export async function startAgain(
     try {
       await runStep(context, { name: startOf(guest), run: (c, r) => start(c, r, guest) });
     } catch (error) {
-      if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+      rethrowUnlessStepFailed(error, context.signal);
       const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [guest]);
       if (still !== undefined) problems.push(`${guestName(guest)} does not run again: ${messageOf(error)}`);
     }

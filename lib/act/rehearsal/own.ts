@@ -6,7 +6,7 @@ import { ctOrVm } from '../../model/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
 import { withoutAlone } from '../../decide/nodes/left-alone.ts';
 import { RUNS } from '../../decide/rehearsal/container.ts';
-import { BlockedError, FailedError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { ProbeResult } from '../../model/observation.ts';
@@ -100,7 +100,7 @@ async function doesItRun({ apis, runtime, signal }: ActContext, container: Conta
           return answer(true, `${ctOrVm({ vmid, type })} runs on ${node}`);
     return answer(false, 'it does not run anywhere');
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return answer(false, error.message);
   }
 }

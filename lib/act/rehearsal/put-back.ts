@@ -6,7 +6,7 @@ import { ctOrVm, kindOnly, pctOrQm } from '../../model/guest-kind.ts';
 import { endMaintenance } from '../../decide/brakes.ts';
 import { isBare } from '../../decide/copies/half-restored.ts';
 import { isDrillOf } from '../../model/drill.ts';
-import { messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import { messageOf, PveError, rethrowUnlessExpected } from '../../errors.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
@@ -123,7 +123,7 @@ async function clearUp(context: OperationContext): Promise<readonly string[]> {
     try {
       await runStep(context, step);
     } catch (error) {
-      if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+      rethrowUnlessExpected(error, signal);
       problems.push(messageOf(error));
     }
   };
@@ -253,7 +253,7 @@ async function endCut(context: ActContext, op: Operation): Promise<Unfinished | 
       ['it was not rehearsed to its end, and what went down runs again', ...problems].join('; '),
     );
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessExpected(error, signal);
     teller.tell({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
   }
   return null;

@@ -7,7 +7,7 @@ import { incarnationsOf } from '../../decide/copies/incarnations.ts';
 import { testCopyOf } from '../../decide/drill/test-copy.ts';
 import { ownContainer, ownNets } from '../../decide/rehearsal/container.ts';
 import { UNREAD } from '../../decide/target/container-issues.ts';
-import { FailedError, messageOf, ProxwardenError } from '../../errors.ts';
+import { FailedError, messageOf, rethrowUnlessExpected } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -100,7 +100,7 @@ export async function madeOf(
           standby: undefined,
         };
     } catch (error) {
-      if (context.signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+      rethrowUnlessExpected(error, context.signal);
       reasons.push(messageOf(error));
     }
   throw new FailedError(`there is no backup to make a small container of: ${reasons.join('; ')}`, {

@@ -1,5 +1,12 @@
 /** The steps that only rehearsals have. */
-import { BlockedError, FailedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  ProxwardenError,
+  PveError,
+  rethrowUnlessExpected,
+} from '../../errors.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
 import { fenceName } from '../../model/fence.ts';
 import type { Container } from '../../model/inventory.ts';
@@ -163,7 +170,7 @@ export async function cut(context: OperationContext, plan: RehearsalPlan): Promi
       dryRun: false,
     });
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessExpected(error, signal);
     // If another node has lost its power instead, that has guests, too.
     const online = await onlineNow(context);
     data.down = [...new Set(data.guests.map(({ node }) => node))].filter(
@@ -197,7 +204,7 @@ async function powerAgain(context: OperationContext, plan: RehearsalPlan): Promi
     await switchOn(context, plan);
     return '; its fence is on again';
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessExpected(error, signal);
     return `; switch its fence on again by hand: ${messageOf(error)}`;
   }
 }

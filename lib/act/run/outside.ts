@@ -5,7 +5,7 @@
  */
 import pLimit from 'p-limit';
 import { needsVouching } from '../../decide/canaries.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { Outside } from '../../model/outside.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -72,7 +72,7 @@ async function isOutside(
     const all = Object.values(votes).reduce((sum, one) => sum + one, device === null ? 0 : 1);
     return all >= VOTES_MIN && !macs.flat().some((mac) => machine.macs.includes(mac));
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return false;
   }
 }

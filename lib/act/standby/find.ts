@@ -2,7 +2,7 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import pLimit from 'p-limit';
 import { whyStandbyStays } from '../../decide/standby/kept.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { isDrillVmid } from '../../model/drill.ts';
 import { volumeBytes } from '../../model/guest-config.ts';
 import type { StandbySeen } from '../../model/standby.ts';
@@ -58,7 +58,7 @@ async function lookThrough({ signal }: ActContext, api: PveApi): Promise<Looked>
   const silent: number[] = [];
   const problems: string[] = [];
   const told = (what: string, error: unknown): void => {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     problems.push(`${what}: ${messageOf(error)}`);
   };
   try {

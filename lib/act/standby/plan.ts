@@ -5,7 +5,7 @@ import { standbyCopyOf } from '../../decide/standby/copy.ts';
 import { whyStandbyStays } from '../../decide/standby/kept.ts';
 import { tagObstacle, type TagObstacle } from '../../decide/standby/tags.ts';
 import { UNREAD } from '../../decide/target/container-issues.ts';
-import { BlockedError, PveError } from '../../errors.ts';
+import { BlockedError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Container, Target } from '../../model/inventory.ts';
 import { standbyVmid, type Standby } from '../../model/standby.ts';
 import type { BackupView } from '../../model/storage.ts';
@@ -64,7 +64,7 @@ async function obstacleOf({ apis, signal }: ActContext, cluster: string): Promis
     return access === undefined ? null : tagObstacle(access);
   } catch (error) {
     // If this can't be read, the restore will show what is refused.
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return null;
   }
 }

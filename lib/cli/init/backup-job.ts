@@ -3,7 +3,7 @@
  * cost, asks, and creates it as root.
  */
 import { jobCommand } from '../../decide/backups/jobs.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { planText } from '../../install/backup-job-text.ts';
 import { planJob, type Job } from '../../install/backup-job.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -53,7 +53,7 @@ export async function offerJob(api: PveApi, offer: JobOffer, context: InitContex
     tell(`${job.change.isNew ? 'Created' : 'Extended'} the backup job ${job.change.id}.`);
     return true;
   } catch (error) {
-    if (!(error instanceof PveError) || signal.aborted) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     tell(`No backup job was changed: ${messageOf(error)}`);
     return false;
   }

@@ -2,7 +2,7 @@
 import pLimit from 'p-limit';
 import { conflictsOf, conflictText, type BackupDirectory } from '../../decide/backups/shared-directory.ts';
 import { otherMacs } from '../../decide/backups/identity.ts';
-import { InputError, messageOf, PveError } from '../../errors.ts';
+import { InputError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { hasJob, isFirstJob, isLocal, type JobFacts, type JobGuest } from '../../install/backup-job.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../model/inventory.ts';
@@ -116,7 +116,7 @@ async function readGuest(
     const { macs, config } = (await api.survey.config(guest.node, guest, options)).facts;
     return { ...known, macs, mounts: config.mounts, problem: null };
   } catch (error) {
-    if (!(error instanceof PveError) || options.signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, options.signal);
     return { ...known, macs: [], mounts: [], problem: plainText(messageOf(error), 200) };
   }
 }
@@ -136,7 +136,7 @@ async function foreignBackup(
       if (inside.length > 0 && otherMacs(inside, macs) !== null) return volid;
     } catch (error) {
       // A damaged or encrypted archive proves nothing. It is named with the other existing backups.
-      if (!(error instanceof PveError) || options.signal?.aborted === true) throw error;
+      rethrowUnlessRequestFailed(error, options.signal);
     }
   return null;
 }

@@ -1,6 +1,6 @@
 /** Removes what `init` has made in a cluster, if nothing of ProxWarden's is left there that needs it. */
 import { isMarked } from '../../decide/nodes/ha-guard.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { isDrillVmid } from '../../model/drill.ts';
 import type { State } from '../../model/state.ts';
@@ -95,7 +95,7 @@ async function readRole(
     const { description } = await root.guestDetail(guest.node, guest.vmid, { signal, statusMs: 0 });
     return roleOf(guest, notesFrom(cluster, description));
   } catch (error) {
-    if (signal.aborted || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return roleOf(guest);
   }
 }

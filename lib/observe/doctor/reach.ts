@@ -2,7 +2,7 @@
  * Tries whether nodes really reach the storages of backups. The cluster's list goes on saying `available` for minutes after a
  * node has lost one; a listing through that node fails as a restore there would.
  */
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
@@ -24,7 +24,7 @@ export async function tryStorages(
         try {
           await api.backups(storage.node, storage.storage, { ...options, vmid });
         } catch (error) {
-          if (!(error instanceof PveError) || options.signal?.aborted === true) throw error;
+          rethrowUnlessRequestFailed(error, options.signal);
           storage.active = false;
         }
       }),

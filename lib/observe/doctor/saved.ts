@@ -1,6 +1,6 @@
 /** Finds out how the last backup of each guest went, from the logs of the newest tasks on each node. Reads only. */
 import type { Saved } from '../../decide/doctor/facts.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
 
@@ -19,7 +19,7 @@ export async function lastSaved(
       const all = logs.flatMap((lines) => savedIn(node, lines).toReversed());
       return all.filter((one, index) => all.findIndex(({ vmid }) => vmid === one.vmid) === index);
     } catch (error) {
-      if (!(error instanceof PveError) || options.signal?.aborted === true) throw error;
+      rethrowUnlessRequestFailed(error, options.signal);
       return [];
     }
   });

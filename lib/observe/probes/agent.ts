@@ -1,5 +1,5 @@
 /** The agent probe: whether the system in a virtual machine is up, as its guest agent says through the cluster's API. */
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { GuestProbe } from '../../model/probe.ts';
 import { isAgentSilent } from '../../pve/agent.ts';
 import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
@@ -14,7 +14,7 @@ export async function agentAttempt(
   try {
     await deps.pingAgent(spec, signal);
   } catch (error) {
-    if (!(error instanceof PveError) || signal.aborted) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     const isSilent = isAgentSilent(error);
     throw new ProbeError(isSilent ? 'the guest agent does not answer' : messageOf(error), false, !isSilent);
   }

@@ -1,5 +1,5 @@
 /** The probe for a guest that can't be asked in any other way: whether it runs, as its node says through the cluster's API. */
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { GuestProbe } from '../../model/probe.ts';
 import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
 
@@ -23,7 +23,7 @@ export async function runsAttempt(
   try {
     state = await deps.stateOf(spec, signal);
   } catch (error) {
-    if (!(error instanceof PveError) || signal.aborted) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     throw new ProbeError(messageOf(error), false, true);
   }
   // A system that has gone to sleep by itself is well.

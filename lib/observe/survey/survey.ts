@@ -3,7 +3,7 @@ import { haSid, kindOnly, wordFor } from '../../model/guest-kind.ts';
 import { containerIssues, UNREAD } from '../../decide/target/container-issues.ts';
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { parseLineage, TAG } from '../../model/lineage.ts';
 import { parseHost } from '../../inventory/addresses.ts';
 import { RUNS, usableAddresses, whyLeftOut } from '../../inventory/draft/build.ts';
@@ -142,7 +142,7 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
       ),
     };
   } catch (error) {
-    if (!(error instanceof PveError) || deps.signal.aborted) throw error;
+    rethrowUnlessRequestFailed(error, deps.signal);
     return { ...base, problem: plainText(messageOf(error), 200) };
   }
 }
@@ -152,7 +152,7 @@ async function leases(guest: GuestView, { api, signal }: SurveyDeps): Promise<st
   try {
     return await api.survey.addresses(guest.node, { ...guest, macs: [] }, { signal });
   } catch (error) {
-    if (!(error instanceof PveError) || signal.aborted) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return [];
   }
 }
@@ -168,7 +168,7 @@ async function agentOf(
     const addresses = await api.survey.addresses(guest.node, { ...guest, macs }, { signal });
     return { addresses, silentAgent: null };
   } catch (error) {
-    if (!(error instanceof PveError) || signal.aborted) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return { addresses: [], silentAgent: plainText(messageOf(error), 200) };
   }
 }
