@@ -1,7 +1,7 @@
 /** All commands by name, in the order of the help. `load` keeps the start of each one as cheap as it can be. */
-import type { CommandEntry } from '../lib/cli/main.ts';
+import type { Commands } from '../lib/cli/main.ts';
 
-export const COMMANDS: Readonly<Record<string, CommandEntry>> = {
+export const COMMANDS: Commands = {
   'check-and-failover': {
     group: 'watch',
     usage: 'check-and-failover [names..]',

@@ -1,14 +1,6 @@
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, narrowFlags } from '../lib/cli/options.ts';
-import { show, warn } from '../lib/cli/print.ts';
-import { stateDir } from '../lib/cli/folders.ts';
-import { EXIT, InputError } from '../lib/errors.ts';
-import { openOperations } from '../lib/state/operations.ts';
-import { openState } from '../lib/state/store.ts';
-import { historyDetail, historyOf, historyTable } from '../lib/tell/history.ts';
-import { toJson } from '../lib/tell/json.ts';
-
-const SHOWN = 20;
+import { SHOWN, runHistory } from '../lib/cli/commands/history.ts';
 
 export const history = defineCommand({
   flags: (y) =>
@@ -26,33 +18,5 @@ export const history = defineCommand({
       })
       .example('$0 history web', 'the last operations of a guest')
       .example('$0 history --operation op-20261122T201647-a1b2c3', 'each step with its time and its result'),
-  run(args, invocation) {
-    const { runtime, io } = invocation;
-    if (!Number.isInteger(args.limit) || args.limit < 1)
-      throw new InputError('--limit must be a whole number from 1 on');
-    const { dir } = openState(stateDir(args, invocation), { clock: runtime.clock });
-    const operations = openOperations(dir, { clock: runtime.clock });
-    const tests = (['drills', 'rehearsals', 'standbys'] as const).map((folder) =>
-      openOperations(dir, { clock: runtime.clock, folder }).list(),
-    );
-    if (args.operation !== undefined) {
-      const test = tests.flatMap((one) => one.operations).find(({ id }) => id === args.operation);
-      const [row] = historyOf([test ?? operations.load(args.operation)]);
-      if (row !== undefined && args.json) io.out(toJson(row));
-      else if (row !== undefined) for (const line of historyDetail(row)) show(io, line);
-      return Promise.resolve(EXIT.ok);
-    }
-    const found = [operations.list(), ...tests];
-    // The inventory does not limit the list, since containers that have left it have a history, too.
-    const rows = historyOf(found.flatMap((one) => one.operations))
-      .filter((row) => args.names.length === 0 || args.names.includes(row.container))
-      .filter((row) => args.cluster === undefined || row.cluster === args.cluster)
-      .slice(0, args.limit);
-    if (args.json) io.out(toJson(rows));
-    else if (rows.length === 0) show(io, 'nothing has been done yet');
-    else io.out(historyTable(rows, io.columns));
-    const problems = found.flatMap((one) => one.problems).map((problem) => problem.message);
-    warn(io, problems);
-    return Promise.resolve(problems.length > 0 ? EXIT.failed : EXIT.ok);
-  },
+  run: (args, invocation) => runHistory(args, invocation),
 });

@@ -1,19 +1,6 @@
-import { nodeNamed } from '../lib/act/fence/word.ts';
-import { planRehearsal } from '../lib/act/rehearsal/plan.ts';
-import { endCutRehearsals } from '../lib/act/rehearsal/put-back.ts';
-import { rehearse } from '../lib/act/rehearsal/rehearse.ts';
-import type { Person } from '../lib/act/rehearsal/steps.ts';
-import { terminalAsker } from '../lib/cli/ask.ts';
-import { defineCommand, type Invocation } from '../lib/cli/command.ts';
-import { foresee, refuseWithoutQuorum } from '../lib/cli/foresee.ts';
+import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/options.ts';
-import { showOutcome } from '../lib/cli/print.ts';
-import { openSession } from '../lib/cli/session.ts';
-import { personName } from '../lib/cli/user-name.ts';
-import { BlockedError, EXIT, InputError, ProxwardenError } from '../lib/errors.ts';
-import { toJson } from '../lib/tell/json.ts';
-import { rehearsalText } from '../lib/tell/rehearsal.ts';
-import { wrapLines } from '../lib/tell/wrap.ts';
+import { runRehearse } from '../lib/features/rehearsal/cli/rehearse.ts';
 
 export const rehearseCommand = defineCommand({
   flags: (y) =>
@@ -25,69 +12,5 @@ export const rehearseCommand = defineCommand({
       })
       .example('$0 rehearse pve1 --dry-run', 'what would be shut down, and what would happen')
       .example('$0 rehearse pve1', 'in the evening, with somebody near the machine'),
-  async run(args, invocation) {
-    const { io } = invocation;
-    const askers = askersOf(invocation);
-    if (askers === null && !args.dryRun)
-      throw new InputError('a node loses its power only while a person sits at the terminal', {
-        hint: `see what would happen: \`proxwarden rehearse ${args.node} --dry-run\``,
-      });
-    const session = await openSession(args, invocation);
-    try {
-      const place = nodeNamed(session.inventory, args.node);
-      const [unfinished] = args.dryRun ? [] : await endCutRehearsals(session);
-      if (unfinished !== undefined)
-        throw new BlockedError(unfinished.why, { hint: `${unfinished.fix}; then type this again` });
-      const plan = await planRehearsal(session, place);
-      await refuseWithoutQuorum(session, place, invocation);
-      const text = rehearsalText(plan);
-      if (askers === null || args.dryRun) {
-        const { guests, vmids, held, make } = plan;
-        io.out(
-          args.json
-            ? toJson({ ...place, guests, held, vmids, volid: make.volid })
-            : wrapLines(text, io.columns),
-        );
-        return EXIT.unhealthy;
-      }
-      io.err(wrapLines(text, io.columns));
-      const typed = await askers(invocation.signal).ask(`Type ${place.node} to begin:`);
-      if (typed !== place.node) throw new InputError(`nothing was done: that was not ${place.node}`);
-      const person = personAt(askers, invocation);
-      const result = await rehearse(session, plan, {
-        person,
-        foresee: (own, container) => foresee(own, container, invocation),
-      });
-      await session.teller.end();
-      showOutcome(io, args.json ? toJson(result) : [result.text, ...result.problems].join('; '));
-      return result.problems.length === 0 ? EXIT.ok : EXIT.failed;
-    } finally {
-      await session.close();
-    }
-  },
+  run: (args, invocation) => runRehearse(args, invocation),
 });
-
-type Askers = NonNullable<Invocation['asker']>;
-
-/** Null: there is nobody to answer questions. */
-function askersOf({ asker }: Invocation): Askers | null {
-  if (asker !== undefined) return asker;
-  const there = process.stdin.isTTY && process.stderr.isTTY;
-  return there ? (signal) => terminalAsker(process.stdin, process.stderr, signal) : null;
-}
-
-function personAt(askers: Askers, { io, runtime }: Invocation): Person {
-  return {
-    name: personName(runtime.env),
-    hears: (text) => io.err(wrapLines(text, io.columns)),
-    async agrees(question, signal) {
-      try {
-        await askers(signal).ask(wrapLines(question, io.columns));
-        return true;
-      } catch (error) {
-        if (signal.aborted || !(error instanceof ProxwardenError)) throw error;
-        return false;
-      }
-    },
-  };
-}

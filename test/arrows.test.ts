@@ -20,6 +20,7 @@ const ROOMS = [
   'tell',
   'install',
   'cli',
+  'features',
 ];
 /** Two folders have an order inside: their folders and files, each of which may import from those before it. */
 const FLOORS = {
@@ -95,10 +96,11 @@ for (const [room, order] of Object.entries(FLOORS))
   });
 
 test('the lab imports only the tools and the words that it shares', () => {
-  const wrong = SOURCES.filter((file) => roomOf(file) === 'lab').flatMap((file) =>
-    importsOf(file)
-      .filter((target) => !['lab', 'tools'].includes(roomOf(target)) && target !== LAB_SHARES)
-      .map((target) => `${file} imports ${target}`),
+  const wrong = SOURCES.filter((file) => roomOf(file) === 'lab' && !file.startsWith('lib/lab/cli/')).flatMap(
+    (file) =>
+      importsOf(file)
+        .filter((target) => !['lab', 'tools'].includes(roomOf(target)) && target !== LAB_SHARES)
+        .map((target) => `${file} imports ${target}`),
   );
   assert.deepEqual(wrong, []);
 });

@@ -12,8 +12,6 @@ import type { Operation } from '../model/operation.ts';
 import { actOn, tellOthers } from './run/batch.ts';
 import { busyContainers } from './operation/running.ts';
 import type { ActContext } from './operation/context.ts';
-import { clearDrills } from './drill/clear.ts';
-import { clearStandbys } from './standby/clear.ts';
 import { checkCoverage } from './backup/jobs.ts';
 import { keepBackups } from './backup/keep.ts';
 import { foldObservation } from './run/update-state.ts';
@@ -24,7 +22,6 @@ import { carryOut, takeOver } from './failover/operate.ts';
 import { NotYet, type Outcome } from './operation/outcome.ts';
 import { NoQuorum } from './operation/steps.ts';
 import { removeSpare } from './original/spare.ts';
-import { endCutRehearsals } from './rehearsal/put-back.ts';
 import { findings, reconcile } from './run/reconcile.ts';
 import type { Finding } from './original/finding.ts';
 import { watchPlugs } from './fence/watch-plugs.ts';
@@ -32,7 +29,17 @@ import { fault, sightProblems, type Problem } from '../decide/view-problems.ts';
 import { outdatedGate } from '../decide/copies/outdated.ts';
 import { saveConfigs } from './run/save-configs.ts';
 
+/** What a clean-up at the end of a run has to respect. */
+export interface CleanUpScope {
+  readonly observation: Observation;
+  /** Whether a pause, a maintenance or an outdated view forbids changes to this guest. */
+  readonly isHeld: (name: string) => boolean;
+  readonly mayDelete: boolean;
+}
+
 export interface RunOptions {
+  /** Cleans up after the features, once the run has acted. A dry run does not call it. */
+  readonly cleanUp: (context: ActContext, scope: CleanUpScope) => Promise<void>;
   readonly dryRun: boolean;
   readonly only: ReadonlySet<string> | undefined;
   /** Hands an operation to a process that outlives this one; undefined: this process carries it out. */
@@ -108,14 +115,10 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     const { observation } = last;
     const isHeld = (name: string): boolean => brakeOf(context, observation, name) !== null;
     // While a substitute stands in for a broken inventory, nothing is deleted.
-    if (context.inventory.standIn === undefined) {
-      if (options.only === undefined)
-        await removeSpare(context, (name) => later.busy.has(name) || isHeld(name));
-      await clearDrills(context, { observation, isHeld });
-      await clearStandbys(context, { observation, isHeld });
-    }
-    for (const { why: text } of await endCutRehearsals(context))
-      context.teller.tell({ kind: 'note', level: 'info', container: null, text });
+    const mayDelete = context.inventory.standIn === undefined;
+    if (mayDelete && options.only === undefined)
+      await removeSpare(context, (name) => later.busy.has(name) || isHeld(name));
+    await options.cleanUp(context, { observation, isHeld, mayDelete });
     await watchPlugs(context, observation);
     noteDay(context, seen.value.observation, seen.value.decisions, options.answeredAt ?? null);
   }

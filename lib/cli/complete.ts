@@ -1,6 +1,6 @@
 /**
  * Completes a command line that a person is typing. The shell asks with `proxwarden completion words -- WORDS`
- * (scripts/completion.ts).
+ * (commands/completion.ts).
  */
 import { flagsOf } from './usage.ts';
 

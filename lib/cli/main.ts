@@ -27,7 +27,8 @@ export interface CommandEntry extends CommandWords {
   readonly load: () => Promise<Registered>;
 }
 
-type Commands = Readonly<Record<string, CommandEntry>>;
+/** All commands by name. */
+export type Commands = Readonly<Record<string, CommandEntry>>;
 
 /** Runs one command line. Never rejects; the result is the exit code. */
 export async function main(

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { main } from '../../lib/cli/main.ts';
 import type { Invocation } from '../../lib/cli/command.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
+import { startLab } from '../../lib/lab/cli/demo.ts';
 import { COMMANDS } from '../commands.ts';
-import { startLab } from '../demo.ts';
 
 const invocation: Invocation = {
   runtime: systemRuntime({}),
@@ -16,9 +16,9 @@ const invocation: Invocation = {
   cwd: process.cwd(),
 };
 
-/** Starts a cluster in this process; returns the flags with which commands find it. */
+/** Starts a cluster in this process, which runs from dist/; returns the flags with which commands find it. */
 export async function stage(folder: string): Promise<readonly string[]> {
-  const { dir } = await startLab(join(folder, 'inventory'), invocation);
+  const { dir } = await startLab(join(folder, 'inventory'), join(import.meta.dirname, '..'), invocation);
   return ['--inventory', dir, '--state', join(folder, 'state')];
 }
 

@@ -297,15 +297,22 @@ function sourcesWith(word: string): string[] {
 // anything but these commands (test/scenarios/harness/rules.ts). And only these commands can reach the other functions.
 test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by a person, ever power a node on', () => {
   const rehearsal = 'lib/act/rehearsal/steps.ts';
-  assert.deepEqual(sourcesWith('powerOnByHand'), ['lib/act/fence/by-hand.ts', rehearsal, 'scripts/fence.ts']);
+  const command = 'lib/features/rehearsal/cli/rehearse.ts';
+  assert.deepEqual(sourcesWith('powerOnByHand'), [
+    'lib/act/fence/by-hand.ts',
+    rehearsal,
+    'lib/cli/commands/fence.ts',
+  ]);
   assert.deepEqual(sourcesWith('powerSwitches'), [
     'lib/act/fence/by-hand.ts',
     'lib/act/fence/overview.ts',
     rehearsal,
     'lib/fence/driver.ts',
   ]);
-  assert.deepEqual(sourcesWith('fence/by-hand.ts'), [rehearsal, 'scripts/fence.ts']);
-  assert.deepEqual(sourcesWith('rehearsal/rehearse.ts'), ['scripts/rehearse.ts']);
+  assert.deepEqual(sourcesWith('fence/by-hand.ts'), [rehearsal, 'lib/cli/commands/fence.ts']);
+  assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts']);
+  assert.deepEqual(sourcesWith('rehearsal/rehearse.ts'), [command]);
+  assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);
   const told = 'lib/tell/rehearsal.ts';
-  assert.deepEqual(sourcesWith('rehearsal/steps.ts'), [told, 'scripts/rehearse.ts'], 'and no run by itself');
+  assert.deepEqual(sourcesWith('rehearsal/steps.ts'), [command, told], 'and no run by itself');
 });

@@ -231,23 +231,23 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/tell/notify/late.ts': poll('a minute', SCENARIOS),
   'lib/tell/notify/mail.ts': deadline('10 s', PEERS),
   'lib/undici.ts': { limit: 'those of its users', stop: 'theirs', tests: [PEERS] },
-  'scripts/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),
+  'lib/lab/cli/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),
   'scripts/dev/loader.ts': {
     limit: 'its own bundle',
     stop: 'over at once',
     tests: ['dev/loader.test.ts'],
   },
-  'scripts/drift.ts': {
+  'lib/cli/commands/drift.ts': {
     limit: 'an inventory file that was just loaded',
     stop: 'over at once',
     tests: [FILES],
   },
-  'scripts/lab.ts': {
+  'lib/lab/cli/lab.ts': {
     limit: '15 s to come up',
     stop: 'the sleep rejects, and the lab is ended',
     tests: ['e2e/lab-and-demo.test.ts', FILES],
   },
-  'scripts/pause.ts': poll('none: `--wait` is a person’s', 'scenarios/scenarios.test.ts'),
+  'lib/cli/commands/pause.ts': poll('none: `--wait` is a person’s', 'scenarios/scenarios.test.ts'),
 };
 
 function sources(): Map<string, string> {
@@ -257,7 +257,7 @@ function sources(): Map<string, string> {
   const files = names.filter(
     (name) =>
       name.endsWith('.ts') &&
-      !/^(lib\/lab\/(?!control\/(client|runfile))|scripts\/(dev\/(?!loader)|package))/.test(name),
+      !/^(lib\/lab\/(?!cli\/|control\/(client|runfile))|scripts\/(dev\/(?!loader)|package))/.test(name),
   );
   return new Map(files.map((name) => [name, readFileSync(name, 'utf8')]));
 }

@@ -1,0 +1,91 @@
+/** `proxwarden ack`: clears the error of a guest, and resets its counts. */
+import { refuseBusy } from '../../act/operation/running.ts';
+import type { Invocation } from '../command.ts';
+import { show } from '../print.ts';
+import { nodeNamed } from '../../act/fence/word.ts';
+import { stateDir, type CommonArgs } from '../folders.ts';
+import { containerNamed, openAnyInventory, openSession } from '../session.ts';
+import { freshCounts } from '../../decide/brakes.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import type { Incarnation } from '../../model/decision.ts';
+import { ctOrVm } from '../../model/guest-kind.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../errors.ts';
+import { lastObservation } from '../../state/observation.ts';
+import { openOperations } from '../../state/operations.ts';
+import { openState } from '../../state/store.ts';
+import { toJson } from '../../tell/json.ts';
+import { formatAgo } from '../../units.ts';
+import { confirm } from './fence.ts';
+
+interface AckArgs extends CommonArgs {
+  readonly name: string | undefined;
+  readonly fenced: string | undefined;
+  readonly despitePower: boolean;
+  readonly forgetCopy: boolean;
+}
+
+export async function runAck(args: AckArgs, invocation: Invocation): Promise<ExitCode> {
+  if (args.fenced !== undefined) {
+    if (args.name !== undefined || args.forgetCopy)
+      throw new InputError('ack is about a guest or, with --fenced, about a node: not both at once');
+    const session = await openSession(args, invocation, { lenient: true, despiteBroken: true });
+    try {
+      return await confirm(session, nodeNamed(session.inventory, args.fenced), args);
+    } finally {
+      await session.close();
+    }
+  }
+  if (args.name === undefined) throw new InputError('which guest? `ack NAME` (or `ack --fenced NODE`)');
+  const inventory = await openAnyInventory(args, invocation);
+  const container = containerNamed(inventory, args.name);
+  const { clock } = invocation.runtime;
+  const dir = stateDir(args, invocation);
+  const store = openState(dir, { clock });
+  refuseBusy({ operations: openOperations(dir, { clock }), inventory }, container);
+  const before = store.read().containers[container.name];
+  if (args.forgetCopy && before?.current != null) refuseIfSeen(before.current, store.local, clock.now());
+  await store.update((s) => {
+    const record = s.containers[container.name];
+    // The counts start anew, so that nothing happens in the very next run.
+    if (record !== undefined)
+      s.containers[container.name] = {
+        ...freshCounts(record),
+        error: null,
+        undone: null,
+        // A person's word counts more than the cooldown after a failed failover.
+        lastFailoverAt: record.error === null ? record.lastFailoverAt : null,
+        autoFailovers: [],
+        restartedAt: null,
+        // The person has looked at the container, so the last backup from before the outage is not needed any more.
+        ...(record.kept !== undefined && record.verdict?.kind === 'healthy'
+          ? { kept: record.kept.map((one) => ({ ...one, released: true as const })) }
+          : {}),
+        current: args.forgetCopy ? null : record.current,
+      };
+  });
+  const forgotten = args.forgetCopy ? (before?.current ?? null) : null;
+  const text = [
+    before?.error == null
+      ? `${container.name}: there was no error; its counts start anew`
+      : `${container.name}: acknowledged: ${before.error.reason}`,
+    ...(forgotten === null ? [] : [`${copyName(forgotten)} is forgotten`]),
+  ].join('; ');
+  show(
+    invocation.io,
+    args.json
+      ? toJson({ container: container.name, acknowledged: before?.error ?? null, forgotten }, 0)
+      : text,
+  );
+  return EXIT.ok;
+}
+
+/** Refuses to forget a copy that the last run has just seen. It would count as a stranger's as soon as its node dies. */
+function refuseIfSeen({ cluster, node, vmid }: Incarnation, dir: string, now: number): void {
+  const observation = lastObservation(dir, now);
+  const there = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);
+  if (observation === null || there === undefined) return;
+  throw new BlockedError(
+    `${ctOrVm(there)} on ${node} is not forgotten: the last run saw it there (${there.status}), ${formatAgo(observation.at, now)}`,
+    { hint: 'if it has been removed since, run `proxwarden check`, and then this again' },
+  );
+}

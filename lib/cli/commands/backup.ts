@@ -1,0 +1,141 @@
+/** `proxwarden backup`: creates, lists, prunes and protects backups. */
+import { backUpNow, describeBackup } from '../../act/backup/by-hand.ts';
+import { containerBackups } from '../../act/backup/list.ts';
+import { quorateApi } from '../../act/operation/steps.ts';
+import { setProtection } from '../../act/operation/read-back.ts';
+import { planPrune, pruneNow } from '../../act/backup/prune.ts';
+import type { Invocation } from '../command.ts';
+import { show, showOutcome } from '../print.ts';
+import { containerNamed, openSession, type Session } from '../session.ts';
+import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { chooseBackup } from '../../decide/backups/choose.ts';
+import { EXIT, FailedError, InputError, type ExitCode } from '../../errors.ts';
+import type { Container } from '../../model/inventory.ts';
+import {
+  backupRow,
+  backupTable,
+  pruneRow,
+  protectedLines,
+  pruneTable,
+  type BackupRow,
+  type PruneRow,
+} from '../../tell/backup-table.ts';
+import { toJson } from '../../tell/json.ts';
+import { formatSize } from '../../units.ts';
+import type { CommonArgs } from '../folders.ts';
+
+const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
+
+interface BackupArgs extends CommonArgs {
+  readonly dryRun: boolean;
+  readonly action: string;
+  readonly names: readonly string[];
+  readonly volid: string | undefined;
+  readonly all: boolean;
+}
+
+export async function runBackup(args: BackupArgs, invocation: Invocation): Promise<ExitCode> {
+  const isAction = ACTIONS.includes(args.action);
+  const action = isAction ? args.action : 'create';
+  const names = isAction ? args.names : [args.action, ...args.names];
+  const session = await openSession(args, invocation, { steps: true });
+  try {
+    const containers =
+      names.length === 0
+        ? Object.values(session.inventory.containers).filter((c) => c.mode !== 'off')
+        : names.map((n) => containerNamed(session.inventory, n));
+    if (args.all && action !== 'prune') throw new InputError('--all is for `backup prune`');
+    if (action === 'list') return await list(session, containers);
+    if (action === 'prune') return await prune(session, names.length > 0, containers, args);
+    if (action === 'create') return await create(session, containers, args.dryRun);
+    const [container] = containers;
+    if (container === undefined || containers.length !== 1 || args.volid === undefined)
+      throw new InputError(`\`backup ${action} NAME --volid VOLID\``);
+    const { current, node, backups } = await containerBackups(session, container);
+    const { storage } = containerIn(container, current.cluster).backup;
+    if (!backups.some((b) => b.volid === args.volid))
+      throw new FailedError(`there is no backup ${args.volid} of ${container.name} on ${storage}`);
+    const api = await quorateApi(session, current.cluster);
+    if (!args.dryRun)
+      await setProtection(session, api, { node, storage, volid: args.volid }, action === 'protect');
+    show(invocation.io, `${args.volid} ${args.dryRun ? 'would be' : 'is'} ${action}ed`);
+    return EXIT.ok;
+  } finally {
+    await session.close();
+  }
+}
+
+async function create(session: Session, containers: readonly Container[], dryRun: boolean) {
+  const made: { container: string; volid: string }[] = [];
+  for (const container of containers) {
+    if (dryRun) show(session.invocation.io, await describeBackup(session, container));
+    else made.push({ container: container.name, volid: await backUpNow(session, container) });
+  }
+  await session.teller.end();
+  if (session.args.json) session.invocation.io.out(toJson(made));
+  else for (const { container, volid } of made) showOutcome(session.invocation.io, `${container}: ${volid}`);
+  return EXIT.ok;
+}
+
+async function list(session: Session, containers: readonly Container[]) {
+  const now = session.runtime.clock.now();
+  const rows: BackupRow[] = [];
+  for (const container of containers) {
+    const { backups, current, macs } = await containerBackups(session, container);
+    const rules = { container, current, macs };
+    const choice = chooseBackup(backups, { ...rules, now });
+    rows.push(...backups.map((b) => backupRow(b, rules, choice)));
+  }
+  const { io } = session.invocation;
+  io.out(session.args.json ? toJson(rows) : backupTable(rows, now, io.columns));
+  return EXIT.ok;
+}
+
+async function prune(
+  session: Session,
+  named: boolean,
+  containers: readonly Container[],
+  { all, dryRun, json }: { all: boolean; dryRun: boolean; json: boolean },
+): Promise<ExitCode> {
+  const without = containers.filter((c) => c.backup.keep === null).map((c) => c.name);
+  if (without.length > 0 && (named || without.length === containers.length))
+    throw new InputError(
+      `the inventory does not say what to keep of ${without.join(', ')}: nothing is pruned`,
+      {
+        hint: 'add backup: { keep: 3 } or { keep: { last: 3, daily: 7, weekly: 4 } }',
+      },
+    );
+  const { io } = session.invocation;
+  const rows: PruneRow[] = [];
+  const removed: string[] = [];
+  const failures: string[] = [];
+  for (const container of containers) {
+    const { keep } = container.backup;
+    if (keep === null) continue;
+    const found = await containerBackups(session, container);
+    const entries = planPrune(session, container, found, { keep, all });
+    rows.push(...entries.map((entry) => pruneRow(container.name, entry)));
+    if (dryRun) continue;
+    const result = await pruneNow(session, container, found, entries);
+    removed.push(...result.removed);
+    failures.push(...result.failures);
+  }
+  await session.teller.end();
+  const marked = rows.filter((r) => r.remove);
+  const sum = formatSize(marked.reduce((total, r) => total + r.size, 0));
+  if (json) io.out(toJson(rows.map((r) => ({ ...r, removed: removed.includes(r.volid) }))));
+  else {
+    io.out(pruneTable(rows, io.columns));
+    io.out(
+      dryRun
+        ? `would remove ${marked.length} of ${rows.length} backups, ${sum}`
+        : `removed ${removed.length} of ${rows.length} backups`,
+    );
+    for (const line of protectedLines(rows)) show(io, line);
+  }
+  if (failures.length > 0)
+    throw new FailedError(
+      `${failures.length} of ${marked.length} backups were not removed: ${failures.join('; ')}`,
+    );
+  return dryRun && marked.length > 0 ? EXIT.unhealthy : EXIT.ok;
+}

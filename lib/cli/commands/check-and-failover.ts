@@ -1,0 +1,273 @@
+/** `proxwarden check-and-failover`: makes one run or a series of runs, and reports the results. */
+import { copyProofs } from '../../decide/copy-proofs.ts';
+import { tooRare } from '../../decide/health/pace.ts';
+import { countsAgainMs } from '../../decide/health/quiet.ts';
+import { runOnce, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
+import { handsOff, exitCodeOf } from '../../act/exit-code.ts';
+import { Glances } from '../glances.ts';
+import { again, paceOf, paceWished, type Pace, type Repeated } from '../repeat.ts';
+import type { Invocation } from '../command.ts';
+import { failureOf, sayFailure, show, warn } from '../print.ts';
+import type { CommonArgs } from '../folders.ts';
+import { foldersOf, narrow, openSession, openWhatGoesOn, type Session } from '../session.ts';
+import { tellWithdrawn } from '../tell-withdrawn.ts';
+import { InventoryError } from '../../inventory/problems.ts';
+import { needsOfInventory, whatGoesOn } from '../../tell/notify/broken-inventory.ts';
+import { handOver } from '../handover.ts';
+import { fault, problemText } from '../../decide/view-problems.ts';
+import { EXIT, messageOf, ProxwardenError, type ExitCode } from '../../errors.ts';
+import type { Operation } from '../../model/operation.ts';
+import { pauseLines } from '../../tell/brakes.ts';
+import { explainCopies, explainDecision } from '../../tell/format.ts';
+import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
+import { placeOf } from '../../state/folder/place.ts';
+import { toJson } from '../../tell/json.ts';
+import { hostOf, tellNeeds, tellOfInventory, tellOperations } from '../../tell/notify/tell-needs.ts';
+import { healthText, statusRows } from '../../tell/status-table.ts';
+import { formatDuration } from '../../units.ts';
+
+/** The heartbeat sends only the end of the log. */
+const LOG_LINES = 500;
+
+/** What the features add to a run. The core knows them only by this type. */
+export interface RunFeatures {
+  readonly cleanUp: RunOptions['cleanUp'];
+  /** Returns the state, with new findings if the daily check was due. */
+  readonly dailyCheck: (session: Session, result: RunResult) => Promise<RunResult['state']>;
+  /** Begins scheduled work in a process of its own. Returns why some could not be begun. */
+  readonly beginDue: (session: Session, result: RunResult) => Promise<string[]>;
+}
+
+interface RunArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly dryRun: boolean;
+  readonly detach: boolean;
+  readonly for: string | undefined;
+  readonly every: string | undefined;
+  readonly explain: boolean;
+}
+
+export async function runCheckAndFailover(
+  args: RunArgs,
+  given: Invocation,
+  features: RunFeatures,
+): Promise<ExitCode> {
+  try {
+    return await lookAndTell(args, given, features);
+  } catch (error) {
+    if (error instanceof InventoryError && !args.dryRun)
+      warn(given.io, await tellWithdrawn(error, foldersOf(args, given), given));
+    throw error;
+  }
+}
+
+/** Makes one run, or several. They may go on with the last valid inventory, but a broken one is an error in the end. */
+async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatures): Promise<ExitCode> {
+  const pace =
+    args.for !== undefined && args.every === undefined
+      ? paceWished(args.for, (await openWhatGoesOn(args, given)).inventory)
+      : paceOf(args);
+  const log: string[] = [];
+  const invocation = listenIn(given, log);
+  const { runtime, signal, io } = invocation;
+  const heartbeat: { begun?: Heartbeat } = {};
+  const last: { broken: InventoryError | null } = { broken: null };
+  const folder = placeOf(foldersOf(args, given).state).local;
+  const glances = pace === null || !isPlain(args) ? null : new Glances(pace, { runtime, signal, folder });
+  const look = async (): Promise<Repeated> => {
+    const still = await glances?.stillWell();
+    if (still != null) return still;
+    const session = await openSession(args, invocation, { steps: true, despiteBroken: true });
+    try {
+      last.broken = session.broken;
+      if (heartbeat.begun === undefined) {
+        const listener = args.dryRun ? null : session.inventory.heartbeat;
+        heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
+        if (pace !== null) warn(io, tooOften(session, pace));
+      }
+      const run = oneRun(session, args, features, { pace, glances });
+      if (session.broken === null) return await run;
+      log.push(session.broken.message);
+      const over = await run.catch((error: unknown): Repeated => {
+        // The message about the inventory comes at the end, and must not hide this error.
+        if (signal.aborted || !(error instanceof ProxwardenError)) throw error;
+        sayFailure(io, failureOf(error));
+        return { code: error.exitCode, last: false };
+      });
+      return { ...over, code: EXIT.usage };
+    } finally {
+      await session.close();
+    }
+  };
+  const once = async (): Promise<Repeated> => {
+    let code: ExitCode = EXIT.failed;
+    try {
+      const run = await look();
+      code = run.code;
+      return run;
+    } catch (error) {
+      if (error instanceof ProxwardenError) code = error.exitCode;
+      log.push(messageOf(error));
+      throw error;
+    } finally {
+      heartbeat.begun?.beat(code, log);
+    }
+  };
+  try {
+    const failed = (error: ProxwardenError): void => sayFailure(io, failureOf(error));
+    const code =
+      pace === null ? (await once()).code : await again(pace, { clock: runtime.clock, signal, failed }, once);
+    if (last.broken !== null) throw last.broken;
+    return code;
+  } finally {
+    const unheard = await heartbeat.begun?.end();
+    if (unheard != null) warn(given.io, [unheard]);
+  }
+}
+
+/** A person who asks for some containers, or for the details of each run, gets whole runs. */
+function isPlain({ names, cluster, dryRun, explain, json }: RunArgs): boolean {
+  return names.length === 0 && cluster === undefined && !dryRun && !explain && !json;
+}
+
+/** Warns when runs are so close together that many of them can't change a count. */
+function tooOften({ inventory }: Session, { everyMs }: Pace): string[] {
+  const shortest = Math.min(...Object.values(inventory.containers).map((c) => c.intervalMs));
+  if (!Number.isFinite(shortest) || 2 * everyMs >= shortest) return [];
+  const [every, half] = [formatDuration(everyMs), formatDuration(shortest / 2)];
+  return [
+    `--every ${every}: counts move every ${half} at most, which is half of the shortest \`interval\` (${formatDuration(shortest)})`,
+  ];
+}
+
+/** Makes one run, and prints its result. */
+async function oneRun(
+  session: Session,
+  args: RunArgs,
+  features: RunFeatures,
+  { pace, glances }: { readonly pace: Pace | null; readonly glances: Glances | null },
+): Promise<Repeated> {
+  const { invocation } = session;
+  const begun = session.runtime.clock.now();
+  const only = narrow(session.inventory, args.names, args.cluster);
+  const handed: Operation[] = [];
+  const take = args.detach ? (op: Operation): void => void handed.push(op) : undefined;
+  const unnoted: string[] = [];
+  if (!args.dryRun) {
+    tellOperations(session, session.operations.recent().operations);
+    unnoted.push(
+      ...(await tellOfInventory(session, needsOfInventory(session.inventory, hostOf(session.runtime)))),
+    );
+    if (session.broken !== null) void session.notifier.flush(session.signal);
+  }
+  const seen = await runOnce(session, {
+    cleanUp: features.cleanUp,
+    dryRun: args.dryRun,
+    only,
+    handOver: take,
+    everyMs: pace?.everyMs,
+    answeredAt: glances?.answeredAt,
+  });
+  const ran =
+    args.dryRun || only !== undefined ? seen : { ...seen, state: await features.dailyCheck(session, seen) };
+  // A run that looks at only some containers knows nothing about the needs of the others.
+  const untold = args.dryRun || only !== undefined ? [] : await tellNeeds(session, ran);
+  const left = await handOver(handed, args, invocation);
+  if (!args.dryRun && only === undefined) {
+    unnoted.push(...(await session.noteActedOn()));
+    left.push(...(await features.beginDue(session, ran)));
+  }
+  const own = [...unnoted, ...untold, ...left].map(fault);
+  const result = { ...ran, problems: [...ran.problems, ...own] };
+  const now = session.runtime.clock.now();
+  const rows = statusRows(session.inventory, result.state, result.observation, [], now).filter(
+    (r) => only?.has(r.container) ?? true,
+  );
+  await session.teller.end();
+  const rare = Object.values(session.inventory.containers)
+    .filter((c) => c.mode === 'protect' && c.failover.auto)
+    .flatMap((c) => tooRare(c, result.state.recentRuns) ?? []);
+  warn(invocation.io, [
+    ...(session.broken === null
+      ? []
+      : [['the inventory is broken', ...whatGoesOn(session.inventory)].join('. ')]),
+    ...pauseLines(result.state, now),
+    ...rare.slice(0, 1),
+    ...result.problems.map(problemText),
+  ]);
+  if (args.json)
+    invocation.io.out(
+      toJson(
+        {
+          at: now,
+          paused: result.state.paused,
+          containers: rows,
+          decisions: result.decisions,
+          outcomes: result.outcomes,
+          findings: result.findings.map(({ container, text }) => ({ container, text })),
+          problems: result.problems.map(problemText),
+        },
+        // In a series, each run gets one line.
+        args.every === undefined ? 2 : 0,
+      ),
+    );
+  else {
+    if (args.explain) {
+      const { inventory } = session;
+      const { observation, state } = result;
+      const copies = copyProofs({ inventory, observation, state, now: observation.at });
+      for (const d of result.decisions.filter(({ kind }) => kind !== 'none')) {
+        // The run has changed the copies since, and its steps have told how each was proven.
+        const done = result.outcomes.some((o) => o.container === d.container);
+        const proofs = done ? [] : (copies.get(d.container) ?? []);
+        for (const line of [...explainDecision(d), ...explainCopies(proofs)]) show(invocation.io, line);
+      }
+    }
+    show(invocation.io, healthText(rows));
+  }
+  for (const name of handsOff(result.state, result.decisions)) {
+    // The container's decision has just said why.
+    const told = result.decisions.some(
+      (d) => d.container === name && d.kind === 'blocked' && /^(error|flapping): /.test(d.why),
+    );
+    const why = told ? '' : `: ${result.state.containers[name]?.error?.reason ?? ''}`;
+    warn(invocation.io, [`${name} is not protected${why}; when that is mended, \`proxwarden ack ${name}\``]);
+  }
+  const run = {
+    code: exitCodeOf(result),
+    last: handed.length > 0,
+    soonMs: countsAgainMs(session.inventory, result, now),
+  };
+  glances?.note(begun, run, session.inventory, result);
+  return run;
+}
+
+/** Keeps the printed lines for the heartbeat, too. */
+function listenIn(invocation: Invocation, log: string[]): Invocation {
+  const { io } = invocation;
+  const keep = (text: string): void => {
+    log.push(text);
+    if (log.length > LOG_LINES) log.shift();
+  };
+  return {
+    ...invocation,
+    io: {
+      workflow: io.workflow,
+      tty: io.tty,
+      ascii: io.ascii,
+      json: io.json,
+      get columns() {
+        return io.columns;
+      },
+      out: (text) => {
+        keep(text);
+        io.out(text);
+      },
+      err: (text) => {
+        keep(text);
+        io.err(text);
+      },
+    },
+  };
+}

@@ -1,0 +1,73 @@
+/** `proxwarden check`: observes once, and prints the verdicts. */
+import { busyContainers } from '../../act/operation/running.ts';
+import { foldObservation } from '../../act/run/update-state.ts';
+import { handsOff, verdictExitCode } from '../../act/exit-code.ts';
+import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
+import type { Invocation } from '../command.ts';
+import { warn } from '../print.ts';
+import { narrow, openSession } from '../session.ts';
+import { decide } from '../../decide/decide.ts';
+import { observe } from '../../observe/observe.ts';
+import { writeObservation } from '../../state/observation.ts';
+import { pauseLines } from '../../tell/brakes.ts';
+import { statusList, statusRows } from '../../tell/status-table.ts';
+import { EXIT, type ExitCode } from '../../errors.ts';
+import { toJson } from '../../tell/json.ts';
+import type { CommonArgs } from '../folders.ts';
+
+interface CheckArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly count: boolean;
+}
+
+export async function runCheck(args: CheckArgs, invocation: Invocation): Promise<ExitCode> {
+  const session = await openSession(args, invocation);
+  try {
+    const { inventory, state, apis, runtime, signal } = session;
+    const only = narrow(inventory, args.names, args.cluster);
+    const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, only });
+    const folded = await foldObservation(session, observation, { count: args.count });
+    if (only === undefined) writeObservation(state.local, observation);
+    const now = runtime.clock.now();
+    const decisions = decide({
+      inventory,
+      observation,
+      state: folded,
+      now,
+      busy: new Map(),
+      underWay: [],
+    }).filter((d) => only?.has(d.container) ?? true);
+    // The table shows the verdicts of this look, whether they were counted or not.
+    const shown = structuredClone(folded);
+    for (const d of decisions) {
+      const record = shown.containers[d.container];
+      if (record !== undefined) record.verdict = d.verdict;
+    }
+    const { cut } = busyContainers(session);
+    const rows = statusRows(inventory, shown, observation, cut, now).filter(
+      (r) => only?.has(r.container) ?? true,
+    );
+    const problems = viewProblems({ inventory, observation, state: folded });
+    const endpoints = endpointProblems(observation);
+    invocation.io.out(
+      args.json
+        ? toJson({
+            at: observation.at,
+            paused: folded.paused,
+            containers: rows,
+            canaries: observation.canaries,
+            probes: observation.probes,
+            problems,
+            endpoints,
+          })
+        : statusList(rows, invocation.io.columns),
+    );
+    warn(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
+    const verdicts = verdictExitCode(decisions);
+    const code = verdicts === EXIT.ok && handsOff(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
+    return code === EXIT.ok && problems.length > 0 ? EXIT.inconclusive : code;
+  } finally {
+    await session.close();
+  }
+}

@@ -1,0 +1,82 @@
+/** `proxwarden cleanup`: deletes retired copies after a confirmation. */
+import { cleanUp, planByHand } from '../../act/original/cleanup.ts';
+import { terminalAsker } from '../ask.ts';
+import type { Invocation } from '../command.ts';
+import { refuseBusy } from '../../act/operation/running.ts';
+import { show } from '../print.ts';
+import { containerNamed, openSession } from '../session.ts';
+import { removable } from '../../decide/leftovers/cleanup.ts';
+import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../errors.ts';
+import { cleanupRows, cleanupText } from '../../tell/cleanup.ts';
+import { toJson } from '../../tell/json.ts';
+import type { CommonArgs } from '../folders.ts';
+
+interface CleanupArgs extends CommonArgs {
+  readonly dryRun: boolean;
+  readonly name: string;
+  readonly vmid: readonly number[] | undefined;
+  readonly yes: string | undefined;
+}
+
+export async function runCleanup(args: CleanupArgs, invocation: Invocation): Promise<ExitCode> {
+  const { io } = invocation;
+  const session = await openSession(args, invocation, { steps: true });
+  try {
+    const container = containerNamed(session.inventory, args.name);
+    if (args.yes !== undefined && args.yes !== container.name)
+      throw new InputError(`--yes ${args.yes} is not its name, ${container.name}`);
+    refuseBusy(session, container);
+    const plan = await planByHand(session, container);
+    const rows = cleanupRows(plan, args.vmid ?? []);
+    const going = removable(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
+    await session.teller.end();
+    const text = cleanupText(plan, rows, io.columns);
+    if (!args.json) show(io, text);
+    const done = (removed: readonly string[]): void => {
+      if (args.json)
+        io.out(
+          toJson({
+            gates: plan.gates,
+            copies: rows.map((r) => ({ ...r, removed: removed.includes(r.copy) })),
+          }),
+        );
+    };
+    const stuck = plan.gates.find((g) => !g.ok);
+    if (going.length === 0) {
+      done([]);
+      if (rows.length === 0 && !args.json) show(io, `${container.name}: there is nothing to delete`);
+      if (rows.length === 0) return EXIT.ok;
+      throw new BlockedError(
+        `nothing of ${container.name} is deleted: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
+        {
+          hint: stuck?.flip ?? undefined,
+        },
+      );
+    }
+    if (args.dryRun) {
+      done([]);
+      return EXIT.unhealthy;
+    }
+    await confirm(container.name, args.yes, invocation);
+    const { removed, failures } = await cleanUp(session, container, going);
+    await session.teller.end();
+    done(removed);
+    if (failures.length > 0)
+      throw new FailedError(
+        `${failures.length} of ${going.length} copies of ${container.name} were not deleted: ${failures.join('; ')}`,
+      );
+    if (!args.json) show(io, `deleted: ${removed.join(', ')}`);
+    return EXIT.ok;
+  } finally {
+    await session.close();
+  }
+}
+
+async function confirm(name: string, yes: string | undefined, { signal }: Invocation): Promise<void> {
+  if (yes !== undefined) return;
+  if (!process.stdin.isTTY || !process.stderr.isTTY)
+    throw new InputError(`nothing is deleted until you confirm it: add --yes ${name}`);
+  const asker = terminalAsker(process.stdin, process.stderr, signal);
+  const typed = await asker.ask(`This can't be taken back. Type the guest's name to delete them:`);
+  if (typed !== name) throw new InputError(`that is not ${name}: nothing is deleted`);
+}

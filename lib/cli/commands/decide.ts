@@ -1,0 +1,75 @@
+/** `proxwarden decide`: decides on the last observation, and saves the plan. */
+import { busyContainers } from '../../act/operation/running.ts';
+import { viewProblems } from '../../decide/view-problems.ts';
+import type { Invocation } from '../command.ts';
+import { planLine } from '../move.ts';
+import { show, warn } from '../print.ts';
+import { stateDir, type CommonArgs } from '../folders.ts';
+import { narrow, openInventory } from '../session.ts';
+import { copyProofs } from '../../decide/copy-proofs.ts';
+import { decide } from '../../decide/decide.ts';
+import { makePlan, planActs } from '../../decide/plan.ts';
+import { EXIT, InconclusiveError, type ExitCode } from '../../errors.ts';
+import { freshObservation, LOOK } from '../../state/observation.ts';
+import { openOperations } from '../../state/operations.ts';
+import { savePlan } from '../../state/plans.ts';
+import { openState } from '../../state/store.ts';
+import { pauseLines } from '../../tell/brakes.ts';
+import { explainCopies, explainDecision } from '../../tell/format.ts';
+import { toJson } from '../../tell/json.ts';
+
+interface DecideArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly explain: boolean;
+}
+
+export async function runDecide(args: DecideArgs, invocation: Invocation): Promise<ExitCode> {
+  const { runtime, io } = invocation;
+  const inventory = await openInventory(args, invocation);
+  const dir = stateDir(args, invocation);
+  const state = openState(dir, { clock: runtime.clock });
+  const operations = openOperations(dir, { clock: runtime.clock });
+  const now = runtime.clock.now();
+  const only = narrow(inventory, args.names, args.cluster);
+  const observation = freshObservation(state.local, inventory, now);
+  const since = operations
+    .list()
+    .operations.find(({ action, endedAt }) => action !== null && (endedAt ?? 0) > observation.at);
+  if (since !== undefined)
+    throw new InconclusiveError(
+      `since the last look something was done for ${since.container} (${since.id})`,
+      { hint: LOOK },
+    );
+  const { busy, underWay } = busyContainers({ operations, inventory });
+  const decisions = decide({
+    inventory,
+    observation,
+    state: state.read(),
+    now: observation.at,
+    busy,
+    underWay,
+  }).filter((d) => only?.has(d.container) ?? true);
+  const plan = makePlan(inventory, decisions, now);
+  const acts = planActs(plan);
+  if (acts) savePlan(state.local, plan, now);
+  if (args.json)
+    io.out(toJson({ plan: acts ? plan.id : null, expiresAt: acts ? plan.expiresAt : null, decisions }));
+  else {
+    const copies = copyProofs({ inventory, observation, state: state.read(), now: observation.at });
+    for (const decision of decisions) {
+      const lines = explainDecision(decision);
+      for (const line of args.explain
+        ? [...lines, ...explainCopies(copies.get(decision.container) ?? [])]
+        : lines.slice(0, 1))
+        show(io, line);
+    }
+    if (acts) show(io, planLine(plan, 'NAME'));
+  }
+  const unseen = viewProblems({ inventory, observation, state: state.read() });
+  warn(io, [...pauseLines(state.read(), now), ...unseen]);
+  if (decisions.some((d) => d.kind === 'blocked')) return EXIT.blocked;
+  if (acts) return EXIT.unhealthy;
+  const unsure = unseen.length > 0 || decisions.some((d) => d.verdict.kind === 'inconclusive');
+  return unsure ? EXIT.inconclusive : EXIT.ok;
+}

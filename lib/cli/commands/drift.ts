@@ -1,0 +1,71 @@
+/** `proxwarden drift`: lists guests that are away from their home nodes, and records their new homes. */
+import { readFileSync } from 'node:fs';
+import { busyContainers } from '../../act/operation/running.ts';
+import type { Invocation } from '../command.ts';
+import { writeOut } from '../out-file.ts';
+import { show } from '../print.ts';
+import { stateDir, type CommonArgs } from '../folders.ts';
+import { narrow, openInventory } from '../session.ts';
+import { assess } from '../../decide/decide.ts';
+import { movedFromHome, type Moved } from '../../decide/copies/home.ts';
+import { EXIT, type ExitCode } from '../../errors.ts';
+import { withHome } from '../../inventory/record-home.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import { freshObservation } from '../../state/observation.ts';
+import { openOperations } from '../../state/operations.ts';
+import { openState } from '../../state/store.ts';
+import { toJson } from '../../tell/json.ts';
+
+interface DriftArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly write: boolean;
+}
+
+export async function runDrift(args: DriftArgs, invocation: Invocation): Promise<ExitCode> {
+  const { runtime, io } = invocation;
+  const inventory = await openInventory(args, invocation);
+  const dir = stateDir(args, invocation);
+  const store = openState(dir, { clock: runtime.clock });
+  const operations = openOperations(dir, { clock: runtime.clock });
+  const only = narrow(inventory, args.names, args.cluster);
+  const observation = freshObservation(store.local, inventory, runtime.clock.now());
+  // A container with an operation under way is not at its final place yet.
+  const { busy } = busyContainers({ operations, inventory });
+  const moved = movedFromHome(assess(inventory, observation, store.read()), observation)
+    .filter(({ container }) => !busy.has(container) && (only?.has(container) ?? true))
+    .map((one) => ({ ...one, written: args.write && write(inventory, one) }));
+  if (args.json) io.out(toJson(moved));
+  else {
+    for (const one of moved) show(io, sentence(inventory, one));
+    if (moved.length === 0) show(io, 'every guest that is seen is at home');
+  }
+  return moved.length === 0 ? EXIT.ok : EXIT.unhealthy;
+}
+
+/**
+ * Writes the container's home into the inventory, and returns whether that was possible. A home in another cluster would belong
+ * to another cluster's entry.
+ */
+function write(inventory: Inventory, { container, at }: Moved): boolean {
+  const entry = inventory.containers[container];
+  if (entry === undefined || entry.cluster !== at.cluster) return false;
+  const text = withHome(readFileSync(entry.file, 'utf8'), container, at.node);
+  if (text === null) return false;
+  writeOut(entry.file, text, 'nothing in it was changed; run it as the user that owns the inventory');
+  return true;
+}
+
+function sentence(
+  inventory: Inventory,
+  { container, current, home, at, written }: Moved & { readonly written: boolean },
+): string {
+  const belongs = home === null ? 'nothing says where it belongs' : `its home is ${home.node}`;
+  const { file = '', cluster } = inventory.containers[container] ?? {};
+  const next = written
+    ? `home: ${at.node} is written into ${file}`
+    : at.cluster === cluster
+      ? `take it there with \`proxwarden failback ${container}\`, or write \`home: ${at.node}\` into ${file}`
+      : `take it there with \`proxwarden failback ${container}\`; only an entry of its own in ${at.cluster} could say that it belongs there`;
+  return `${container} runs as ${current}, and ${belongs}: ${next}`;
+}

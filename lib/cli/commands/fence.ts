@@ -1,0 +1,93 @@
+/** `proxwarden fence`: reads, tests and switches fences, and records that a node is off. */
+import { powerOffByHand, powerOnByHand } from '../../act/fence/by-hand.ts';
+import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
+import { nodeNamed, takeWord, wordText, type Place } from '../../act/fence/word.ts';
+import type { Invocation } from '../command.ts';
+import { show } from '../print.ts';
+import { personName } from '../user-name.ts';
+import { openSession, type Session } from '../session.ts';
+import { EXIT, InputError, type ExitCode } from '../../errors.ts';
+import { toJson } from '../../tell/json.ts';
+import { table } from '../../tell/tables.ts';
+import type { CommonArgs } from '../folders.ts';
+
+interface FenceArgs extends CommonArgs {
+  readonly dryRun: boolean;
+  readonly action: 'status' | 'test' | 'confirm' | 'off' | 'on';
+  readonly node: string | undefined;
+  readonly yes: string | undefined;
+  readonly with: string | undefined;
+  readonly despitePower: boolean;
+  readonly force: boolean;
+}
+
+export async function runFence(args: FenceArgs, invocation: Invocation): Promise<ExitCode> {
+  const session = await openSession(args, invocation, {
+    lenient: true,
+    despiteBroken: args.action === 'confirm',
+  });
+  try {
+    const { action, node } = args;
+    if (action === 'status' || action === 'test') return await overview(session, action, node);
+    if (node === undefined) throw new InputError(`which node? \`fence ${action} NODE\``);
+    const place = nodeNamed(session.inventory, node);
+    if (action === 'confirm' && args.dryRun)
+      throw new InputError('confirm only writes your word down, so it takes no --dry-run', {
+        hint: `proxwarden fence status ${node}`,
+      });
+    if (action === 'confirm') return await confirm(session, place, args);
+    const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
+    const text = await (action === 'off' ? powerOffByHand : powerOnByHand)(session, wanted);
+    show(invocation.io, args.json ? toJson({ ...place, action, text }, 0) : text);
+    return EXIT.ok;
+  } finally {
+    await session.close();
+  }
+}
+
+/** Notes a person's word that a node is off, and prints that. `ack --fenced` does the same. */
+export async function confirm(
+  session: Session,
+  place: Place,
+  { despitePower, json }: { readonly despitePower: boolean; readonly json: boolean },
+): Promise<ExitCode> {
+  const word = await takeWord(session, place, { by: personName(session.runtime.env), despitePower });
+  show(session.invocation.io, json ? toJson(word, 0) : wordText(word));
+  return EXIT.ok;
+}
+
+async function overview(
+  session: Session,
+  action: 'status' | 'test',
+  named: string | undefined,
+): Promise<ExitCode> {
+  const { inventory, args, invocation } = session;
+  const places =
+    named === undefined
+      ? Object.values(inventory.clusters).flatMap((cluster) =>
+          Object.keys(cluster.nodes).map((node): Place => ({ cluster: cluster.name, node })),
+        )
+      : [nodeNamed(inventory, named)];
+  const rows = await fenceRows(session, places);
+  invocation.io.out(args.json ? toJson(rows) : print(invocation, action, rows));
+  const bad =
+    action === 'test'
+      ? rows.some((r) => r.problem !== null)
+      : rows.some((r) => r.switches && r.power === 'unknown');
+  return bad ? EXIT.failed : EXIT.ok;
+}
+
+function print({ io }: Invocation, action: 'status' | 'test', rows: readonly FenceRow[]): string {
+  const test = action === 'test';
+  return table(
+    ['NODE', 'DRIVER', 'POWER', ...(test ? ['TEST'] : []), 'DETAIL'],
+    rows.map((r) => [
+      `${r.cluster}/${r.node}`,
+      r.driver,
+      r.power,
+      ...(test ? [r.problem === null ? 'ok' : 'FAILS'] : []),
+      test && r.problem !== null ? `${r.detail}: ${r.problem}` : r.detail,
+    ]),
+    io.columns,
+  );
+}

@@ -1,0 +1,48 @@
+/** `proxwarden history`: prints past operations from their journals. */
+import type { Invocation } from '../command.ts';
+import { show, warn } from '../print.ts';
+import { stateDir, type CommonArgs } from '../folders.ts';
+import { EXIT, InputError, type ExitCode } from '../../errors.ts';
+import { openOperations } from '../../state/operations.ts';
+import { openState } from '../../state/store.ts';
+import { historyDetail, historyOf, historyTable } from '../../tell/history.ts';
+import { toJson } from '../../tell/json.ts';
+
+export const SHOWN = 20;
+
+interface HistoryArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly operation: string | undefined;
+  readonly limit: number;
+}
+
+export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<ExitCode> {
+  const { runtime, io } = invocation;
+  if (!Number.isInteger(args.limit) || args.limit < 1)
+    throw new InputError('--limit must be a whole number from 1 on');
+  const { dir } = openState(stateDir(args, invocation), { clock: runtime.clock });
+  const operations = openOperations(dir, { clock: runtime.clock });
+  const tests = (['drills', 'rehearsals', 'standbys'] as const).map((folder) =>
+    openOperations(dir, { clock: runtime.clock, folder }).list(),
+  );
+  if (args.operation !== undefined) {
+    const test = tests.flatMap((one) => one.operations).find(({ id }) => id === args.operation);
+    const [row] = historyOf([test ?? operations.load(args.operation)]);
+    if (row !== undefined && args.json) io.out(toJson(row));
+    else if (row !== undefined) for (const line of historyDetail(row)) show(io, line);
+    return Promise.resolve(EXIT.ok);
+  }
+  const found = [operations.list(), ...tests];
+  // The inventory does not limit the list, since containers that have left it have a history, too.
+  const rows = historyOf(found.flatMap((one) => one.operations))
+    .filter((row) => args.names.length === 0 || args.names.includes(row.container))
+    .filter((row) => args.cluster === undefined || row.cluster === args.cluster)
+    .slice(0, args.limit);
+  if (args.json) io.out(toJson(rows));
+  else if (rows.length === 0) show(io, 'nothing has been done yet');
+  else io.out(historyTable(rows, io.columns));
+  const problems = found.flatMap((one) => one.problems).map((problem) => problem.message);
+  warn(io, problems);
+  return Promise.resolve(problems.length > 0 ? EXIT.failed : EXIT.ok);
+}

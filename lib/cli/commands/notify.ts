@@ -1,0 +1,88 @@
+/** `proxwarden notify`: sends a test message, or lists the messages that wait. */
+import type { Invocation } from '../command.ts';
+import { show } from '../print.ts';
+import { stateDir, type CommonArgs } from '../folders.ts';
+import { openInventory } from '../session.ts';
+import { EXIT, InputError, messageOf, type ExitCode } from '../../errors.ts';
+import type { NotifyTarget } from '../../model/notify.ts';
+import { openOutbox } from '../../tell/notify/outbox.ts';
+import { openState } from '../../state/store.ts';
+import { toJson } from '../../tell/json.ts';
+import { deliver } from '../../tell/notify/deliver.ts';
+import { table } from '../../tell/tables.ts';
+import { formatAgo } from '../../units.ts';
+
+interface NotifyArgs extends CommonArgs {
+  readonly action: 'test' | 'status';
+  readonly names: readonly string[];
+}
+
+export async function runNotify(args: NotifyArgs, invocation: Invocation): Promise<ExitCode> {
+  const inventory = await openInventory(args, invocation);
+  const targets = chosen(inventory.notify.to, args.names);
+  return args.action === 'test' ? test() : status();
+
+  async function test() {
+    const { runtime, io, signal } = invocation;
+    const message = {
+      title: 'Test: ProxWarden can reach you',
+      text: 'Nothing has happened. This is what `proxwarden notify test` sends.',
+      topic: 'test',
+      urgency: 'info',
+      containers: [],
+      at: runtime.clock.now(),
+    } as const;
+    const results = await Promise.all(
+      targets.map(async (target) => {
+        try {
+          await deliver(target, message, runtime, signal);
+          return { target: target.name, failure: null };
+        } catch (error) {
+          if (signal.aborted) throw error;
+          return { target: target.name, failure: messageOf(error) };
+        }
+      }),
+    );
+    if (args.json) io.out(toJson(results));
+    else for (const { target, failure } of results) show(io, failure ?? `${target} was told`);
+    return results.every(({ failure }) => failure === null) ? EXIT.ok : EXIT.failed;
+  }
+
+  function status() {
+    const { runtime, io } = invocation;
+    const { clock } = runtime;
+    const waiting = openOutbox(openState(stateDir(args, invocation), { clock }).dir, { clock })
+      .waiting()
+      .filter((entry) => targets.some((target) => target.name === entry.target));
+    const now = clock.now();
+    if (args.json) io.out(toJson(waiting));
+    else if (waiting.length === 0) show(io, 'nothing waits to be told');
+    else
+      io.out(
+        table(
+          ['TARGET', 'SINCE', 'ATTEMPTS', 'MESSAGE', 'FAILURE'],
+          waiting.map(({ target, notice, attempts, failure }) => [
+            target,
+            formatAgo(notice.at, now),
+            String(attempts),
+            notice.title,
+            failure ?? '-',
+          ]),
+          io.columns,
+        ),
+      );
+    return waiting.some(({ failure }) => failure !== null) ? EXIT.failed : EXIT.ok;
+  }
+}
+
+function chosen(targets: readonly NotifyTarget[], names: readonly string[]): readonly NotifyTarget[] {
+  if (targets.length === 0)
+    throw new InputError('the inventory names nobody to be told', {
+      hint: 'add notify: { to: [ … ] } to one of its files; inventory/README.md shows how',
+    });
+  const known = targets.map((target) => target.name);
+  for (const name of names)
+    if (!known.includes(name))
+      throw new InputError(`there is no target ${name} in notify.to (${known.join(', ')})`);
+  return names.length === 0 ? targets : targets.filter((target) => names.includes(target.name));
+}

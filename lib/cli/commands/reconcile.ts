@@ -1,0 +1,70 @@
+/** `proxwarden reconcile`: keeps returned originals down, and clears leftovers. */
+import type { ActContext } from '../../act/operation/context.ts';
+import { findings, reconcile } from '../../act/run/reconcile.ts';
+import { busyContainers } from '../../act/operation/running.ts';
+import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
+import type { Invocation } from '../command.ts';
+import { show, warn } from '../print.ts';
+import { openSession } from '../session.ts';
+import { EXIT, type ExitCode } from '../../errors.ts';
+import { pauseLines } from '../../tell/brakes.ts';
+import { observe } from '../../observe/observe.ts';
+import { readOldDisks } from '../../observe/old-disks.ts';
+import { toJson } from '../../tell/json.ts';
+import { diskLines } from '../../tell/old-disks.ts';
+import { oneLine } from '../../text.ts';
+import type { CommonArgs } from '../folders.ts';
+
+interface ReconcileArgs extends CommonArgs {
+  readonly dryRun: boolean;
+  readonly disks: boolean;
+}
+
+/** `cleanUp` removes the leftovers of features, which the core does not know. */
+export async function runReconcile(
+  args: ReconcileArgs,
+  invocation: Invocation,
+  cleanUp: (context: ActContext) => Promise<void>,
+): Promise<ExitCode> {
+  const session = await openSession(args, invocation, { steps: true });
+  try {
+    const { inventory, state, apis, runtime, signal } = session;
+    const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });
+    const found = findings(session, observation, busyContainers(session).busy);
+    const left = args.dryRun ? found : await reconcile(session, found);
+    if (!args.dryRun) await cleanUp(session);
+    await session.teller.end();
+    const old = args.disks ? await readOldDisks({ ...session, observation, state: state.read() }) : null;
+    const unseen = [
+      ...viewProblems({ inventory, observation, state: state.read() }),
+      ...outdatedProblems(observation),
+    ];
+    if (args.json) {
+      const told = found.map(({ container, text, act }) => ({
+        container,
+        text,
+        needsPerson: act === null,
+      }));
+      const all = old === null ? told : { findings: told, disks: old.disks };
+      invocation.io.out(toJson(all));
+    } else {
+      show(
+        invocation.io,
+        found.length === 0
+          ? `nothing is out of place${unseen.length > 0 ? ' in what could be seen' : ''}`
+          : found.map((f) => oneLine(`${f.container}: ${f.text}`)).join('\n'),
+      );
+      if (old !== null)
+        show(invocation.io, diskLines(old.disks, old.problems, runtime.clock.now()).join('\n'));
+    }
+    warn(invocation.io, [
+      ...pauseLines(state.read(), runtime.clock.now()),
+      ...unseen,
+      ...(old?.problems ?? []),
+    ]);
+    if (left.length > 0) return args.dryRun ? EXIT.unhealthy : EXIT.blocked;
+    return unseen.length > 0 ? EXIT.inconclusive : EXIT.ok;
+  } finally {
+    await session.close();
+  }
+}

@@ -1,0 +1,54 @@
+/** `proxwarden status`: prints what the last run saw. */
+import type { Invocation } from '../command.ts';
+import { failureOf, sayFailure, show, warn } from '../print.ts';
+import { brokenText } from '../session.ts';
+import { readStatus, statusExitCode } from '../status.ts';
+import { EXIT, InputError, type ExitCode } from '../../errors.ts';
+import { toJson } from '../../tell/json.ts';
+import { nodeTable } from '../../tell/node-table.ts';
+import { lastRunText, statusNotes, statusWarnings, withoutReasons } from '../../tell/status-text.ts';
+import { statusList } from '../../tell/status-table.ts';
+import { waitingLines } from '../../tell/waiting.ts';
+import type { CommonArgs } from '../folders.ts';
+
+interface StatusArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly watch: boolean;
+}
+
+export async function runStatus(args: StatusArgs, invocation: Invocation): Promise<ExitCode> {
+  const { io } = invocation;
+  if (args.watch) {
+    if (!io.tty || args.json || !process.stdin.isTTY)
+      throw new InputError('--watch needs a terminal', {
+        hint: 'for a program: `proxwarden status --json`',
+      });
+    const { watchStatus } = await import('../watch.ts');
+    await watchStatus(async () => {
+      const { status: seen, broken } = await readStatus(args, invocation);
+      return broken === null ? seen : { ...seen, problems: [brokenText(broken), ...seen.problems] };
+    }, invocation);
+    return EXIT.ok;
+  }
+  const { status: found, broken } = await readStatus(args, invocation);
+  if (broken !== null) {
+    // A program that reads JSON must get only the error.
+    if (args.json) throw broken;
+    sayFailure(io, failureOf(broken));
+    warn(io, ['what follows is by the last valid inventory, by which ProxWarden goes on']);
+  }
+  if (args.json) {
+    io.out(toJson(found));
+    return statusExitCode(found);
+  }
+  const needs = waitingLines(found.needs);
+  for (const line of needs) show(io, line);
+  if (needs.length > 0) io.out('');
+  io.out(statusList(withoutReasons(found.containers), io.columns));
+  if (found.nodes.length > 0) io.out(`\n${nodeTable(found.nodes, found.at, io.columns)}\n`);
+  if (!found.stale) show(io, lastRunText(found));
+  for (const note of statusNotes(found)) show(io, note);
+  warn(io, statusWarnings(found));
+  return broken?.exitCode ?? statusExitCode(found);
+}

@@ -1,0 +1,36 @@
+/** `proxwarden doctor`: checks that a failover would work, and prints the findings. */
+import type { Invocation } from '../../../cli/command.ts';
+import { lookClosely } from '../../../cli/examine.ts';
+import { warn } from '../../../cli/print.ts';
+import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
+import { narrow, openInventory } from '../../../cli/session.ts';
+import { EXIT, type ExitCode } from '../../../errors.ts';
+import { doctorJson, doctorReport } from '../../../tell/doctor.ts';
+import { toJson } from '../../../tell/json.ts';
+
+interface DoctorArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+}
+
+export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promise<ExitCode> {
+  const { io } = invocation;
+  const inventory = await openInventory(args, invocation);
+  const { facts, diagnosis } = await lookClosely(
+    {
+      inventory,
+      stateDir: stateDir(args, invocation),
+      cluster: args.cluster,
+      only: narrow(inventory, args.names, args.cluster),
+    },
+    invocation,
+  );
+  warn(io, inventory.warnings);
+  io.out(
+    args.json
+      ? toJson(doctorJson(diagnosis, facts.at))
+      : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at),
+  );
+  if (diagnosis.blind) return EXIT.failed;
+  return diagnosis.findings.some((f) => f.level !== 'note') ? EXIT.unhealthy : EXIT.ok;
+}

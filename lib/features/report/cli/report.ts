@@ -1,0 +1,106 @@
+/** `proxwarden report`: collects the data of the report, and writes it in the chosen format. */
+import { resolve } from 'node:path';
+import { busyContainers } from '../../../act/operation/running.ts';
+import type { Invocation } from '../../../cli/command.ts';
+import { lookClosely } from '../../../cli/examine.ts';
+import { writeOut } from '../../../cli/out-file.ts';
+import { show, warn } from '../../../cli/print.ts';
+import { recordedEvents } from '../../../cli/record.ts';
+import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
+import { narrow, openInventory } from '../../../cli/session.ts';
+import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
+import { redact } from '../../../redact.ts';
+import { readDays } from '../../../state/availability.ts';
+import { readDrilled, readUntested } from '../../../state/drilled.ts';
+import { readStandbys } from '../../../state/standbys.ts';
+import { lastObservation } from '../../../state/observation.ts';
+import { openOperations } from '../../../state/operations.ts';
+import { openState } from '../../../state/store.ts';
+import { toJson } from '../../../tell/json.ts';
+import { drillLines, drillsMarkdown } from '../../../tell/report/drills.ts';
+import { makeReport, type Report } from '../../../tell/report/model.ts';
+import { printable } from '../../../text.ts';
+
+export const FORMATS = ['md', 'html', 'prometheus'] as const;
+type Format = (typeof FORMATS)[number];
+
+interface ReportArgs extends CommonArgs {
+  readonly names: readonly string[];
+  readonly cluster: string | undefined;
+  readonly format: (typeof FORMATS)[number];
+  readonly out: string | undefined;
+  readonly offline: boolean;
+  readonly drills: boolean;
+}
+
+export async function runReport(args: ReportArgs, invocation: Invocation): Promise<ExitCode> {
+  const { runtime, io, cwd } = invocation;
+  const inventory = await openInventory(args, invocation);
+  const dir = stateDir(args, invocation);
+  const only = narrow(inventory, args.names, args.cluster);
+  const write = (text: string): void => {
+    // Text from outside must not move the cursor or turn the text around, in a page neither.
+    if (args.out === undefined) return io.out(text.trimEnd());
+    writeOut(
+      resolve(cwd, args.out),
+      `${printable(redact(text), '\n\t').trimEnd()}\n`,
+      'name another file with --out, or leave --out away to print it',
+    );
+    // Cron would mail it every time.
+    if (io.tty) show(io, `${args.out} is written`);
+  };
+  if (args.drills) {
+    if (args.format !== 'md')
+      throw new InputError('--drills is a page in Markdown', { hint: 'leave --format away' });
+    const tests = {
+      inventory,
+      drilled: readDrilled(dir),
+      untested: readUntested(dir),
+      only,
+      now: runtime.clock.now(),
+    };
+    write(args.json ? toJson({ at: tests.now, containers: drillLines(tests) }) : drillsMarkdown(tests));
+    return EXIT.ok;
+  }
+  const store = openState(dir, { clock: runtime.clock });
+  const state = store.read();
+  const looked = args.offline
+    ? null
+    : await lookClosely({ inventory, stateDir: dir, cluster: args.cluster, only }, invocation);
+  const operations = openOperations(dir, { clock: runtime.clock });
+  const { cut, problems } = busyContainers({ operations, inventory });
+  const now = runtime.clock.now();
+  const { days, older, problems: unread } = readDays(store.local, now);
+  const { events, problems: untold } = recordedEvents(store.local);
+  const made = makeReport({
+    inventory,
+    state,
+    looked,
+    last: lastObservation(store.local, now),
+    days,
+    older,
+    events,
+    drilled: readDrilled(dir),
+    standbys: readStandbys(dir),
+    operations: operations.list().operations,
+    cut,
+    problems: [...problems, ...unread, ...untold],
+    only,
+    now,
+  });
+  const text = args.json ? toJson(made) : await formatted(made, args.format);
+  write(text);
+  warn(io, made.notices);
+  return made.blind ? EXIT.inconclusive : EXIT.ok;
+}
+
+async function formatted(made: Report, format: Format): Promise<string> {
+  switch (format) {
+    case 'md':
+      return (await import('../../../tell/report/markdown.ts')).reportMarkdown(made);
+    case 'html':
+      return (await import('../../../tell/report/page.ts')).reportPage(made);
+    case 'prometheus':
+      return (await import('../../../tell/report/prometheus.ts')).reportMetrics(made);
+  }
+}

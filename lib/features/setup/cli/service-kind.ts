@@ -1,0 +1,29 @@
+/** The choice between systemd and cron, which `install` and `uninstall` share. */
+import { existsSync } from 'node:fs';
+import type { Argv } from 'yargs';
+import { InputError } from '../../../errors.ts';
+import { DEFAULT_DIR, NAMES } from '../../../install/places.ts';
+import { systemdRuns } from '../../../install/systemd.ts';
+import type { Kind } from '../../../install/texts.ts';
+
+/** The flags --systemd, --cron and --dir of `install` and `uninstall`. */
+export function kindFlags<T>(yargs: Argv<T>) {
+  return yargs
+    .option('systemd', { type: 'boolean', default: false, describe: 'a service and a timer' })
+    .option('cron', { type: 'boolean', default: false, describe: 'a file for /etc/cron.d' })
+    .option('dir', {
+      type: 'string',
+      requiresArg: true,
+      describe: 'folder for the files, and then nothing is started [/etc/systemd/system or /etc/cron.d]',
+    });
+}
+
+/**
+ * Chooses between systemd and cron: the requested one, else the installed one, else the one that this machine has. Throws
+ * InputError if both were requested.
+ */
+export function kindOf(args: { readonly systemd: boolean; readonly cron: boolean }): Kind {
+  if (args.systemd && args.cron) throw new InputError('choose one: --systemd or --cron');
+  if (args.systemd || args.cron) return args.systemd ? 'systemd' : 'cron';
+  return systemdRuns() && !existsSync(`${DEFAULT_DIR.cron}/${NAMES.cron[0]}`) ? 'systemd' : 'cron';
+}
