@@ -90,6 +90,8 @@ export type Event =
       readonly container: string;
       readonly step: string;
       readonly note: string;
+      /** The step had nothing to do. */
+      readonly skipped?: true;
     }
   | {
       readonly kind: 'step-failed';

@@ -56,6 +56,11 @@ export const StepRecord = z.object({
   endedAt: z.number().nullable(),
   /** A sentence: the result, or why the step failed. */
   note: z.string(),
+  /**
+   * How a completed step differs from an ordinary success; read it through step-note.ts. `skipped`: it had nothing to do.
+   * `kept`: the copy was not deleted. `only-runs`: the copy stayed up, and no service was checked.
+   */
+  result: z.enum(['warning', 'skipped', 'kept', 'only-runs']).optional(),
   task: TaskRecord.nullable(),
 });
 export type StepRecord = z.infer<typeof StepRecord>;
@@ -217,6 +222,8 @@ export const Operation = z.object({
     left: z.literal(true).optional(),
     /** A sentence about the remains of a copy that only a person can delete. They stand in nobody's way. */
     remains: z.string().optional(),
+    /** The vmid of the deleted copy whose disks `remains` names. */
+    disksLeftBy: z.number().int().optional(),
     /** The result of a drill, known before its copy is deleted; absent: this is no drill, or it was called off. */
     drill: DrillResult.optional(),
     /** For a rehearsal: everything that has to be put back. */

@@ -36,7 +36,7 @@ function levelOf(event: Event): keyof typeof RANK {
   // The count of failures has just said this.
   if (event.kind === 'availability' && event.down) return 'debug';
   // There are no hooks, which is not worth a line.
-  if (event.kind === 'step-done' && event.note === 'none') return 'debug';
+  if (event.kind === 'step-done' && event.skipped === true) return 'debug';
   // A wait without gates says no more than the verdict and the count before it.
   if (event.kind === 'decision') {
     const { kind, gates } = event.decision;

@@ -14,6 +14,7 @@ import { seenStandby } from '../decide/standby-parts.ts';
 import { dueWorld } from '../decide/world.ts';
 import { ActBench, MAY_ALL, SPEC } from './bench.ts';
 import { BACKUP, refusal } from './cluster.ts';
+import { notedAs } from '../../lib/model/step-note.ts';
 
 const { cluster, node, vmid, nets: NETS } = seenStandby();
 const COPY = { cluster, node, vmid, epoch: 2 };
@@ -173,7 +174,10 @@ test('a backup that is gone or can’t be protected holds nobody up', async (t) 
   context.op.data.volid = null;
   await bench.run(bench.pve.task('DELETE', `/nodes/pve1/storage/nas/content/${BACKUP}`));
   const chosen = { ...action, volid: BACKUP, backupAt: NOW - 1 };
-  assert.match(await bench.run(protectSource(context, chosen)), /^not needed: the standby holds it/);
+  assert.match(
+    notedAs(await bench.run(protectSource(context, chosen))).note,
+    /^not needed: the standby holds it/,
+  );
   const { volid, backupAt } = context.op.data;
   assert.deepEqual([volid, backupAt], [BACKUP, NOW - 1]);
 });

@@ -8,9 +8,10 @@ import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setProtection } from '../operation/read-back.ts';
+import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 
 /** Protects the chosen backup against pruning while it is in use, and remembers whether we set the protection. */
-export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<string> {
+export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op, operations, container, signal } = context;
   const chosen = op.data.volid ?? action.volid;
   if (chosen === null) throw new FailedError(`${op.container}: no backup has been chosen`);
@@ -50,7 +51,9 @@ export async function protectBackup(context: OperationContext, action: FailoverA
     // meanwhile; but with a service that is down, that is the smaller evil. If the protection may have been set, it is lifted
     // in the end as if it had been.
     if (error.outcome !== 'unknown') op.data.weProtected = false;
-    return `warning: ${volid} could not be protected from being pruned while it is in use (${messageOf(error)})`;
+    return warning(
+      `${volid} could not be protected from being pruned while it is in use (${messageOf(error)})`,
+    );
   }
   return `${volid} is protected while it is in use`;
 }
@@ -69,15 +72,14 @@ export function leftProtected(operations: readonly Operation[], container?: stri
 }
 
 /** Lifts the protection that we have set, and no other; not while the copy lacks a backup of its own. */
-export async function liftProtection(context: OperationContext): Promise<string> {
+export async function liftProtection(context: OperationContext): Promise<StepNote> {
   const { op, container } = context;
   // If the operation was undone before its first attempt, it only has the target of the decision.
   const target = op.data.target ?? op.action?.target ?? null;
   if (!op.data.weProtected || op.data.volid === null || target === null) return 'nothing to lift';
-  const unprotectedCopy =
-    op.steps.find((s) => s.name === 'backup copy')?.note.startsWith('warning:') ?? false;
+  const unprotectedCopy = op.steps.some((s) => s.name === 'backup copy' && isWarning(s));
   if (unprotectedCopy)
-    return `warning: ${op.data.volid} stays protected until the copy has a backup of its own`;
+    return warning(`${op.data.volid} stays protected until the copy has a backup of its own`);
   // After an undone move the target may be dead, but the source's node can reach the backup, since it made it.
   const { cluster, node } =
     op.data.undoing !== null && op.action?.sourceAlive === true ? op.action.from : target;

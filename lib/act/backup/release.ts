@@ -12,6 +12,7 @@ import { leftProtected, liftProtection } from './protect.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginByHand, endByHand } from '../operation/interrupted.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /**
  * Releases backups that are no longer needed. `looks`: the containers as they are now. A backup is needed until a failover
@@ -60,7 +61,7 @@ async function releaseKept({ state, runtime }: ActContext, name: string, next: B
   });
 }
 
-async function lift(context: OperationContext): Promise<string> {
+async function lift(context: OperationContext): Promise<StepNote> {
   const { op, container, signal } = context;
   const { target, volid } = op.data;
   if (target === null || volid === null) return 'nothing to lift';

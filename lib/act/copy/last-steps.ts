@@ -13,6 +13,7 @@ import { isOurs, readCopy, type Copy } from './copy.ts';
 import { makeBackup } from '../backup/vzdump.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { liftProtection } from '../backup/protect.ts';
+import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 
 export function lastSteps(copy: Copy): Step[] {
   return [
@@ -36,13 +37,13 @@ export async function runLastSteps(context: OperationContext, copy: Copy): Promi
       await runStep(context, step);
     } catch (error) {
       if (staysInHand(error, context)) throw error;
-      warnings.push(`warning: ${step.name}: ${messageOf(error)}`);
+      warnings.push(warning(`${step.name}: ${messageOf(error)}`).note);
     }
   }
-  return [...warnings, ...op.steps.filter((s) => s.note.startsWith('warning:')).map((s) => s.note)];
+  return [...warnings, ...op.steps.filter(isWarning).map((s) => s.note)];
 }
 
-export async function setOnboot(context: OperationContext, copy: Copy): Promise<string> {
+export async function setOnboot(context: OperationContext, copy: Copy): Promise<StepNote> {
   const { op } = context;
   if (context.container.failover.autostart === 'proxwarden')
     return 'it stays off: ProxWarden starts the copy after a boot of its node (autostart: proxwarden)';
@@ -50,7 +51,9 @@ export async function setOnboot(context: OperationContext, copy: Copy): Promise<
   const api = await quorateApi(context, copy.cluster);
   const detail = await api.guestDetail(copy.node, copy.vmid, { signal: context.signal });
   if (!isCurrent(context, detail, copy))
-    return `warning: ${ctOrVm(copy)} on ${copy.node} is not the current copy any more: its onboot stays as it is`;
+    return warning(
+      `${ctOrVm(copy)} on ${copy.node} is not the current copy any more: its onboot stays as it is`,
+    );
   await setConfig(context, api, copy, { onboot: true });
   return `${ctOrVm(copy)} has onboot=1`;
 }
@@ -60,16 +63,15 @@ function isCurrent(context: OperationContext, detail: GuestDetail, copy: Copy): 
   return isOurs(context, detail, copy) && !isRetired(detail);
 }
 
-async function hooksAfter(context: OperationContext, copy: Copy): Promise<string> {
+async function hooksAfter(context: OperationContext, copy: Copy): Promise<StepNote> {
   const hooks = context.container.hooks.after;
-  if (hooks.length === 0) return 'none';
   try {
-    if (await isSuperseded(context, copy))
-      return `warning: ${ctOrVm(copy)} on ${copy.node} is not the current copy any more: they are not run`;
+    if (hooks.length > 0 && (await isSuperseded(context, copy)))
+      return warning(`${ctOrVm(copy)} on ${copy.node} is not the current copy any more: they are not run`);
     return await runHooks(context, 'after', hooks);
   } catch (error) {
     if (staysInHand(error, context)) throw error;
-    return `warning: ${messageOf(error)}`;
+    return warning(messageOf(error));
   }
 }
 
@@ -85,13 +87,15 @@ async function isSuperseded(context: OperationContext, copy: Copy): Promise<bool
 }
 
 /** Makes a backup of the copy at once, since from now on only its own backups count. A failure is a warning, and undoes nothing. */
-async function backUpCopy(context: OperationContext, record: StepRecord, copy: Copy): Promise<string> {
+async function backUpCopy(context: OperationContext, record: StepRecord, copy: Copy): Promise<StepNote> {
   const { container } = context;
   try {
     const made = await makeBackup(context, record, { ...copy, purpose: 'of a new copy' });
     return made.volid;
   } catch (error) {
     if (staysInHand(error, context)) throw error;
-    return `warning: the copy has no backup yet (${messageOf(error)}): \`proxwarden backup ${container.name}\``;
+    return warning(
+      `the copy has no backup yet (${messageOf(error)}): \`proxwarden backup ${container.name}\``,
+    );
   }
 }

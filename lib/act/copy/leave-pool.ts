@@ -10,15 +10,16 @@ import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
 import { orderShell } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { Copy } from './copy.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 
 /** Uses the root shell, or a token that happens to have the privilege. Otherwise it returns a warning. Idempotent. */
-export async function leaveTestPool(context: OperationContext, copy: Copy): Promise<string> {
+export async function leaveTestPool(context: OperationContext, copy: Copy): Promise<StepNote> {
   const { inventory, signal } = context;
   const { cluster, node, vmid } = copy;
   const api = await quorateApi(context, cluster);
   const shell = inventory.clusters[cluster]?.shell ?? null;
   const left = `${ctOrVm(copy)} has left the pool ${DRILL_POOL}`;
-  const stays = `warning: ${ctOrVm(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
+  const stays = `${ctOrVm(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
   try {
     if (shell !== null) {
       const what = `removal of ${ctOrVm(copy)} from the pool ${DRILL_POOL}`;
@@ -32,7 +33,7 @@ export async function leaveTestPool(context: OperationContext, copy: Copy): Prom
   } catch (error) {
     if (signal?.aborted === true || !(error instanceof PveError)) throw error;
     if (error.message.includes('is not a pool member')) return left;
-    return `${stays} (${messageOf(error)})`;
+    return warning(`${stays} (${messageOf(error)})`);
   }
-  return stays;
+  return warning(stays);
 }

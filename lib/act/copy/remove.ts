@@ -8,7 +8,7 @@ import { BlockedError, FailedError, PveError } from '../../errors.ts';
 import { ctOrVm, isTask } from '../../model/guest-kind.ts';
 import { isRetired, parseLineage } from '../../model/lineage.ts';
 import type { GuestDetail } from '../../model/observation.ts';
-import type { StepRecord } from '../../model/operation.ts';
+import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { startedSinceRestore } from '../../pve/guest.ts';
 import { setConfig } from '../operation/read-back.ts';
@@ -18,6 +18,7 @@ import { isOurs, readCopy, type Copy } from './copy.ts';
 import { isRunning } from './cut-short.ts';
 import { orderDiscard } from './half-made.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 
 export interface Removal extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<Copy, 'epoch'>;
@@ -103,7 +104,7 @@ export async function removeRemains(
   record: StepRecord,
   copy: Removal['copy'],
   { endsWithNode = false }: Pick<Removal, 'endsWithNode'> = {},
-): Promise<string> {
+): Promise<StepNote> {
   const { op, signal } = context;
   const name = ctOrVm(copy);
   const done = `${name}, left over from its restore, is deleted`;
@@ -121,15 +122,19 @@ export async function removeRemains(
     const free = disks.map((volid) => `pvesm free ${volid}`).join(' && ');
     // This is in the journal before the copy is deleted, since a run that goes on after a cut can't find it out any more.
     op.data.remains = `${done}, but only root can delete its disks: on ${copy.node}, \`${free}\``;
+    op.data.disksLeftBy = copy.vmid;
     return null;
   };
   try {
     const instead = await removeCopy(context, record, { copy, release, endsWithNode });
-    const { remains } = op.data;
-    return instead ?? (remains?.startsWith(done) === true ? `warning: ${remains}` : done);
+    const left = leftoverDisksNote(op.data, copy);
+    return instead ?? (left === null ? done : warning(left));
   } catch (error) {
     // The copy may still be there. After an interrupted run the next one finds out.
-    if (signal?.aborted !== true) delete op.data.remains;
+    if (signal?.aborted !== true) {
+      delete op.data.remains;
+      delete op.data.disksLeftBy;
+    }
     throw error;
   }
 }
@@ -189,4 +194,15 @@ export function hasOwnVmid(
 ): boolean {
   const { failover } = container;
   return failover.identity !== 'same-vmid' && cluster === container.cluster && vmid === container.vmid;
+}
+
+/** The journal's note about disks that outlast the deletion of this copy; null: there are none. */
+export function leftoverDisksNote(
+  { remains, disksLeftBy: vmid }: Pick<Operation['data'], 'remains' | 'disksLeftBy'>,
+  copy: Pick<Copy, 'vmid'>,
+): string | null {
+  if (remains === undefined) return null;
+  // Versions without the field began the note with these words. Never reword them.
+  const legacy = `VM ${copy.vmid}, left over from its restore, is deleted`;
+  return vmid === copy.vmid || remains.startsWith(legacy) ? remains : null;
 }

@@ -25,6 +25,7 @@ import { notesOf, tagsOf } from './notes.ts';
 import { Cancelled } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /** Somebody may change the config at the same moment, but not again and again. */
 const TRIES = 3;
@@ -74,7 +75,7 @@ export async function takeStandby(
 }
 
 /** Protects the backup that the standby was made from, if it still exists. Nothing depends on that. */
-export async function protectSource(context: OperationContext, action: FailoverAction): Promise<string> {
+export async function protectSource(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op } = context;
   try {
     return await protectBackup(context, action);

@@ -13,6 +13,7 @@ import type { Copy } from './copy.ts';
 import { knownTimes } from '../operation/journals.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { AnswersOtherwise } from '../operation/outcome.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 const VERIFY_EVERY_MS = 1_000;
 /** A copy that has stayed up for this long has come back, and not only been started. */
@@ -26,7 +27,7 @@ export async function verifyCopy(
   context: OperationContext,
   { name: step }: Pick<StepRecord, 'name'>,
   copy: Copy,
-): Promise<string> {
+): Promise<StepNote> {
   const { op, container, runtime, signal } = context;
   const begun = runtime.clock.now();
   const usualMs = usualStartMs(context.state.read().containers[op.container] ?? {});
@@ -42,7 +43,11 @@ export async function verifyCopy(
       detail?.status === 'running' && probesPass(container, probes) ? (passingSince ?? now) : null;
     if (passingSince !== null && now - passingSince >= (isOnlySeen ? STAYS_UP_MS : 0)) {
       op.data.verifiedAt = now;
-      if (isOnlySeen) return `${ctOrVm(copy)} runs on ${copy.node} and stays up; ${ONLY_RUNS}`;
+      if (isOnlySeen)
+        return {
+          note: `${ctOrVm(copy)} runs on ${copy.node} and stays up; ${ONLY_RUNS}`,
+          result: 'only-runs',
+        };
       return `${ctOrVm(copy)} runs on ${copy.node}, ${probes.filter((p) => p.ok).length} of ${probes.length} probes pass`;
     }
     if (passingSince === null && now >= until) {

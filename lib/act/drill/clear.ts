@@ -23,6 +23,7 @@ import { drillsOf } from '../operation/journals.ts';
 import { adoptLostDrills } from './lost.ts';
 import { letWait } from './standby.ts';
 import { forgetNetwork } from './ways.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /** Stops and deletes the copy of a test; a standby waits again. Returns and throws as `clearOrLater`. */
 export async function clearDrill(context: OperationContext): Promise<string | null> {
@@ -88,7 +89,7 @@ export async function removeTestCopy(
   context: OperationContext,
   record: StepRecord,
   copy: Copy,
-): Promise<string> {
+): Promise<StepNote> {
   const { op } = context;
   const isBroken = copy.type === 'qemu' && restoreOf(context, copy)?.status !== 'done';
   const left = isBroken ? await readCopy(context, await quorateApi(context, copy.cluster), copy) : null;

@@ -14,6 +14,7 @@ import { addressOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { askByAgent } from './ask-agent.ts';
 import type { DrillPlan } from './plan.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 
 export interface Way {
   readonly mayAsk: (question: Question) => boolean;
@@ -117,14 +118,16 @@ export function forgetNetwork(
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
   if (op.data.apart === undefined || shell === null) return [];
   const name = `pw${copy.vmid}`;
-  const run = async (context: OperationContext): Promise<string> => {
+  const run = async (context: OperationContext): Promise<StepNote> => {
     const { runtime, signal } = context;
     const host = await addressOf(await quorateApi(context, copy.cluster), copy.node, signal);
     const order = { kind: 'forget-vm', vmid: copy.vmid } as const;
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
     if (result.kind === 'ended' && result.exitCode === 0) return `nothing is left of it on ${copy.node}`;
     const why = plainText('why' in result ? result.why : 'output' in result ? result.output : '', 200);
-    return `warning: the network namespace ${name} may be left on ${copy.node}, and harms nobody (${why}): \`ip netns del ${name}\``;
+    return warning(
+      `the network namespace ${name} may be left on ${copy.node}, and harms nobody (${why}): \`ip netns del ${name}\``,
+    );
   };
   return [{ name: 'remove network', run }];
 }

@@ -37,6 +37,7 @@ import { runHooks } from '../operation/hooks.ts';
 import { hasBegunCopy, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { takeTurn } from '../operation/restore-slot.ts';
 import { nodeAt } from '../../model/node.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /** The steps before the copy, in order. `onProven` is called with whether the source's node is proven off (P3). */
 function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void = () => undefined): Step[] {
@@ -189,7 +190,7 @@ async function countForLimits(
     throw new BlockedError(`limits: ${counted(others, 'failover')} within the hour, the limit is ${limit}`);
 }
 
-async function retire(context: OperationContext, action: FailoverAction): Promise<string> {
+async function retire(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op, operations } = context;
   const { from } = action;
   if (action.retire === 'nothing-to-do') return `${ctOrVm(from)} has no config in this cluster`;

@@ -37,6 +37,7 @@ import { isBeingCopied } from '../copy/rival.ts';
 import { startSourceAgain, stopSource } from '../original/source.ts';
 import { HiddenCluster } from '../copy/start-gate.ts';
 import { fencesOf } from '../../model/node.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /**
  * Puts everything back, and says how the operation has ended. `copy`: a copy that was perhaps restored but never asked to
@@ -148,7 +149,7 @@ export async function takeAway(
   record: StepRecord,
   copy: Copy,
   action: FailoverAction,
-): Promise<string> {
+): Promise<StepNote> {
   const { op } = context;
   const attempt = asAttempt(context, copy, action);
   try {

@@ -5,6 +5,7 @@ import type { Hook } from '../../model/references.ts';
 import { redact } from '../../redact.ts';
 import { plainText } from '../../text.ts';
 import type { OperationContext } from './steps.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /**
  * Runs the hooks of one kind in order. They get the facts of the operation in the environment and as JSON on stdin. Throws
@@ -15,7 +16,7 @@ export async function runHooks(
   context: OperationContext,
   when: 'before' | 'after',
   hooks: readonly Hook[],
-): Promise<string> {
+): Promise<StepNote> {
   const { op, runtime, container, signal } = context;
   const facts = {
     PROXWARDEN_HOOK: when,
@@ -54,5 +55,5 @@ export async function runHooks(
       `hook ${hook.path} ${result.failure ?? `ended with ${result.exitCode ?? 'a signal'}`}${said === '' ? '' : `: ${said}`}`,
     );
   }
-  return hooks.length === 0 ? 'none' : `${hooks.length} ended well`;
+  return hooks.length === 0 ? { note: 'none', result: 'skipped' } : `${hooks.length} ended well`;
 }

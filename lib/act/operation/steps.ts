@@ -11,6 +11,7 @@ import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { keepingLease } from './heartbeat.ts';
 import { staysInHand } from './outcome.ts';
+import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 export interface OperationContext extends ActContext {
   readonly op: Operation;
@@ -24,7 +25,7 @@ export interface OperationContext extends ActContext {
  */
 export interface Step {
   readonly name: string;
-  readonly run: (context: OperationContext, record: StepRecord) => Promise<string>;
+  readonly run: (context: OperationContext, record: StepRecord) => Promise<StepNote>;
 }
 
 /** Whether the operation has begun a copy: restored one, or taken a standby. */
@@ -57,14 +58,18 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
       task: null,
     };
     op.steps.push(record);
-  } else record.status = 'started';
+  } else {
+    record.status = 'started';
+    delete record.result;
+  }
   operations.save(op);
   teller.tell({ kind: 'step-started', operation: op.id, container: op.container, step: step.name });
   try {
-    const run = (): Promise<string> => keepingLease(context, () => step.run(context, record));
+    const run = (): Promise<StepNote> => keepingLease(context, () => step.run(context, record));
     // Silent addresses are asked again and again until the copy's start has been asked for.
     const { silences } = context;
-    record.note = await (silences === undefined || op.data.startAsked ? run() : silences.during(run));
+    const reported = await (silences === undefined || op.data.startAsked ? run() : silences.during(run));
+    Object.assign(record, notedAs(reported));
   } catch (error) {
     if (staysInHand(error, context)) throw error;
     record.status = 'failed';
@@ -89,6 +94,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
     container: op.container,
     step: step.name,
     note: record.note,
+    ...(record.result === 'skipped' ? { skipped: true } : {}),
   });
 }
 

@@ -17,6 +17,7 @@ import type { ActContext } from '../operation/context.ts';
 import { journalled } from '../operation/small.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { Finding } from './finding.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /** A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been pruned. */
 export function remainsFinding(
@@ -72,7 +73,7 @@ async function deleteRemains(
   record: StepRecord,
   remains: Attempt,
   op: Operation,
-): Promise<string> {
+): Promise<StepNote> {
   const { cluster, node, vmid, type } = remains;
   const api = await quorateApi(context, cluster);
   const there = await readCopy(context, api, remains);

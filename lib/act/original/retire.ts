@@ -18,6 +18,7 @@ import { keepOff } from '../copy/kept-off.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
+import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 
 /**
  * Sets onboot=0 with a sentence about what happened, and then a tag, which may be refused. `next`: the copy that takes over, if
@@ -75,7 +76,7 @@ export async function guardOriginal(
   context: OperationContext,
   api: PveApi,
   original: Incarnation,
-): Promise<string> {
+): Promise<StepNote> {
   const off = await keepOff(context, api, original);
   if (off !== null) return off;
   try {
@@ -83,7 +84,9 @@ export async function guardOriginal(
   } catch (error) {
     const accepted = context.container.failover.returnRisk === 'accepted';
     if (!accepted || !(error instanceof ProxwardenError) || staysInHand(error, context)) throw error;
-    return `warning: ${ctOrVm(original)} may start when ${original.node} returns, which the inventory accepts; ProxWarden could not set a guard all the same (${messageOf(error)})`;
+    return warning(
+      `${ctOrVm(original)} may start when ${original.node} returns, which the inventory accepts; ProxWarden could not set a guard all the same (${messageOf(error)})`,
+    );
   }
 }
 
@@ -95,11 +98,11 @@ export async function guardOriginal(
 export async function guardSuperseded(
   context: OperationContext,
   isMeant: (old: Incarnation) => boolean = () => true,
-): Promise<string> {
+): Promise<StepNote> {
   const { container, state } = context;
   const observation = await observeClosely(context, container);
   const seen = incarnationsOf(container, observation, state.read().containers[container.name]);
-  const said: string[] = [];
+  const said: StepNote[] = [];
   // A copy that is still in the phase `restored` has no autostart.
   for (const old of seen.superseded.filter((one) => one.phase !== 'restored' && isMeant(one))) {
     const view = observation.clusters[old.cluster];
@@ -112,5 +115,8 @@ export async function guardSuperseded(
       said.push(await guardOriginal(context, api, old));
     } else if (!settled) throw new BlockedError(gate.evidence, { hint: gate.flip ?? undefined });
   }
-  return said.join('; ') || 'no older copy needs a guard';
+  const [first] = said;
+  if (first === undefined) return 'no older copy needs a guard';
+  const note = said.map((one) => notedAs(one).note).join('; ');
+  return typeof first === 'string' ? note : { ...first, note };
 }

@@ -30,6 +30,7 @@ import { endCutTasks } from './cut-tasks.ts';
 import { startAgain, stoppedAmong, type Restarted } from './guests.ts';
 import { dataOf } from '../operation/journals.ts';
 import { rehearsalsOf } from '../operation/journals.ts';
+import { notedAs } from '../../model/step-note.ts';
 
 /** For this long after a boot, a node starts its guests by itself, in their order. */
 const STARTS_ITSELF_S = 90;
@@ -145,7 +146,7 @@ async function clearUp(context: OperationContext): Promise<readonly string[]> {
         run: async (c, r) => {
           const said = await discard(c, r);
           const { remains } = c.op.data;
-          if (remains !== undefined && said.endsWith(remains)) problems.push(remains);
+          if (remains !== undefined && notedAs(said).note.includes(remains)) problems.push(remains);
           return said;
         },
       });

@@ -105,13 +105,13 @@ export async function refreshStandby(
       ? new BlockedError(text, { hint: 'refresh it again when that is over' })
       : new FailedError(text, { hint: error instanceof PveError ? error.hint : undefined, cause: error });
   }
-  const went = own.op.steps.flatMap(({ name, note }) => (name.startsWith('delete ') ? [note] : []));
+  const went = own.op.steps.filter(({ name }) => name.startsWith('delete '));
   const text =
     make === null
-      ? [...went, ...(none === null ? [] : [none])].join('; ')
+      ? [...went.map(({ note }) => note), ...(none === null ? [] : [none])].join('; ')
       : [
           `holds the backup of ${formatAgo(make.backup.at, now)}, as ${ctOrVm(make.copy)} on ${make.copy.node}`,
-          ...went.filter((note) => note.includes(' stays: ')),
+          ...went.filter(({ result }) => result === 'kept').map(({ note }) => note),
         ].join('; ');
   endByHand(own, 'done', text);
   return text;

@@ -9,6 +9,7 @@ import { sinceRestore } from '../../pve/guest.ts';
 import { removeCopy, type Removal } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { OperationContext, Step } from '../operation/steps.ts';
+import type { StepNote } from '../../model/step-note.ts';
 
 /** The step that deletes a standby which `operation` made. Its note says what happened; a standby that has changed stays. */
 export function removal(one: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>): Step {
@@ -19,14 +20,17 @@ async function remove(
   context: OperationContext,
   record: StepRecord,
   standby: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>,
-): Promise<string> {
+): Promise<StepNote> {
   const name = ctOrVm(standby);
+  const found = { isChanged: false };
   const release: Removal['release'] = async (there, api) => {
     const why = await whyStays(context, api, there, standby.operation);
+    found.isChanged = why !== null;
     return why === null ? null : `${name} on ${there.node} stays: ${why}`;
   };
   const instead = await removeCopy(context, record, { copy: standby, release, endsWithNode: true });
-  return instead ?? `${name} is deleted`;
+  if (instead === null) return `${name} is deleted`;
+  return found.isChanged ? { note: instead, result: 'kept' } : instead;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Estimates how long something will take, from journals of earlier operations of its kind: failovers, and tests of them. Pure. */
 import { isTask, type GuestKind } from '../../model/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { ONLY_RUNS } from '../../model/only-runs.ts';
+import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { formatDuration } from '../../units.ts';
 
@@ -154,7 +154,7 @@ function answersOf(op: Operation): Took[] {
   return [
     ...steps
       // Where only that it runs is checked, nobody has waited for an answer.
-      .filter((s) => isDone(s) && s.name.startsWith('verify') && !s.note.endsWith(ONLY_RUNS))
+      .filter((s) => isDone(s) && s.name.startsWith('verify') && !verifiedOnlyRunning(s))
       .map((s) => ({ container, type, ms: lengthOf(s) })),
     ...(tested === null ? [] : [{ container, type, ms: tested }]),
   ];
