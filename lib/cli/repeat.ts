@@ -1,6 +1,6 @@
 /** Makes several runs within a minute, more often than cron can: `--for 55s --every 10s`. */
 import type { Clock } from '../clock.ts';
-import { EXIT, InputError, ProxwardenError, type ExitCode } from '../errors.ts';
+import { EXIT, InputError, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../errors.ts';
 import type { Inventory } from '../model/inventory.ts';
 import { waitingFor } from '../waits.ts';
 import { durationOf } from './until.ts';
@@ -65,7 +65,8 @@ export async function again(
       last,
       soonMs = Infinity,
     } = await run().catch((error: unknown): Repeated => {
-      if (signal.aborted || !(error instanceof ProxwardenError) || error.exitCode === EXIT.usage) throw error;
+      rethrowUnlessExpected(error, signal);
+      if (error.exitCode === EXIT.usage) throw error;
       failed(error);
       return { code: error.exitCode, last: false };
     });

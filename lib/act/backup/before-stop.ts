@@ -1,6 +1,6 @@
 /** Tries whether a container's backup would be accepted, before the living container is stopped to be backed up and moved. */
 import type { FailoverAction } from '../../model/decision.ts';
-import { ProxwardenError } from '../../errors.ts';
+import { rethrowUnlessStepFailed } from '../../errors.ts';
 import { orNeedsPerson } from './last-backup.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 import { serverTakes } from './server-takes.ts';
@@ -24,7 +24,7 @@ export async function proveBackup(context: OperationContext, action: FailoverAct
     });
     return true;
   } catch (error) {
-    if (!(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     throw await orNeedsPerson(context, action, error, 'backup');
   }
 }

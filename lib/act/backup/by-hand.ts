@@ -4,14 +4,13 @@ import { apiAnswers } from '../../model/alive.ts';
 import { incarnationsOf } from '../../decide/copies/incarnations.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf, staysInHand } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import { formatDuration, formatSize } from '../../units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginByHand, endByHand, leaveToNextRun, stopTask } from '../operation/interrupted.ts';
 import { quorateApi, runStep, type Step } from '../operation/steps.ts';
 import { makeBackup, modeOf } from './vzdump.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
 import { refuseOutdated } from '../operation/current.ts';
 

@@ -2,11 +2,11 @@
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, messageOf, ProxwardenError } from '../../errors.ts';
+import { BlockedError, messageOf, ProxwardenError, staysInHand } from '../../errors.ts';
 import { switchesPower } from '../../model/fence.ts';
 import { formatDuration } from '../../units.ts';
 import { observeClosely } from '../operation/observe-closely.ts';
-import { NeedsPerson, staysInHand } from '../operation/outcome.ts';
+import { NeedsPerson } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { fencesOf } from '../../model/node.ts';
 

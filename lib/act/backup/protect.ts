@@ -2,7 +2,7 @@
 import type { FailoverAction } from '../../model/decision.ts';
 import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { FailedError, messageOf, PveError } from '../../errors.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { listThrough } from '../../observe/backups.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -46,7 +46,7 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   try {
     await setProtection(context, api, { node, storage, volid }, true);
   } catch (error) {
-    if (!(error instanceof PveError) || signal?.aborted === true) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     // The storage has a limit, the token lacks a right, or the server is old. Without the protection a job may prune the backup
     // meanwhile; but with a service that is down, that is the smaller evil. If the protection may have been set, it is lifted
     // in the end as if it had been.
@@ -89,8 +89,8 @@ export async function liftProtection(context: OperationContext): Promise<StepNot
   try {
     await setProtection(context, api, { node, storage, volid }, false);
   } catch (error) {
-    if (!(error instanceof PveError) || error.outcome === 'refused' || context.signal?.aborted === true)
-      throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
+    if (error.outcome === 'refused') throw error;
     // The target has died, but any other node with this storage can do it.
     const other = await livingNode(context, api, { node, storage });
     if (other === null) throw error;

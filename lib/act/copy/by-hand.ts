@@ -7,7 +7,7 @@ import type { GuestKind } from '../../model/guest-kind.ts';
 import { composeDescription } from '../../model/lineage.ts';
 import type { BackupView } from '../../model/storage.ts';
 import type { FailoverAction, Incarnation } from '../../model/decision.ts';
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf, staysInHand } from '../../errors.ts';
 import type { Container, Target } from '../../model/inventory.ts';
 import { tryTwice } from '../backup/try-twice.ts';
 import { verifyCopy } from './verify.ts';
@@ -19,7 +19,6 @@ import { restoreCopy } from './restore.ts';
 import { removeUnstarted } from './remove.ts';
 import { startCopy } from './start.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { restoring } from './restore-call.ts';
 import { runTask } from '../operation/task.ts';
 

@@ -1,12 +1,17 @@
 /** Deletes or stops copies beside a running original that were cut off in the making, or have served their purpose. */
 import { ctOrVm, type Guest, pctOrQm } from '../../model/guest-kind.ts';
 import { destroyHalfMade } from '../../decide/copies/half-restored.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import {
+  messageOf,
+  PveError,
+  rethrowUnlessExpected,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../errors.ts';
 import type { ShellConfig, Target } from '../../model/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { orderShell } from '../operation/shell.ts';
 import { NoQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { adoptTask } from '../operation/task.ts';
@@ -40,7 +45,8 @@ export async function clearOrLater(
     for (const step of steps) await runStep(context, step);
     return null;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof PveError || error instanceof NoQuorum)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
+    if (!(error instanceof PveError || error instanceof NoQuorum)) throw error;
     if (await hasLeft(context, target)) return null;
     // The steps begin anew, since somebody may have started the copy meanwhile.
     op.steps = op.steps.filter(({ name }) => steps.every((step) => step.name !== name));
@@ -57,7 +63,8 @@ async function hasLeft(context: OperationContext, { cluster, node }: Target): Pr
     const { nodes } = await (await quorateApi(context, cluster)).resources({ signal });
     return !nodes.some(({ name }) => name === node);
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError || error instanceof NoQuorum)) throw error;
+    rethrowUnlessExpected(error, signal);
+    if (!(error instanceof PveError || error instanceof NoQuorum)) throw error;
     return false;
   }
 }
@@ -89,8 +96,9 @@ export async function discardHalfMade(
       await orderDiscard(context, api, { shell, node, ...guest });
       return `${ctOrVm(guest)}, left over from its restore, is deleted`;
     } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
       // A worker that was killed may still be writing.
-      if (signal?.aborted === true || !(error instanceof PveError) || canWait) throw error;
+      if (canWait) throw error;
       why = ` (${messageOf(error)})`;
     }
   op.data.remains = `only root can delete ${ctOrVm(guest)}, which was cut off in the making${why}: on ${node}, \`${pctOrQm(guest, 'unlock')} && ${destroyHalfMade(guest)}\``;

@@ -1,12 +1,11 @@
 /** The last steps of a failover, after the copy has begun to serve people. They are never undone. */
 import { ctOrVm } from '../../model/guest-kind.ts';
 import type { GuestDetail } from '../../model/observation.ts';
-import { messageOf, ProxwardenError } from '../../errors.ts';
+import { messageOf, rethrowUnlessStepFailed, staysInHand } from '../../errors.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { isRetired } from '../../model/lineage.ts';
 import { standbyVmids } from '../../model/standby.ts';
 import { leaveTestPool } from './leave-pool.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
@@ -81,7 +80,7 @@ async function isSuperseded(context: OperationContext, copy: Copy): Promise<bool
     const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
     return there === null || !isCurrent(context, there, copy);
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
     return false;
   }
 }

@@ -4,7 +4,7 @@
  * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that pool.
  */
 import { heldAt } from '../../decide/doctor/rights.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
 import { orderShell } from '../operation/shell.ts';
@@ -31,7 +31,7 @@ export async function leaveTestPool(context: OperationContext, copy: Copy): Prom
       return left;
     }
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     if (error.message.includes('is not a pool member')) return left;
     return warning(`${stays} (${messageOf(error)})`);
   }

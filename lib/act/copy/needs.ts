@@ -2,6 +2,7 @@
  * Starts a container after those that it needs (`needs:` in the inventory). A waiting container holds nobody up: unless the
  * others are being brought back, the run ends after a minute, and the next ones ask again.
  */
+import { NotYet } from '../../errors.ts';
 import { neededBy } from '../../decide/needs.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -9,7 +10,6 @@ import { listed } from '../../text.ts';
 import { formatDuration } from '../../units.ts';
 import { waitingFor } from '../../waits.ts';
 import { probeOnce } from './verify.ts';
-import { NotYet } from '../operation/outcome.ts';
 import { isAlive } from '../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 

@@ -2,11 +2,10 @@
  * Lets a restored copy wait for missing facts about its start, so that it is not deleted only because something did not answer.
  * A waiting copy holds nobody up: others restore meanwhile, and after five minutes the run ends and the next ones ask again.
  */
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf, NotYet, rethrowUnlessExpected } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { formatDuration } from '../../units.ts';
 import { waitingFor } from '../../waits.ts';
-import { NotYet } from '../operation/outcome.ts';
 import { NoQuorum, type OperationContext } from '../operation/steps.ts';
 import { Unheard } from './start-gate.ts';
 
@@ -32,7 +31,8 @@ export async function untilHeard<T>(
     try {
       return await work();
     } catch (error) {
-      if (!(error instanceof Unheard || error instanceof NoQuorum) || signal?.aborted === true) throw error;
+      rethrowUnlessExpected(error, signal);
+      if (!(error instanceof Unheard || error instanceof NoQuorum)) throw error;
       const waited = clock.now() - startedAt;
       const isOfCopy = error instanceof Unheard && error.ofCopy;
       if (isOfCopy && waited >= BUSY_MS) throw new FailedError(messageOf(error), { cause: error });

@@ -4,7 +4,14 @@
  * lets it wait again. The original is not touched, and no test copy counts as one that may serve.
  */
 import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
-import { BlockedError, FailedError, messageOf, ProxwardenError, PveError } from '../../errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  ProxwardenError,
+  PveError,
+  staysInHand,
+} from '../../errors.ts';
 import { testCopyText, type DrillResult } from '../../model/drill.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { formatAgo } from '../../units.ts';
@@ -12,7 +19,7 @@ import { DamagedBackup, tryTwice } from '../backup/try-twice.ts';
 import type { ActContext } from '../operation/context.ts';
 import { clearingUp } from '../operation/clear-up.ts';
 import { beginByHand } from '../operation/interrupted.ts';
-import { Cancelled, staysInHand } from '../operation/outcome.ts';
+import { Cancelled } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
 import { failoverUnderWay } from '../operation/running.ts';
 import { runStep, type OperationContext, type Step } from '../operation/steps.ts';

@@ -1,7 +1,15 @@
 /** Begins operations, and goes on with those that were cut. */
 import type { Decision } from '../../model/decision.ts';
 import { startedText } from '../../decide/times/expected.ts';
-import { BlockedError, FailedError, LockedError, messageOf, StateError } from '../../errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  LockedError,
+  messageOf,
+  NotYet,
+  StateError,
+  staysInHand,
+} from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import { isOnlySeenToRun } from '../../model/only-runs.ts';
 import { emptyContainerState } from '../../model/state.ts';
@@ -20,7 +28,7 @@ import { abandonCopy, actionOf, runFailover, stepNames } from './failover.ts';
 import { inPlaceSteps, runInPlace } from './in-place.ts';
 import { NoQuorum, type OperationContext } from '../operation/steps.ts';
 import { newOperation } from '../operation/new.ts';
-import { NotYet, staysInHand, type Outcome } from '../operation/outcome.ts';
+import type { Outcome } from '../operation/outcome.ts';
 import { NotItsTurn, takesTurnLater, waitingFor } from '../operation/restore-slot.ts';
 
 /** A resumed operation older than this ends as `error`, since too much may have changed; but not one that has succeeded. */

@@ -1,7 +1,6 @@
 /** Lets a failover wait for quorum. Without quorum it can neither continue nor be rolled back, and no target is at fault. */
-import { messageOf } from '../../errors.ts';
+import { messageOf, NotYet } from '../../errors.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { NotYet } from '../operation/outcome.ts';
 import { lostQuorum, NoQuorum, type OperationContext } from '../operation/steps.ts';
 
 /** Throws NotYet if the guest's cluster has no quorum. `failure`: the error of a step, which may already say so. */

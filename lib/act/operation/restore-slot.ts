@@ -6,13 +6,13 @@ import * as z from 'zod';
 import { brakeOn } from '../../decide/brakes.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { beginOf, preparesAhead, turnOf, underWayOf } from '../../decide/target/restore-slots.ts';
-import { LockedError } from '../../errors.ts';
+import { LockedError, NotYet } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
 import { formatDuration } from '../../units.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type OperationContext } from './steps.ts';
-import { Cancelled, NotYet } from './outcome.ts';
+import { Cancelled } from './outcome.ts';
 
 /** The name of the step, which is in the journal only if the operation has to wait. */
 export const TURN = 'wait for turn';

@@ -9,10 +9,9 @@ import { incarnationsOf } from '../../decide/copies/incarnations.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { guardInPlace } from '../../decide/nodes/ha-guard.ts';
 import { retirement } from '../../decide/proof/return.ts';
-import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { setGuard } from './ha-guard.ts';
 import { keepOff } from '../copy/kept-off.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -83,7 +82,8 @@ export async function guardOriginal(
     return await setGuard(context, api, original, context.op.id);
   } catch (error) {
     const accepted = context.container.failover.returnRisk === 'accepted';
-    if (!accepted || !(error instanceof ProxwardenError) || staysInHand(error, context)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
+    if (!accepted) throw error;
     return warning(
       `${ctOrVm(original)} may start when ${original.node} returns, which the inventory accepts; ProxWarden could not set a guard all the same (${messageOf(error)})`,
     );

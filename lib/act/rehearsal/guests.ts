@@ -1,11 +1,10 @@
 /** Shuts down the node's other guests for the rehearsal, and starts them again after it. */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { BlockedError, messageOf, ProxwardenError, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
+import { BlockedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { gatedStart } from '../copy/start-gate.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { dataOf } from '../operation/journals.ts';
@@ -45,7 +44,7 @@ export async function shutDown(context: OperationContext, guests: readonly Runni
   const failed = ends.findIndex(({ status }) => status === 'rejected');
   const [end, guest] = [ends[failed], guests[failed]];
   if (end?.status !== 'rejected' || guest === undefined) return;
-  if (staysInHand(end.reason, context) || !(end.reason instanceof ProxwardenError)) throw end.reason;
+  rethrowUnlessStepFailed(end.reason, context.signal);
   throw new BlockedError(`${guestName(guest)} does not shut down: ${messageOf(end.reason)}`, {
     hint: 'shut it down by hand, then rehearse again; a virtual machine needs its guest agent, or ACPI',
     cause: end.reason,

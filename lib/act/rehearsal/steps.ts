@@ -4,7 +4,6 @@ import {
   FailedError,
   messageOf,
   ProxwardenError,
-  PveError,
   rethrowUnlessExpected,
 } from '../../errors.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
@@ -238,7 +237,8 @@ export async function untilBack(
     try {
       person.hears(await switchOn(context, plan));
     } catch (error) {
-      if (!(error instanceof PveError || error instanceof ProxwardenError)) throw error;
+      // Also after an interruption, the operator must learn that the node still has no power.
+      if (!(error instanceof ProxwardenError)) throw error;
       person.hears(`${messageOf(error)}: switch it on by hand.`);
     }
   }

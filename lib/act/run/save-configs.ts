@@ -1,5 +1,5 @@
 /** Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every database. */
-import { messageOf, PveError, StateError } from '../../errors.ts';
+import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../errors.ts';
 import { apiAnswers } from '../../model/alive.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { parseLineage } from '../../model/lineage.ts';
@@ -27,8 +27,8 @@ export async function saveConfigs(context: ActContext, observation: Observation)
       if (parseLineage(description)?.epoch === epoch)
         saveConfig(state, container, { epoch, digest, text: configFile(config) });
     } catch (error) {
-      if (signal?.aborted === true || !(error instanceof PveError || error instanceof StateError))
-        throw error;
+      rethrowUnlessExpected(error, signal);
+      if (!(error instanceof PveError || error instanceof StateError)) throw error;
       const text = `the config of ${ctOrVm(current)} on ${node} was not saved: ${messageOf(error)}`;
       teller.tell({ kind: 'note', level: 'info', container, text });
     }

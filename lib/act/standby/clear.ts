@@ -1,6 +1,6 @@
 /** Removes the remains of a refresh of a standby that was cut off, unless the new standby was whole by then. */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { PveError } from '../../errors.ts';
+import { PveError, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { changeStandbys } from '../../state/standbys.ts';
 import { readCopy } from '../copy/copy.ts';
@@ -13,7 +13,6 @@ import { failoverUnderWay } from '../operation/running.ts';
 import { standbysOf } from '../operation/journals.ts';
 import type { ActContext } from '../operation/context.ts';
 import { endByHand } from '../operation/interrupted.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { NoQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { removal } from './remove.ts';
 
@@ -54,7 +53,8 @@ async function removeOld(context: OperationContext, old: readonly Old[]): Promis
     for (const one of old) await runStep(context, removal(one));
     return null;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof PveError || error instanceof NoQuorum)) throw error;
+    rethrowUnlessStepFailed(error, context.signal);
+    if (!(error instanceof PveError || error instanceof NoQuorum)) throw error;
     // Another standby may have its place by then, which the next refresh finds.
     return null;
   }

@@ -4,7 +4,7 @@
  */
 import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
 import { ranAsRoot } from '../../decide/target/hazards.ts';
-import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, PveError, staysInHand } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import { composeDescription, RETIRED_TAG, TAG } from '../../model/lineage.ts';
 import { cutOff, withoutMacs } from '../../model/nets.ts';
@@ -21,7 +21,7 @@ import { standbysOf } from '../operation/journals.ts';
 import type { ActContext } from '../operation/context.ts';
 import { clearingUp } from '../operation/clear-up.ts';
 import { beginByHand, endByHand } from '../operation/interrupted.ts';
-import { Cancelled, staysInHand } from '../operation/outcome.ts';
+import { Cancelled } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';

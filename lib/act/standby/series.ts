@@ -6,6 +6,7 @@ import {
   LockedError,
   ProxwardenError,
   PveError,
+  rethrowUnlessExpected,
   StateError,
 } from '../../errors.ts';
 import { destroyTouched } from '../../decide/standby/kept.ts';
@@ -122,12 +123,8 @@ async function each<T extends { readonly name: string }>(
     try {
       done.push({ container: one.name, text: await run(one) });
     } catch (error) {
-      if (
-        !(error instanceof ProxwardenError) ||
-        error instanceof StateError ||
-        context.signal?.aborted === true
-      )
-        throw error;
+      rethrowUnlessExpected(error, context.signal);
+      if (error instanceof StateError) throw error;
       failed.push({ container: one.name, error });
     }
   }

@@ -15,7 +15,7 @@ import { InventoryError } from '../../inventory/problems.ts';
 import { needsOfInventory, whatGoesOn } from '../../tell/notify/broken-inventory.ts';
 import { handOver } from '../handover.ts';
 import { fault, problemText } from '../../decide/view-problems.ts';
-import { EXIT, messageOf, ProxwardenError, type ExitCode } from '../../errors.ts';
+import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { pauseLines } from '../../tell/brakes.ts';
 import { explainCopies, explainDecision } from '../../tell/format.ts';
@@ -91,7 +91,7 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
       log.push(session.broken.message);
       const over = await run.catch((error: unknown): Repeated => {
         // The message about the inventory comes at the end, and must not hide this error.
-        if (signal.aborted || !(error instanceof ProxwardenError)) throw error;
+        rethrowUnlessExpected(error, signal);
         sayFailure(io, failureOf(error));
         return { code: error.exitCode, last: false };
       });

@@ -1,5 +1,5 @@
 /** Lets stand-alone nodes take each other's containers. No cluster says that they belong together, so `init` does, from the second one on. */
-import { InputError, messageOf, PveError } from '../../errors.ts';
+import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../errors.ts';
 import { readRegularFile } from '../../file.ts';
 import { withNodes } from '../../inventory/record-nodes.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
@@ -37,8 +37,8 @@ export async function aloneIn(inventory: Inventory | null, context: InitContext)
         await api.close();
       }
     } catch (error) {
-      if (!(error instanceof PveError || error instanceof InputError) || invocation.signal.aborted)
-        throw error;
+      rethrowUnlessExpected(error, invocation.signal);
+      if (!(error instanceof PveError || error instanceof InputError)) throw error;
       tell(`not read: ${messageOf(error)}`);
     }
   }

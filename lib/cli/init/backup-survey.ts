@@ -2,7 +2,13 @@
 import pLimit from 'p-limit';
 import { conflictsOf, conflictText, type BackupDirectory } from '../../decide/backups/shared-directory.ts';
 import { otherMacs } from '../../decide/backups/identity.ts';
-import { InputError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import {
+  InputError,
+  messageOf,
+  PveError,
+  rethrowUnlessExpected,
+  rethrowUnlessRequestFailed,
+} from '../../errors.ts';
 import { hasJob, isFirstJob, isLocal, type JobFacts, type JobGuest } from '../../install/backup-job.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../model/inventory.ts';
@@ -158,7 +164,8 @@ async function otherDirectories(
         await api.close();
       }
     } catch (error) {
-      if (!(error instanceof PveError || error instanceof InputError) || signal.aborted) throw error;
+      rethrowUnlessExpected(error, signal);
+      if (!(error instanceof PveError || error instanceof InputError)) throw error;
       tell(`Not verified whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
     }
   return found;

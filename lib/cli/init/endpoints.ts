@@ -1,5 +1,5 @@
 /** Chooses the endpoints of a new inventory: the given ones, and those of the nodes that the cluster names. */
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf, rethrowUnlessExpected } from '../../errors.ts';
 import { joinHostPort, parseEndpoint, parseHost } from '../../inventory/addresses.ts';
 import type { DraftEndpoint } from '../../inventory/draft/draft.ts';
 import type { Tls } from '../../model/inventory.ts';
@@ -107,7 +107,8 @@ async function endpointOf(
     const note = doubt === null ? node : `${node}: ${doubt}`;
     return { node, pin: shown.sha256, endpoint: { url, note, left: doubt !== null } };
   } catch (error) {
-    if (!(error instanceof FailedError) || context.invocation.signal.aborted) throw error;
+    rethrowUnlessExpected(error, context.invocation.signal);
+    if (!(error instanceof FailedError)) throw error;
     context.tell(`${node}: ${messageOf(error)}`);
     // The endpoint may only be down. It is listed if it can be recognised when it comes back.
     const left = trust.tls.kind === 'fingerprint' && sha256 === undefined;

@@ -4,7 +4,7 @@ import { openSync, readFileSync } from 'node:fs';
 import path, { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
 import { show } from '../../cli/print.ts';
-import { EXIT, FailedError, InputError, ProxwardenError, type ExitCode } from '../../errors.ts';
+import { EXIT, FailedError, InputError, rethrowUnlessExpected, type ExitCode } from '../../errors.ts';
 import { connectLab } from '../control/client.ts';
 import { greeting } from '../control/greeting.ts';
 import { groundFor, type Ground } from '../control/inventory.ts';
@@ -147,7 +147,7 @@ async function answers(dir: string, signal: AbortSignal): Promise<boolean> {
     await (await connectLab(dir, { signal })).status();
     return true;
   } catch (error) {
-    if (signal.aborted || !(error instanceof ProxwardenError)) throw error;
+    rethrowUnlessExpected(error, signal);
     return false;
   }
 }

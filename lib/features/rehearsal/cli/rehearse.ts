@@ -10,7 +10,7 @@ import { foresee, refuseWithoutQuorum } from '../../../cli/foresee.ts';
 import { showOutcome } from '../../../cli/print.ts';
 import { openSession } from '../../../cli/session.ts';
 import { personName } from '../../../cli/user-name.ts';
-import { BlockedError, EXIT, InputError, ProxwardenError, type ExitCode } from '../../../errors.ts';
+import { BlockedError, EXIT, InputError, rethrowUnlessExpected, type ExitCode } from '../../../errors.ts';
 import { toJson } from '../../../tell/json.ts';
 import { rehearsalText } from '../../../tell/rehearsal.ts';
 import { wrapLines } from '../../../tell/wrap.ts';
@@ -80,7 +80,7 @@ function personAt(askers: Askers, { io, runtime }: Invocation): Person {
         await askers(signal).ask(wrapLines(question, io.columns));
         return true;
       } catch (error) {
-        if (signal.aborted || !(error instanceof ProxwardenError)) throw error;
+        rethrowUnlessExpected(error, signal);
         return false;
       }
     },
