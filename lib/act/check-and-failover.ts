@@ -1,6 +1,6 @@
 /** Makes a run of check-and-failover: resume → reconcile → check → decide → failover. Cron starts one every minute. */
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/brakes.ts';
-import { decide } from '../decide/decide.ts';
+import { decide, sharedAssess } from '../decide/decide.ts';
 import { withoutAlone } from '../decide/nodes/left-alone.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
@@ -173,13 +173,14 @@ async function lookAndAct(
     await goOnAlone(context, observation);
   }
 
-  const found = findings(context, withoutAlone(observation), busy);
+  const assess = sharedAssess();
+  const found = findings(context, withoutAlone(observation), busy, assess);
   const left = options.dryRun
     ? found
     : await reconcile(context, found, (name) => brakeOf(context, observation, name));
   const now = runtime.clock.now();
-  const kept = options.dryRun ? folded : await keepBackups(context, observation, busy);
-  const all = decide({ inventory, observation, state: kept, now, busy, underWay });
+  const kept = options.dryRun ? folded : await keepBackups(context, observation, busy, assess);
+  const all = decide({ inventory, observation, state: kept, now, busy, underWay }, assess);
   const decisions = all.filter((d) => options.only?.has(d.container) ?? true);
   await tellDecisions(context, decisions, options);
   if (!options.dryRun) {

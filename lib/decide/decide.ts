@@ -2,7 +2,7 @@
  * Decides what to do for each container, and why. Pure: inventory, observation, state and the time in, decisions out.
  * Every decision names its gates, the evidence, and the smallest change that would flip it.
  */
-import type { Inventory, Target } from '../model/inventory.ts';
+import type { Container, Inventory, Target } from '../model/inventory.ts';
 import { once } from '../once.ts';
 import { emptyContainerState, type State } from '../model/state.ts';
 import { afterBoot } from './health/after-boot.ts';
@@ -35,11 +35,16 @@ import { outdatedAt } from '../model/outdated.ts';
 import { outdatedGate } from './copies/outdated.ts';
 import { afterStop, recoveryGate, withStop } from './recovery.ts';
 
-/** The verdict and the copies of every container that isn't `mode: off`, by priority and name. */
-export function assess(inventory: Inventory, observation: Observation, state: State): Assessment[] {
-  const containers = Object.values(inventory.containers)
+/** The guests that are not `mode: off`, by priority and name. */
+export function managedGuests(inventory: Inventory): Container[] {
+  return Object.values(inventory.containers)
     .filter((c) => c.mode !== 'off')
     .toSorted((a, b) => a.priority - b.priority || (a.name < b.name ? -1 : 1));
+}
+
+/** The verdict and the copies of every container that isn't `mode: off`, by priority and name. */
+export function assess(inventory: Inventory, observation: Observation, state: State): Assessment[] {
+  const containers = managedGuests(inventory);
   const found = new Map(
     containers.map((c) => [c.name, incarnationsOf(c, observation, state.containers[c.name])]),
   );
@@ -75,14 +80,28 @@ export function assess(inventory: Inventory, observation: Observation, state: St
   });
 }
 
+/**
+ * An `assess` for the stages of one run, which returns its last result while all three arguments are the same objects. The
+ * store's states are frozen, so a changed state is another object. `observe` changes its observation in place, and must not use
+ * this.
+ */
+export function sharedAssess(): typeof assess {
+  let last: { readonly inputs: Parameters<typeof assess>; readonly result: Assessment[] } | undefined;
+  return (...inputs) => {
+    if (last === undefined || last.inputs.some((input, index) => input !== inputs[index]))
+      last = { inputs, result: assess(...inputs) };
+    return last.result;
+  };
+}
+
 /** Makes one decision per container. With a request, it decides only on that container. */
-export function decide(input: DecideInput): Decision[] {
+export function decide(input: DecideInput, assessWith = assess): Decision[] {
   const reserved = promised(input.observation, input.underWay);
   const chosen = new Map<string, Target>();
   const decisions = new Map<string, Decision>();
   const decidedNow: string[] = [];
   const neighbours = { ...input.neighbours, ...input.inventory.containers };
-  const assessments = assess(input.inventory, input.observation, input.state);
+  const assessments = assessWith(input.inventory, input.observation, input.state);
   for (const assessment of pagesLast(assessments, input.observation)) {
     const { container } = assessment;
     if (input.request !== undefined && input.request.container !== container.name) continue;

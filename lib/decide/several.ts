@@ -3,7 +3,7 @@ import type { Decision, Request } from '../model/decision.ts';
 import type { Container, Target } from '../model/inventory.ts';
 import type { Observation } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
-import { assess, decide } from './decide.ts';
+import { decide, managedGuests } from './decide.ts';
 import type { Assessment, DecideInput } from './case.ts';
 import { limitGate } from './limits.ts';
 import { isAlive } from '../model/alive.ts';
@@ -18,10 +18,10 @@ export function decideSeveral(
   input: Omit<DecideInput, 'request'>,
   requests: ReadonlyMap<string, Request>,
 ): Decision[] {
-  const { inventory, observation, state } = input;
+  const { inventory, state } = input;
   const underWay = [...input.underWay];
   const decidedNow: string[] = [];
-  return assess(inventory, observation, state).flatMap(({ container }) => {
+  return managedGuests(inventory).flatMap((container) => {
     const request = requests.get(container.name);
     if (request === undefined) return [];
     const [decision] = decide({

@@ -2,6 +2,7 @@
 import { apiAnswers } from '../model/alive.ts';
 import { guestsAt, guestsLike } from '../model/lookup.ts';
 import { assess } from '../decide/decide.ts';
+import type { Assessment } from '../decide/case.ts';
 import { followedOf } from '../decide/copies/left-inventory.ts';
 import type { ClusterView, GuestView, Observation } from '../model/observation.ts';
 import type { Container, Target } from '../model/inventory.ts';
@@ -38,6 +39,8 @@ const STALE_READS_MIN = 10;
 const STALE_READS_RUNS = 30;
 
 interface Wanted {
+  /** The assessments behind this choice. The next read changes the observation, and outdates them. */
+  readonly assessments: readonly Assessment[];
   /** Containers that have been in trouble for so long, or are looked at so closely, that their backups are needed. */
   readonly due: readonly Container[];
   /** The nodes that these containers may go to: those of their lists, and their homes. */
@@ -65,7 +68,8 @@ export function whatToReadNext(input: ObserveInput, observation: Observation): W
     troubled.set(cluster, (troubled.get(cluster) ?? new Set()).add(node));
   const failing = new Map<string, Set<string>>();
   const moving = new Map<string, Set<string>>();
-  for (const { container, verdict, incarnations } of assess(inventory, observation, state)) {
+  const assessments = assess(inventory, observation, state);
+  for (const { container, verdict, incarnations } of assessments) {
     if (observation.probes[container.name] === undefined) continue;
     const record = state.containers[container.name] ?? emptyContainerState();
     const close = focus?.has(container.name) ?? false;
@@ -138,7 +142,7 @@ export function whatToReadNext(input: ObserveInput, observation: Observation): W
   for (const [cluster, list] of stale)
     for (const one of list.toSorted((a, b) => a.readAt - b.readAt).slice(0, staleReads(list.length)))
       addTo(details, cluster, one);
-  return { due, targets, details, troubled, failing, moving };
+  return { assessments, due, targets, details, troubled, failing, moving };
 }
 
 /** Guests that may be its standbys, each with its cluster. */

@@ -3,7 +3,7 @@ import { chooseBackup } from '../decide/backups/choose.ts';
 import { unreadList } from '../decide/backups/fresh.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
 import { containerIn } from '../decide/copies/clusters-and-vmids.ts';
-import { assess } from '../decide/decide.ts';
+import { incarnationsOf } from '../decide/copies/incarnations.ts';
 import type { Incarnation } from '../model/decision.ts';
 import type { Container } from '../model/inventory.ts';
 import type { Observation } from '../model/observation.ts';
@@ -23,11 +23,11 @@ export async function readBackups(
 ): Promise<BackupView[]> {
   if (due.length === 0) return [];
   const { state, runtime } = input;
-  const followed = assess(input.inventory, observation, state).flatMap(({ container, incarnations }) => {
-    const { current } = incarnations;
+  const followed = due.map((container) => {
+    const { current } = incarnationsOf(container, observation, state.containers[container.name]);
     const macs =
       current === null ? [] : knownMacs(container, current, observation, state.containers[container.name]);
-    return due.includes(container) ? [{ container, current, macs }] : [];
+    return { container, current, macs };
   });
   const named = input.named === undefined ? null : vmidOf(input.named);
   const own = await listOf(input, observation, followed, ({ vmid }) => [

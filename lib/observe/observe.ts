@@ -1,5 +1,5 @@
 /** Reads everything that a run needs to know into one serialisable value. Never writes. */
-import { assess } from '../decide/decide.ts';
+import type { Assessment } from '../decide/case.ts';
 import { followedClusters } from '../decide/copies/left-inventory.ts';
 import type { ClusterView, Observation, ProbeResult } from '../model/observation.ts';
 import type { Container } from '../model/inventory.ts';
@@ -280,9 +280,9 @@ async function renew(
       };
     }),
   );
-  const { details } = whatToReadNext(input, observation);
+  const { assessments, details } = whatToReadNext(input, observation);
   await Promise.all([
-    probeAgain(input, observation),
+    probeAgain(input, observation, assessments),
     ...old.map(async ({ cluster }) => {
       const view = observation.clusters[cluster];
       const d = deps.get(cluster);
@@ -296,9 +296,8 @@ async function renew(
  * Asks services again that answered, if their node is offline by now. The service may have died with the node, so the answer is
  * too old as a sign of life.
  */
-async function probeAgain(input: Given, observation: Observation): Promise<void> {
-  const { inventory, state } = input;
-  const doubtful = assess(inventory, observation, state).flatMap(
+async function probeAgain(input: Given, observation: Observation, assessments: readonly Assessment[]): Promise<void> {
+  const doubtful = assessments.flatMap(
     ({ container, incarnations: { current } }) => {
       const answered = observation.probes[container.name]?.some((p) => p.answered) === true;
       const view = current === null ? undefined : observation.clusters[current.cluster];

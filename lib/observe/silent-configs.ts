@@ -5,7 +5,7 @@
  */
 import { configPath, type Guest, kindOnly } from '../model/guest-kind.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
-import { assess } from '../decide/decide.ts';
+import { incarnationsOf } from '../decide/copies/incarnations.ts';
 import { clustersOf, onCopyVmids } from '../decide/copies/clusters-and-vmids.ts';
 import { apiAnswers } from '../model/alive.ts';
 import type { Container } from '../model/inventory.ts';
@@ -45,17 +45,16 @@ export async function addSilentCopies(
 
 /** Adds the MAC addresses of these containers, which identify their backups, if nothing else does. */
 export async function addSilentConfigs(
-  { inventory, state }: Known,
+  { state }: Known,
   observation: Observation,
   due: readonly Container[],
   deps: ReadonlyMap<string, ViewDeps>,
 ): Promise<void> {
-  if (due.length === 0) return;
-  for (const { container, incarnations } of assess(inventory, observation, state)) {
-    const { current } = incarnations;
+  for (const container of due) {
+    const { current } = incarnationsOf(container, observation, state.containers[container.name]);
     const view = current === null ? undefined : observation.clusters[current.cluster];
     const d = current === null ? undefined : deps.get(current.cluster);
-    if (current === null || view === undefined || d === undefined || !due.includes(container)) continue;
+    if (current === null || view === undefined || d === undefined) continue;
     if (apiAnswers(view, current.node)) continue;
     if (knownMacs(container, current, observation, state.containers[container.name]).length > 0) continue;
     const config = await readSilent(view, current, d);

@@ -24,6 +24,7 @@ export async function keepBackups(
   context: ActContext,
   observation: Observation,
   busy: ReadonlyMap<string, string>,
+  assessWith = assess,
 ): Promise<State> {
   const { inventory, state } = context;
   const now = await withDropped(state);
@@ -34,7 +35,7 @@ export async function keepBackups(
     const place = `${backup.cluster}/${storageOf(backup.volid)}`;
     if (!silent.has(place) && !(await ask())) silent.add(place);
   };
-  for (const { container, incarnations } of assess(inventory, observation, now)) {
+  for (const { container, incarnations } of assessWith(inventory, observation, now)) {
     const record = now.containers[container.name];
     const { current } = incarnations;
     if (record === undefined || current === null || busy.has(container.name) || container.mode !== 'protect')

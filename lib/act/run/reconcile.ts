@@ -35,10 +35,11 @@ export function findings(
   context: ActContext,
   observation: Observation,
   busy: ReadonlyMap<string, string>,
+  assessWith = assess,
 ): Finding[] {
   const found: Finding[] = [];
   const state = context.state.read();
-  for (const assessment of assess(context.inventory, observation, state)) {
+  for (const assessment of assessWith(context.inventory, observation, state)) {
     const { container, incarnations } = assessment;
     if (container.mode !== 'protect') {
       // In this mode ProxWarden never acts, but two copies at once are worth a line in each run.

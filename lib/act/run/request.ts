@@ -1,5 +1,6 @@
 /** Decides on a person's request, from a fresh look. */
 import { assess, decide } from '../../decide/decide.ts';
+import type { Assessment } from '../../decide/case.ts';
 import { homeOf, wantedGate } from '../../decide/copies/home.ts';
 import { incarnationKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/observation.ts';
@@ -37,7 +38,7 @@ export interface WayHome {
 /** Decides on the way home. Throws BlockedError when the container's home is not known, InputError for `mode: off`. */
 export async function decideFailback(context: ActContext, container: Container): Promise<WayHome> {
   const seen = await look(context, container);
-  const way = wayHome(context, container, seen);
+  const way = wayHome(container, assess(context.inventory, seen.observation, seen.state), seen.observation);
   const decision = await decideOn(context, container, seen, homewards(way));
   return { current: way.current, home: way.home, decision: way.isThere ? null : withHome(decision, way) };
 }
@@ -51,7 +52,8 @@ export async function decideFailbacks(
   containers: readonly Container[],
 ): Promise<{ readonly atHome: readonly string[]; readonly decisions: readonly Decision[] }> {
   const seen = await lookAtAll(context, containers);
-  const ways = containers.map((container) => wayHome(context, container, seen));
+  const assessments = assess(context.inventory, seen.observation, seen.state);
+  const ways = containers.map((container) => wayHome(container, assessments, seen.observation));
   const away = new Map(ways.filter(({ isThere }) => !isThere).map((way) => [way.container.name, way]));
   const wishes = [...away.values()].map((way) => [way.container, homewards(way)] as const);
   const decisions = await decideAll(context, seen, wishes);
@@ -71,9 +73,9 @@ interface Way extends Omit<WayHome, 'decision'> {
   readonly wanted: Gate;
 }
 
-function wayHome({ inventory }: ActContext, container: Container, { observation, state }: Seen): Way {
+function wayHome(container: Container, assessments: readonly Assessment[], observation: Observation): Way {
   const { name } = container;
-  const found = assess(inventory, observation, state).find((a) => a.container.name === name);
+  const found = assessments.find((a) => a.container.name === name);
   if (found === undefined) throw new InputError(`${name} is mode: off`);
   const { incarnations, verdict } = found;
   const home = homeOf(container, incarnations, observation);
