@@ -213,16 +213,3 @@ export function endMaintenance(state: State, key: string): void {
       state.containers[name] = freshCounts(record);
   }
 }
-
-/**
- * Whether an operation is too far for a brake to end it. Before that point an undo costs nothing. Afterwards (a node
- * powered off, a source stopped, a restore begun) a half-done operation would be worse than either end, so it goes
- * on. An operation that a person has asked for by name always goes on.
- */
-export function pastSafeStep({ kind, action, steps }: Pick<Operation, 'kind' | 'action' | 'steps'>): boolean {
-  if (kind === 'failover' && action?.mode === 'automatic')
-    return steps.some(({ name }) => /^(fence|stop source|restore)\b/.test(name));
-  return kind === 'start' || kind === 'restart'
-    ? steps.some(({ name }) => /^(stop|start)$/.test(name))
-    : true;
-}

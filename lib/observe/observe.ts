@@ -296,15 +296,17 @@ async function renew(
  * Asks services again that answered, if their node is offline by now. The service may have died with the node, so the answer is
  * too old as a sign of life.
  */
-async function probeAgain(input: Given, observation: Observation, assessments: readonly Assessment[]): Promise<void> {
-  const doubtful = assessments.flatMap(
-    ({ container, incarnations: { current } }) => {
-      const answered = observation.probes[container.name]?.some((p) => p.answered) === true;
-      const view = current === null ? undefined : observation.clusters[current.cluster];
-      const online = view?.nodes.find((node) => node.name === current?.node)?.online;
-      return answered && online === false ? [container] : [];
-    },
-  );
+async function probeAgain(
+  input: Given,
+  observation: Observation,
+  assessments: readonly Assessment[],
+): Promise<void> {
+  const doubtful = assessments.flatMap(({ container, incarnations: { current } }) => {
+    const answered = observation.probes[container.name]?.some((p) => p.answered) === true;
+    const view = current === null ? undefined : observation.clusters[current.cluster];
+    const online = view?.nodes.find((node) => node.name === current?.node)?.online;
+    return answered && online === false ? [container] : [];
+  });
   if (doubtful.length === 0) return;
   const views = Promise.resolve(Object.values(observation.clusters));
   Object.assign(observation.probes, (await probe(input, doubtful, [], views)).containers);

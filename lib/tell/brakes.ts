@@ -1,8 +1,9 @@
 /** Describes people's brakes: for `status`, for every run, for `maintenance list`. Pure. */
-import { pastSafeStep, pauseText, restOf } from '../decide/brakes.ts';
+import { pauseText, restOf } from '../decide/brakes.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Brake, State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
+import { pastSafeStep } from '../model/phase.ts';
 import { formatAgo, formatUntil } from '../units.ts';
 import { table } from './tables.ts';
 

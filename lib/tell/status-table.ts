@@ -8,6 +8,7 @@ import type { Observation, ProbeResult } from '../model/observation.ts';
 import type { Container, Inventory } from '../model/inventory.ts';
 import { emptyContainerState, type ContainerState, type State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
+import { stepsAt } from '../model/phase.ts';
 import { formatAgo, formatDuration, formatSince, formatUntil } from '../units.ts';
 import { table } from './tables.ts';
 import { wrapLines } from './wrap.ts';
@@ -98,7 +99,7 @@ function slowest(probes: readonly ProbeResult[]): number | null {
 function detailOf(container: Container, op: Operation | undefined, input: BrakesInput): string {
   const { state, now } = input;
   const record = state.containers[container.name] ?? emptyContainerState();
-  const stuck = op?.steps.find((s) => s.name.startsWith('undo: ') && s.status === 'failed');
+  const stuck = op && stepsAt(op, 'rollback').find((s) => s.status === 'failed');
   if (op !== undefined && stuck !== undefined)
     return `${op.kind} under way: ${stuck.name} can't be done yet (${op.id}): ${stuck.note}`;
   if (op !== undefined)

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joined, offlineFor, nodeNamed } from '../../lib/decide/brake-begin.ts';
-import { endBrakes, endPause, fenceGate, pastSafeStep } from '../../lib/decide/brakes.ts';
+import { endBrakes, endPause, fenceGate } from '../../lib/decide/brakes.ts';
 import type { Brake } from '../../lib/model/state.ts';
 import type { Operation } from '../../lib/model/operation.ts';
+import { pastSafeStep } from '../../lib/model/phase.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, failedGates, world, type World } from './world.ts';
 

@@ -5,6 +5,7 @@ import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { dumpText } from '../../decide/backups/one-at-a-time.ts';
 import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
+import { hasBegun, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../units.ts';
 import { Cancelled } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
@@ -29,7 +30,7 @@ export async function untilItIsNext(
   look: () => Promise<unknown>,
 ): Promise<void> {
   const { op } = context;
-  if (!isBackedUpFirst(action) || op.steps.some(({ name }) => name === 'stop source')) return;
+  if (!isBackedUpFirst(action) || hasBegun(op, 'stopSource')) return;
   const why = await whatIsBefore(context, action.from).catch(unlessAnswered);
   if (why === null) return;
   if (action.mode === 'automatic') throw new Cancelled(`not to be done now: ${why}`);
@@ -117,10 +118,10 @@ async function whatIsBefore(context: OperationContext, from: Incarnation): Promi
 
 /** Whether another operation of ours, begun before this one, stops and backs up a container of that node. */
 function isBefore({ op, runtime }: OperationContext, from: Incarnation, one: Operation): boolean {
-  const { action, steps, data } = one;
+  const { action, steps } = one;
   return (
     one.id !== op.id &&
-    data.undoing === null &&
+    phaseOf(one) !== 'rolling-back' &&
     isAlive(one, runtime.clock.now()) &&
     action !== null &&
     isBackedUpFirst(action) &&

@@ -13,6 +13,7 @@ import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from 
 import { isUnknownNode } from '../../pve/failure.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { markRestored } from '../../model/phase.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { Cancelled } from '../operation/outcome.ts';
 import { replacesOld } from './own-vmid.ts';
@@ -78,7 +79,7 @@ export async function restoreOnce(
     throw new FailedError(`${ctOrVm(copy)} is not on ${copy.node} after its restore`);
   if (made.onboot) throw new FailedError(`${ctOrVm(copy)} on ${copy.node} has onboot=1 after its restore`);
   await takeOutMedia(context, api, made);
-  op.data.restored = true;
+  markRestored(op);
   op.data.onboot ??= archived.onboot;
   operations.save(op);
   context.turns.over();

@@ -9,6 +9,7 @@ import type { StepRecord } from '../../model/operation.ts';
 import { attemptsOf } from '../../model/attempt.ts';
 import { isAttempt } from '../../decide/copies/incarnations.ts';
 import { archiveOf } from '../../model/volid.ts';
+import { markRestored } from '../../model/phase.ts';
 import { rethrowUnlessStepFailed } from '../../errors.ts';
 import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
 import { setConfig } from '../operation/read-back.ts';
@@ -101,7 +102,7 @@ export async function takeKept(
     await setConfig(context, api, copy, { description });
   }
   op.data.onboot ??= await wasToStart(context, api, copy);
-  op.data.restored = true;
+  markRestored(op);
   turns.over();
   return `${ctOrVm(copy)} on ${copy.node} holds ${op.data.volid ?? '?'} already, restored by ${kept.operation ?? '?'}`;
 }

@@ -7,6 +7,7 @@ import { BlockedError, PveError } from '../../errors.ts';
 import { ctOrVm, isTask } from '../../model/guest-kind.ts';
 import { composeDescription, isRetired, parseLineage, RETIRED_TAG, TAG } from '../../model/lineage.ts';
 import type { GuestDetail } from '../../model/observation.ts';
+import { markCopyRemoved } from '../../model/phase.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -55,7 +56,7 @@ export async function keepAsPlaceholder(
   await despiteError(setTags(context, api, there, tags), async () =>
     (await read()).tags.includes(RETIRED_TAG),
   );
-  op.data.restored = false;
+  markCopyRemoved(op);
   return `${name} stays on ${node}, unstarted, and keeps the permissions of its vmid until the next failback replaces it`;
 }
 

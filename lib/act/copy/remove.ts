@@ -19,6 +19,7 @@ import { isRunning } from './cut-short.ts';
 import { orderDiscard } from './half-made.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
+import { markCopyRemoved } from '../../model/phase.ts';
 
 export interface Removal extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<Copy, 'epoch'>;
@@ -90,7 +91,7 @@ export async function removeUnstarted(
   };
   const instead = await removeCopy(context, record, { copy, release });
   if (instead !== null) return instead;
-  op.data.restored = false;
+  markCopyRemoved(op);
   return `the unstarted ${name} is removed from ${copy.node}`;
 }
 

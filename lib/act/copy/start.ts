@@ -5,6 +5,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { markVerified, requestStart, withdrawStart } from '../../model/phase.ts';
 import { isOurs, readCopy, type Copy } from './copy.ts';
 import { notesOf } from './notes.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -105,7 +106,7 @@ export async function takeOverStopped(
   const after = await readCopy(context, api, copy);
   if (after === null || after.node !== copy.node || !isOurs(context, after, copy) || after.status === null)
     throw new FailedError(`${ctOrVm(copy)} can't be read on ${copy.node} after it has taken over`);
-  op.data.verifiedAt = runtime.clock.now();
+  markVerified(op, runtime.clock.now());
   return `${ctOrVm(copy)} on ${copy.node} is the current one, ${after.status}`;
 }
 
@@ -130,8 +131,7 @@ async function markLive(
   const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
   if (!isOurs(context, detail, copy))
     throw new BlockedError(`${op.container}: ${ctOrVm(copy)} on ${copy.node} is not ours any more`);
-  op.data.startAsked = true;
-  op.data.live = { vmid: copy.vmid, epoch: copy.epoch, since: context.runtime.clock.now() };
+  requestStart(op, { vmid: copy.vmid, epoch: copy.epoch, since: context.runtime.clock.now() });
   operations.save(op);
   const description = notesOf(context, copy, action, { phase: 'live', previous: detail.description });
   await setConfig(context, api, copy, { description });
@@ -152,6 +152,5 @@ async function unmark(context: OperationContext, copy: Copy, action: FailoverAct
       throw error;
     return;
   }
-  op.data.startAsked = false;
-  op.data.live = null;
+  withdrawStart(op);
 }

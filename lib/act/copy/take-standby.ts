@@ -26,6 +26,7 @@ import { Cancelled } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { markRestored } from '../../model/phase.ts';
 
 /** Somebody may change the config at the same moment, but not again and again. */
 const TRIES = 3;
@@ -70,7 +71,7 @@ export async function takeStandby(
       `${ctOrVm(copy)} on ${copy.node} does not have the network of its original: ${wrong ?? 'its link is down'}`,
     );
   op.data.onboot ??= await wasToStart(context, api, copy);
-  op.data.restored = true;
+  markRestored(op);
   return `the standby ${ctOrVm(copy)} on ${copy.node}, which holds ${op.data.volid ?? '?'}, is the next copy`;
 }
 

@@ -14,6 +14,7 @@ import { knownTimes } from '../operation/journals.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { AnswersOtherwise } from '../operation/outcome.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { markVerified } from '../../model/phase.ts';
 
 const VERIFY_EVERY_MS = 1_000;
 /** A copy that has stayed up for this long has come back, and not only been started. */
@@ -42,7 +43,7 @@ export async function verifyCopy(
     passingSince =
       detail?.status === 'running' && probesPass(container, probes) ? (passingSince ?? now) : null;
     if (passingSince !== null && now - passingSince >= (isOnlySeen ? STAYS_UP_MS : 0)) {
-      op.data.verifiedAt = now;
+      markVerified(op, now);
       if (isOnlySeen)
         return {
           note: `${ctOrVm(copy)} runs on ${copy.node} and stays up; ${ONLY_RUNS}`,

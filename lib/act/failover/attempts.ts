@@ -5,6 +5,7 @@ import { vmidOfEpoch } from '../../model/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { BlockedError, FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
+import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../units.ts';
 import type { Copy } from '../copy/copy.ts';
 import { restoreCopy } from '../copy/restore.ts';
@@ -19,13 +20,7 @@ import {
   staysInHand,
   type Outcome,
 } from '../operation/outcome.ts';
-import {
-  hasRequestedStart,
-  quorateApi,
-  runStep,
-  type OperationContext,
-  type Step,
-} from '../operation/steps.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { asideAt } from '../original/move-config.ts';
 import { takesTurnLater, takeTurn } from '../operation/restore-slot.ts';
 import { preflight, stillTakes } from './preflight.ts';
@@ -166,7 +161,7 @@ export async function runAttempts(
         whileAlive: true,
         text: `${messageOf(error)}; ${ctOrVm(copy)} on ${copy.node} was started ${formatDuration(served)} ago and may hold data since: it is left as it is, and no other copy is restored from the older backup`,
       };
-    op.data.failed = asCause(error);
+    failAttempt(op, asCause(error));
     if (last && started && !mayGoBack && (await runs(context, copy)))
       return {
         status: 'error',
@@ -263,13 +258,7 @@ async function endAttempt(
   const { op } = context;
   const started = op.data.startAsked;
   const suffix = `#${op.attempt + 1}`;
-  const over = (): void => {
-    op.data.tried.push(`${copy.node}: ${op.data.failed?.cause ?? 'failed'}`);
-    // A copy that stays keeps its vmid, and so its epoch.
-    if (started || isLeft(context, copy)) op.data.started.push(copy.vmid);
-    Object.assign(op.data, { startAsked: false, restored: false, vmid: null, failed: null });
-    op.attempt = next;
-  };
+  const over = (): void => closeAttempt(op, copy, { stays: started || isLeft(context, copy), next });
   await runStep(context, {
     name: `${started ? 'stop copy' : 'clear away'} ${suffix}`,
     run: async (c, r) => {
@@ -279,7 +268,7 @@ async function endAttempt(
     },
   });
   // A journal of an earlier version has only the step.
-  if (op.data.failed !== null) over();
+  if (phaseOf(op) === 'attempt-failed') over();
   // The copy's node has died, and the next copy may start only when this one is proven not to run.
   if (!last && isLeft(context, copy) && mayPowerOff(context, copy)) await fenceTarget(context, copy, suffix);
 }

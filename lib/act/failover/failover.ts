@@ -4,7 +4,7 @@
  * undone, as long as the copy's start has not been asked for.
  */
 import { ctOrVm, haSid } from '../../model/guest-kind.ts';
-import { brakeOn, pastSafeStep } from '../../decide/brakes.ts';
+import { brakeOn } from '../../decide/brakes.ts';
 import { countOne, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { incarnationKey } from '../../decide/copies/names.ts';
 import { guardName } from '../../decide/nodes/ha-guard.ts';
@@ -34,10 +34,11 @@ import { requiredLevel } from '../../decide/proof/proof.ts';
 import { protectSource, startsStandby } from '../copy/take-standby.ts';
 import { undo } from './undo.ts';
 import { runHooks } from '../operation/hooks.ts';
-import { hasBegunCopy, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { takeTurn } from '../operation/restore-slot.ts';
 import { nodeAt } from '../../model/node.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { hasBegun, pastSafeStep } from '../../model/phase.ts';
 
 /** The steps before the copy, in order. `onProven` is called with whether the source's node is proven off (P3). */
 function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void = () => undefined): Step[] {
@@ -112,7 +113,7 @@ export async function runFailover(context: OperationContext, action: FailoverAct
     }
     if (!pastSafeStep(op)) unbraked(context);
     if (!startsStandby(op, action)) await takeTurn(context, action, () => preflight(context, action));
-    if (!hasBegunCopy(op)) await countForLimits(context, action, isOff);
+    if (!hasBegun(op, 'restore')) await countForLimits(context, action, isOff);
   } catch (error) {
     if (staysInHand(error, context)) throw error;
     return undo(context, action, error, firstCopy(action, op));
@@ -151,7 +152,7 @@ function unbraked({ op, state, runtime }: OperationContext): void {
 
 /** Makes a resumed operation that has neither stopped nor restored anything check again whether it is still wanted and possible. */
 function lookAgain(op: Operation): void {
-  if (op.data.weStopped || op.data.moved !== null || hasBegunCopy(op)) return;
+  if (op.data.weStopped || op.data.moved !== null || hasBegun(op, 'restore')) return;
   op.steps = op.steps.filter((s) => s.name !== 'preflight' && s.name !== 'prove');
 }
 

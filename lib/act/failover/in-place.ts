@@ -2,12 +2,13 @@
 import { ctOrVm, isTask, pctOrQm } from '../../model/guest-kind.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { fullStorage } from '../../decide/health/standstill.ts';
-import { brakeOn, pastSafeStep } from '../../decide/brakes.ts';
+import { brakeOn } from '../../decide/brakes.ts';
 import type { ProbeResult } from '../../model/observation.ts';
 import { isOnlySeenToRun } from '../../model/only-runs.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { FailedError, messageOf, PveError } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { phaseOf } from '../../model/phase.ts';
 import { verifyCopy } from '../copy/verify.ts';
 import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { AnswersOtherwise, staysInHand, type Outcome } from '../operation/outcome.ts';
@@ -38,13 +39,14 @@ export async function runInPlace(context: OperationContext, kind: 'start' | 'res
     { name: 'start', run: (c, r) => startAgain(c, r, at, kind === 'restart' ? putBack : undefined) },
     { name: 'verify', run: (c, r) => verifyCopy(c, r, at) },
   ];
-  if (kind === 'start' && !pastSafeStep(op)) {
+  if (kind === 'start' && phaseOf(op) === 'preparing') {
     await waitForEarlier(context);
     await waitForNeeds(context);
   }
   // Until the first step is journalled, a brake ends the operation. After that, a container that was stopped is started again
   // first.
-  const brake = pastSafeStep(op) ? null : brakeOn(context.state.read(), op, context.runtime.clock.now());
+  const brake =
+    phaseOf(op) !== 'preparing' ? null : brakeOn(context.state.read(), op, context.runtime.clock.now());
   if (brake !== null)
     return {
       status: 'cancelled',

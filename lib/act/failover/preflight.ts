@@ -1,6 +1,5 @@
 /** Checks right before an operation does anything whether it is still wanted, and still possible. */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { pastSafeStep } from '../../decide/brakes.ts';
 import { decide } from '../../decide/decide.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import { incarnationKey } from '../../decide/copies/names.ts';
@@ -9,6 +8,7 @@ import type { FailoverAction, Request } from '../../model/decision.ts';
 import { place } from '../../decide/target/placement.ts';
 import { targetName, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
+import { hasBegun, pastSafeStep } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../errors.ts';
 import { listenAhead } from '../../observe/services.ts';
 import { clusterView } from '../../observe/view.ts';
@@ -65,7 +65,7 @@ function listenBeforeFence(
   { op, inventory, state, runtime, silences }: OperationContext,
   { fence }: FailoverAction,
 ): void {
-  const isPastFence = op.steps.some(({ name }) => name.startsWith('fence '));
+  const isPastFence = hasBegun(op, 'fence');
   if (fence.length === 0 || isPastFence || silences === undefined) return;
   for (const [name, { current }] of Object.entries(state.read().containers)) {
     const guest = inventory.containers[name];

@@ -23,14 +23,7 @@ import { silentCopies } from '../original/silent-copies.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { keepCopy } from '../copy/kept.ts';
 import { fenceNode } from '../fence/fence.ts';
-import {
-  hasBegunCopy,
-  NoQuorum,
-  quorateApi,
-  runStep,
-  type OperationContext,
-  type Step,
-} from '../operation/steps.ts';
+import { NoQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { moveConfigBack } from '../original/move-config.ts';
 import { asCause, NeedsPerson, NotYet, staysInHand, type Outcome } from '../operation/outcome.ts';
 import { isBeingCopied } from '../copy/rival.ts';
@@ -38,6 +31,7 @@ import { startSourceAgain, stopSource } from '../original/source.ts';
 import { HiddenCluster } from '../copy/start-gate.ts';
 import { fencesOf } from '../../model/node.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
 
 /**
  * Puts everything back, and says how the operation has ended. `copy`: a copy that was perhaps restored but never asked to
@@ -52,9 +46,9 @@ export async function undo(
 ): Promise<Outcome> {
   const { op } = context;
   // The present attempt has a vmid until its copy has been removed.
-  const begun = hasBegunCopy(op) && (op.data.started.length === 0 || op.data.vmid !== null);
-  op.data.undoing ??= asCause(cause);
-  const retired = action.sourceAlive && op.steps.some((s) => s.name === 'retire');
+  const begun = hasBegun(op, 'restore') && (op.data.started.length === 0 || op.data.vmid !== null);
+  beginRollback(op, asCause(cause));
+  const retired = action.sourceAlive && hasBegun(op, 'retire');
   let unproven: readonly Incarnation[] = [];
   let proven: readonly Incarnation[] = [];
   // `needed` is called when its step comes, since it depends on what became of the copy.
@@ -128,7 +122,7 @@ export async function undo(
   const { from } = action;
   const text = `${messageOf(cause)}${op.data.weStopped ? `; ${ctOrVm(from)} runs on ${from.node} again` : ''}`;
   // A copy whose node has failed says nothing about the checks.
-  const unverified = op.steps.filter(({ name, status }) => name.startsWith('verify') && status === 'failed');
+  const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > leftBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return { status: 'error', whileAlive: true, text: `${text}: ${doubtful(context)}` };
   if (cause instanceof NeedsPerson) return { status: 'error', whileAlive: true, text };

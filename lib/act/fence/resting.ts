@@ -2,8 +2,9 @@
 import { BlockedError, StandbyError, StateError } from '../../errors.ts';
 import type { Target } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
+import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import type { ActContext } from '../operation/context.ts';
-import { hasRequestedStart, lostQuorum } from '../operation/steps.ts';
+import { lostQuorum } from '../operation/steps.ts';
 
 /** The running operations that move a guest away from this node because the node has failed. */
 export function restingOn(
@@ -28,7 +29,7 @@ export function restingOn(
 export async function toCancel(context: ActContext, place: Target): Promise<Operation[]> {
   const resting = restingOn(context, place);
   for (const op of resting) refuseIfStarted(op, place);
-  const forward = resting.filter(({ data }) => data.undoing === null);
+  const forward = resting.filter((op) => phaseOf(op) !== 'rolling-back');
   for (const { id, container, data, action } of forward) {
     const { cluster } = data.target ?? action?.target ?? place;
     if ((await lostQuorum(context, cluster)) === null)
@@ -55,7 +56,9 @@ export async function voidProof(
     for (const { id } of waiting)
       operations.seize(id, (op) => {
         refuseIfStarted(op, place);
-        return { ...op, data: { ...op.data, undoing: op.data.undoing ?? undoing } };
+        const cancelled = { ...op, data: { ...op.data } };
+        beginRollback(cancelled, undoing);
+        return cancelled;
       });
     if (isConfirmed) await state.update((s) => void delete s.fenceConfirmed[key]);
     return waiting;

@@ -6,8 +6,9 @@ import { withoutOwnCount } from '../../decide/limits.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import { emptyContainerState, type ContainerState } from '../../model/state.ts';
 import type { Operation } from '../../model/operation.ts';
+import { endOperation, hasBegun } from '../../model/phase.ts';
 import type { Outcome } from './outcome.ts';
-import { hasBegunCopy, type OperationContext } from './steps.ts';
+import { type OperationContext } from './steps.ts';
 
 /** Kinds of operations that end well only when the service answers. */
 const VERIFIED: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', 'restart']);
@@ -16,8 +17,7 @@ const VERIFIED: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', '
 export async function end(context: OperationContext, outcome: Outcome): Promise<void> {
   const { op, operations, state, runtime, teller } = context;
   const now = runtime.clock.now();
-  op.status = outcome.status;
-  op.endedAt = now;
+  endOperation(op, outcome.status, now);
   await state.update((s) => {
     // If the failover of a dead node's container failed, the container has not been moved, so it is tried again.
     if ((op.status === 'cancelled' || op.status === 'failed') && !op.data.weStopped)
@@ -62,7 +62,7 @@ function isInVain(op: Operation): boolean {
   return (
     kind === 'failover' &&
     (status === 'cancelled' || status === 'failed') &&
-    (data.weStopped || data.undoing?.kind === 'failed' || hasBegunCopy(op))
+    (data.weStopped || data.undoing?.kind === 'failed' || hasBegun(op, 'restore'))
   );
 }
 

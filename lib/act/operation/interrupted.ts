@@ -8,6 +8,7 @@ import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } f
 import { createdArchive } from '../../pve/task.ts';
 import type { Container } from '../../model/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
+import { endOperation } from '../../model/phase.ts';
 import { clearingUp } from './clear-up.ts';
 import type { ActContext } from './context.ts';
 import { newOperation } from './new.ts';
@@ -40,8 +41,7 @@ export function endByHand(
   status: Outcome['status'],
   text: string,
 ): void {
-  op.status = status;
-  op.endedAt = runtime.clock.now();
+  endOperation(op, status, runtime.clock.now());
   operations.save(op);
   teller.tell({
     kind: 'operation-ended',

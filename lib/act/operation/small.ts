@@ -2,6 +2,7 @@
 import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
+import { endOperation } from '../../model/phase.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type Step } from './steps.ts';
 import { newOperation } from './new.ts';
@@ -21,11 +22,11 @@ export async function journalled(
   const op = newOperation(context, container, { kind: 'reconcile', reason, action: null, data });
   try {
     for (const step of steps(op)) await runStep({ ...context, op, container }, step);
-    op.status = 'done';
+    endOperation(op, 'done', runtime.clock.now());
     teller.tell({ kind: 'reconciled', container: container.name, text: reason });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    op.status = 'failed';
+    endOperation(op, 'failed', runtime.clock.now());
     teller.tell({
       kind: 'note',
       level: 'warn',
@@ -33,7 +34,6 @@ export async function journalled(
       text: `${reason}: ${messageOf(error)}; the next run tries again`,
     });
   }
-  op.endedAt = runtime.clock.now();
   operations.save(op);
   return op.status === 'done';
 }

@@ -28,20 +28,6 @@ export interface Step {
   readonly run: (context: OperationContext, record: StepRecord) => Promise<StepNote>;
 }
 
-/** Whether the operation has begun a copy: restored one, or taken a standby. */
-export function hasBegunCopy({ steps }: Pick<Operation, 'steps'>): boolean {
-  return steps.some(({ name }) => name.startsWith('restore'));
-}
-
-/** Whether the operation has requested the start of a copy, in this attempt or an earlier one. */
-export function hasRequestedStart({ data, steps }: Operation): boolean {
-  return (
-    data.startAsked ||
-    data.live !== null ||
-    steps.some(({ name, task }) => name.startsWith('start') && task !== null)
-  );
-}
-
 /** Runs one step unless the journal says that it is done. */
 export async function runStep(context: OperationContext, step: Step): Promise<void> {
   const { op, operations, runtime, teller, signal } = context;

@@ -161,7 +161,8 @@ export function whyNotAlone(
 /** Returns the observation without the guests of a node that has no quorum yet: nothing can be cleaned up there. */
 export function withoutAlone(observation: Observation): Observation {
   // The same object lets the stages of a run share one assessment.
-  if (Object.values(observation.clusters).every(({ leftAlone }) => leftAlone === undefined)) return observation;
+  if (Object.values(observation.clusters).every(({ leftAlone }) => leftAlone === undefined))
+    return observation;
   const clusters = Object.fromEntries(
     Object.entries(observation.clusters).map(([name, view]): [string, ClusterView] => [
       name,

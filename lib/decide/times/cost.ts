@@ -1,5 +1,6 @@
 /** Calculates what a failover has cost: time without the service, and data. Pure. */
 import type { Operation } from '../../model/operation.ts';
+import { stepsAt } from '../../model/phase.ts';
 
 export interface Cost {
   /** From the first failure, or the stop of a planned move, to the copy's answer. null: there was none. */
@@ -11,7 +12,7 @@ export interface Cost {
 export function costOf({ kind, status, data, steps }: Operation): Cost {
   const done = kind === 'failover' && status === 'done';
   const automatic = done && data.detectedAt !== null;
-  const stopped = steps.find(({ name }) => name === 'stop source')?.startedAt ?? null;
+  const stopped = stepsAt({ steps }, 'stopSource')[0]?.startedAt ?? null;
   const downAt = done ? (data.detectedAt ?? stopped) : null;
   return {
     outageMs: downAt !== null && data.verifiedAt !== null ? data.verifiedAt - downAt : null,

@@ -125,6 +125,7 @@ function watchWrites(): void {
     renameSync: (from: string, to: string) => {
       admit(to, 'rename');
       if (onCluster(from) !== null) refuseFullFolder(real(from), from);
+      if (/\/op-[^/]+\.json$/.test(to)) runners.getStore()?.onJournal(real(to), real(from));
       renameSync(real(from), real(to));
       if (/\/((operations|rehearsals)\/[^/]+|state)\.json(\.gz)?$/.test(to)) runners.getStore()?.wrote();
     },

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { taskType, type TaskVerb } from '../../../lib/model/guest-kind.ts';
 import { Operation } from '../../../lib/model/operation.ts';
+import { phaseOf, TRANSITIONS, type Phase } from '../../../lib/model/phase.ts';
 import { State } from '../../../lib/model/state.ts';
 
 /** Calls that start a task of PVE, with the task's verb. */
@@ -52,6 +53,18 @@ export function underWay(state: string, pid: number): Operation[] {
           op.status === 'running' && op.lease.pid === pid && op.steps.some((s) => s.status === 'started'),
       )
   );
+}
+
+/** The change of phase from one journal file to its replacement, if the table has no such transition; else null. */
+export function unlistedTransition(present: string, replacement: string): string | null {
+  const before = existsSync(present) ? readOperation(present) : undefined;
+  const after = readOperation(replacement);
+  if (before === undefined || after === undefined) return null;
+  const [left, entered] = [phaseOf(before), phaseOf(after)];
+  const table: { from: readonly Phase[]; to: readonly Phase[] }[] = Object.values(TRANSITIONS);
+  if (left === entered || table.some(({ from, to }) => from.includes(left) && to.includes(entered)))
+    return null;
+  return `the ${after.kind} of ${after.container} went from ${left} to ${entered} at step "${after.steps.at(-1)?.name ?? ''}"`;
 }
 
 function readOperation(path: string): Operation | undefined {

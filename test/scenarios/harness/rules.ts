@@ -7,7 +7,7 @@ import type { QuickOrder } from '../../../lib/lab/guests/shell.ts';
 import type { LabRequest, RunningCopy } from '../../../lib/lab/types.ts';
 import { isDrillVmid } from '../../../lib/model/drill.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
-import { hasAsked, isJournalled, taskOf, underWay } from './journals.ts';
+import { hasAsked, isJournalled, taskOf, underWay, unlistedTransition } from './journals.ts';
 import type { Labs } from './labs.ts';
 import { OutdatedBoots } from './outdated-boot.ts';
 import type { Network } from './prober.ts';
@@ -293,6 +293,12 @@ export class Rules {
       .events.some(({ text }) =>
         new RegExp(`^HA: (ct|vm):${vmid} moved from ${node} |^${node}: (CT|VM) ${vmid} migrated `).test(text),
       );
+  }
+
+  /** Checks a journal write: an operation changes its phase only by a transition of the table. */
+  journal(present: string, replacement: string): void {
+    const unlisted = unlistedTransition(present, replacement);
+    if (unlisted !== null) this.#break(`6: ${unlisted}, which is no transition in lib/model/phase.ts`);
   }
 
   #break(text: string): void {

@@ -28,6 +28,8 @@ export class Runner {
   /** The runner dies right after this many more durable writes of state or journal; null: it doesn't. */
   writesLeft: number | null;
   writes = 0;
+  /** Called with the real paths before a journal is replaced. */
+  onJournal: (present: string, replacement: string) => void = () => undefined;
   /** Called after each durable write. */
   onWrite: () => void = () => undefined;
   /** The runner dies after this many more writing API calls have been carried out, before it gets the last answer. */

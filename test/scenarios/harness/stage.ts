@@ -211,6 +211,7 @@ export class Stage implements Surroundings {
     const name = this.who;
     const runner = this.machines.runner(name, { command: argv.join(' '), ...this.doom });
     this.doom = {};
+    runner.onJournal = (present, replacement) => this.rules.journal(present, replacement);
     this.lastRunner = runner;
     this.machines.alive.set(runner.pid, runner);
     const prefix = name === 'a' ? '' : `${name}:`;

@@ -1,0 +1,171 @@
+/**
+ * The phases of an operation and the transitions between them. A journal stores no phase: the phase follows from its status,
+ * its step names and five fields of its data, so the journals of every release have one. Only this file writes the status and
+ * those fields. A transition changes the operation in memory, and the caller saves the journal.
+ */
+import type { Cause, Operation, StepRecord } from './operation.ts';
+
+/** The phases before the start of a copy is requested, in order. */
+const BEFORE_START = ['preparing', 'stopping', 'restoring', 'restored'] as const;
+const RUNNING = [
+  ...BEFORE_START,
+  'starting',
+  'verified',
+  'attempt-failed',
+  'rolling-back',
+  'working',
+] as const;
+
+export type Phase = (typeof RUNNING)[number] | 'ended';
+
+/**
+ * Every transition: the phases that it leaves, and those that it can enter. The first three happen when `runStep` journals the
+ * step, the others are the functions below. The scenarios check every journal write against this table. ProxWarden itself does
+ * not, because a journal has to record what has happened even if that was unexpected.
+ */
+export const TRANSITIONS = {
+  beginStop: { from: ['preparing'], to: ['stopping'] },
+  beginRestore: { from: ['preparing', 'stopping'], to: ['restoring'] },
+  beginStartInPlace: { from: ['preparing', 'stopping'], to: ['starting'] },
+  markRestored: { from: ['restoring'], to: ['restored'] },
+  markCopyRemoved: { from: ['restored'], to: ['restoring'] },
+  requestStart: { from: ['restored'], to: ['starting'] },
+  withdrawStart: { from: ['starting'], to: ['restored'] },
+  markVerified: { from: ['starting'], to: ['verified'] },
+  failAttempt: { from: [...BEFORE_START, 'starting'], to: ['attempt-failed'] },
+  // An attempt can fail before its restore step, while it waits for its turn or removes a kept copy.
+  closeAttempt: { from: ['attempt-failed'], to: ['preparing', 'stopping', 'restoring'] },
+  beginRollback: { from: [...BEFORE_START, 'starting', 'attempt-failed'], to: ['rolling-back'] },
+  endOperation: { from: RUNNING, to: ['ended'] },
+} as const satisfies Record<string, { from: readonly Phase[]; to: readonly Phase[] }>;
+
+/** The current phase. Operations that neither move nor start a guest (a backup, a drill) are `working` until they end. */
+export function phaseOf(op: Operation): Phase {
+  const { kind, status, data } = op;
+  if (status !== 'running') return 'ended';
+  if (data.undoing !== null) return 'rolling-back';
+  if (kind !== 'failover' && kind !== 'restore' && !isInPlace(op)) return 'working';
+  if (data.failed !== null) return 'attempt-failed';
+  if (data.verifiedAt !== null) return 'verified';
+  if (data.startAsked) return 'starting';
+  return data.restored ? 'restored' : phaseBySteps(op);
+}
+
+type Steps = Pick<Operation, 'steps'>;
+
+/** The steps that show how far an operation has come, by their stored names. Later attempts add a suffix: `restore #2`. */
+const MILESTONES = {
+  fence: /^fence /,
+  stopSource: /^stop source$/,
+  stopInPlace: /^stop$/,
+  retire: /^retire$/,
+  restore: /^restore/,
+  start: /^start/,
+  verify: /^verify/,
+  rollback: /^undo: /,
+} as const;
+type Milestone = keyof typeof MILESTONES;
+
+/** The journal's steps of one milestone, over all attempts. */
+export function stepsAt({ steps }: Steps, milestone: Milestone): StepRecord[] {
+  return steps.filter(({ name }) => MILESTONES[milestone].test(name));
+}
+
+/** Whether such a step has begun, whatever its result. Unlike the phase, this stays true during a rollback and after the end. */
+export function hasBegun(op: Steps, milestone: Milestone): boolean {
+  return stepsAt(op, milestone).length > 0;
+}
+
+function isInPlace({ kind }: Pick<Operation, 'kind'>): boolean {
+  return kind === 'start' || kind === 'restart';
+}
+
+/** The furthest phase that the step names alone show. */
+function phaseBySteps(op: Pick<Operation, 'kind' | 'steps'>): Phase {
+  if (isInPlace(op)) {
+    if (hasBegun(op, 'start')) return 'starting';
+    return hasBegun(op, 'stopInPlace') ? 'stopping' : 'preparing';
+  }
+  if (hasBegun(op, 'restore')) return 'restoring';
+  return hasBegun(op, 'fence') || hasBegun(op, 'stopSource') ? 'stopping' : 'preparing';
+}
+
+/** Whether the operation has requested the start of a copy, in this attempt or an earlier one. */
+export function hasRequestedStart(op: Operation): boolean {
+  return (
+    op.data.startAsked || op.data.live !== null || stepsAt(op, 'start').some(({ task }) => task !== null)
+  );
+}
+
+/**
+ * Whether an operation is too far for a pause or maintenance to cancel it. During `preparing` a rollback costs nothing.
+ * Afterwards (a node powered off, a source stopped, a restore begun) a half-done operation would be worse than either end, so it
+ * continues. An operation that an operator has requested always continues.
+ */
+export function pastSafeStep(op: Pick<Operation, 'kind' | 'action' | 'steps'>): boolean {
+  const isAutomatic = isInPlace(op) || (op.kind === 'failover' && op.action?.mode === 'automatic');
+  return !isAutomatic || phaseBySteps(op) !== 'preparing';
+}
+
+/** The copy exists and is stopped: it was restored, or a standby or a kept copy was taken. */
+export function markRestored({ data }: Operation): void {
+  data.restored = true;
+}
+
+/** The unstarted copy was destroyed, or remains only as a placeholder for its vmid. */
+export function markCopyRemoved({ data }: Operation): void {
+  data.restored = false;
+}
+
+/** From now on the copy may be running: it wins over the original and is never destroyed. Save the journal before the request. */
+export function requestStart({ data }: Operation, copy: NonNullable<Operation['data']['live']>): void {
+  data.startAsked = true;
+  data.live = copy;
+}
+
+/** Reverts `requestStart`. Allowed only if no start was sent, and the copy's lineage line has been reverted. */
+export function withdrawStart({ data }: Operation): void {
+  data.startAsked = false;
+  data.live = null;
+}
+
+/** The guest has passed its checks, or the copy of a stopped guest has taken over. */
+export function markVerified({ data }: Operation, now: number): void {
+  data.verifiedAt = now;
+}
+
+/** The attempt on the current target has failed. Its copy is stopped or removed next. */
+export function failAttempt({ data }: Operation, cause: Cause): void {
+  data.failed = cause;
+}
+
+/** The failed attempt's copy is out of the way. `stays`: it was not destroyed, so it keeps its vmid and its epoch. */
+export function closeAttempt(
+  op: Operation,
+  copy: { readonly node: string; readonly vmid: number },
+  { stays, next }: { readonly stays: boolean; readonly next: number },
+): void {
+  const { data } = op;
+  data.tried.push(`${copy.node}: ${data.failed?.cause ?? 'failed'}`);
+  if (stays) data.started.push(copy.vmid);
+  data.startAsked = false;
+  data.restored = false;
+  data.vmid = null;
+  data.failed = null;
+  op.attempt = next;
+}
+
+/** From now on the operation is only rolled back. A resumed rollback keeps its first cause. */
+export function beginRollback({ data }: Operation, cause: Cause): void {
+  data.undoing ??= cause;
+}
+
+/** The operation is never resumed after this. */
+export function endOperation(
+  op: Operation,
+  status: Exclude<Operation['status'], 'running'>,
+  now: number,
+): void {
+  op.status = status;
+  op.endedAt = now;
+}
