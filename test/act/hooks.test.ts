@@ -82,7 +82,10 @@ test('one that could not be run is a failure', async (t) => {
 });
 
 test('no hooks is fine', async (t) => {
-  assert.equal(await runHooks(operation(new ActBench(t)), 'after', []), 'none');
+  assert.deepEqual(await runHooks(operation(new ActBench(t)), 'after', []), {
+    note: 'none',
+    result: 'skipped',
+  });
 });
 
 test('a real hook: nothing is inherited, no shell sees its arguments', async (t) => {
