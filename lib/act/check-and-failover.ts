@@ -4,7 +4,7 @@ import { decide, sharedAssess } from '../decide/decide.ts';
 import { withoutAlone } from '../decide/nodes/left-alone.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
-import { LockedError, messageOf, ProxwardenError } from '../errors.ts';
+import { LockedError, messageOf, NotYet, rethrowUnlessExpected, type ProxwardenError } from '../errors.ts';
 import { observe } from '../observe/observe.ts';
 import { writeObservation } from '../state/observation.ts';
 import type { State } from '../model/state.ts';
@@ -19,7 +19,7 @@ import { goOnAlone, noteOtherNode } from './fence/alone-again.ts';
 import { noteHandOver } from './operation/hand-over.ts';
 import { noteDay } from './run/availability.ts';
 import { carryOut, takeOver } from './failover/operate.ts';
-import { NotYet, type Outcome } from './operation/outcome.ts';
+import type { Outcome } from './operation/outcome.ts';
 import { NoQuorum } from './operation/steps.ts';
 import { removeSpare } from './original/spare.ts';
 import { findings, reconcile } from './run/reconcile.ts';
@@ -77,7 +77,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     return carryOut(context, op).then(
       (outcome) => void outcomes.push({ operation: op.id, kind: op.kind, container: op.container, outcome }),
       (error: unknown) => {
-        if (context.signal?.aborted === true || !(error instanceof ProxwardenError)) throw error;
+        rethrowUnlessExpected(error, context.signal);
         failures.push(problemOf(op, error));
       },
     );

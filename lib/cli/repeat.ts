@@ -1,6 +1,6 @@
 /** Makes several runs within a minute, more often than cron can: `--for 55s --every 10s`. */
 import type { Clock } from '../clock.ts';
-import { EXIT, InputError, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../errors.ts';
+import { EXIT, InputError, rethrowUnlessExpected, type ExitCode, type ProxwardenError } from '../errors.ts';
 import type { Inventory } from '../model/inventory.ts';
 import { waitingFor } from '../waits.ts';
 import { durationOf } from './until.ts';

@@ -3,7 +3,7 @@ import { kindOnly } from '../model/guest-kind.ts';
 import { apiAnswers } from '../model/alive.ts';
 import pLimit from 'p-limit';
 import { flagsOf, machineOf } from '../decide/target/hardware.ts';
-import { messageOf, PveError, rethrowUnlessRequestFailed } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import { detailOf, lineagesAt } from '../model/lookup.ts';
 import { parseLineage } from '../model/lineage.ts';
 import type { ArchivedConfig } from '../model/guest-config.ts';
@@ -38,7 +38,7 @@ export async function addDetails(
           const line = parseLineage(detail.description);
           if (line !== null) view.lineages.push({ node, vmid, ...kindOnly(detail), line });
         } catch (error) {
-          if (!(error instanceof PveError)) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           view.problems.push(`guest ${vmid} on ${node}: ${messageOf(error)}`);
         }
       }),
@@ -98,7 +98,7 @@ export async function addRights(view: ClusterView, { api, cluster, signal }: Vie
     view.maySysModify = !asked || held['/']?.includes('Sys.Modify') === true;
     view.mayNameDisks = held['/vms']?.includes('VM.Config.Disk') ?? false;
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     view.problems.push(`privileges: ${messageOf(error)}`);
   }
 }
@@ -125,7 +125,7 @@ export async function addVersions(
         const zone = await api.inspect.timeZone(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
         if (zone !== undefined) node.version.zone = zone;
       } catch (error) {
-        if (!(error instanceof PveError)) throw error;
+        rethrowUnlessRequestFailed(error, signal);
       }
     }),
   );
@@ -139,7 +139,7 @@ export async function addBoots(view: ClusterView, { api, signal }: ViewDeps): Pr
       try {
         node.bootedAt = await api.inspect.bootedAt(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
       } catch (error) {
-        if (!(error instanceof PveError)) throw error;
+        rethrowUnlessRequestFailed(error, signal);
       }
     }),
   );
@@ -162,7 +162,7 @@ export async function addNodeFacts(
             Object.assign(node, await api.nodeFacts(node.name, options));
             await addSizes(view, node, api, options);
           } catch (error) {
-            if (!(error instanceof PveError)) throw error;
+            rethrowUnlessRequestFailed(error, signal);
           }
         }),
       ),
@@ -203,7 +203,7 @@ export async function addHardware(
     try {
       return await read;
     } catch (error) {
-      if (!(error instanceof PveError)) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       return undefined;
     }
   };

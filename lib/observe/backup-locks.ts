@@ -1,5 +1,5 @@
 /** Finds guests that a backup has locked, and whether that backup is over: its lock stays when its node or the quorum is lost. */
-import { PveError } from '../errors.ts';
+import { rethrowUnlessRequestFailed } from '../errors.ts';
 import { isLockedForBackup, mayBeBackupLock } from '../model/backup-lock.ts';
 import type { ClusterView, GuestDetail } from '../model/observation.ts';
 import type { ViewDeps } from './view.ts';
@@ -37,7 +37,7 @@ async function look(
     const after = await api.guestDetail(node, vmid, { signal });
     return { node, vmid, cut: after.lock === lock };
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return null;
   }
 }

@@ -1,6 +1,6 @@
 /** Finds running backups on nodes from which a container may be moved: the container's own backup would have to wait for them. */
 import { apiAnswers } from '../model/alive.ts';
-import { PveError } from '../errors.ts';
+import { rethrowUnlessRequestFailed } from '../errors.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { ViewDeps } from './view.ts';
 
@@ -18,7 +18,7 @@ export async function addDumps(
           const running = await api.runningTasks(node, 'vzdump', { signal });
           return running.map(({ id }) => ({ node, guest: id }));
         } catch (error) {
-          if (!(error instanceof PveError)) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           return [];
         }
       }),

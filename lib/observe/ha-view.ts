@@ -2,7 +2,7 @@
 import { hasRules } from '../decide/nodes/ha-guard.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../model/ha.ts';
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Cluster } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 
@@ -39,7 +39,7 @@ export async function haView(
     ]);
     return { entries, groups, rules, ignores, maintenance, problem: undefined };
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     const problem = `HA entries: ${messageOf(error)}`;
     problems.push(problem);
     return { entries: [], groups: [], rules: [], ignores: false, maintenance: [], problem };
@@ -59,7 +59,7 @@ export async function lrmsOf(
   try {
     return await api.haLrms({ signal });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     problems.push(`HA manager: ${messageOf(error)}`);
     return null;
   }

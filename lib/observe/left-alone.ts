@@ -1,7 +1,7 @@
 /** Reads what the last of two nodes shows, if its expected votes may be lowered. Without a third vote it has no quorum. Reads only. */
 import { guestName } from '../model/rehearsal.ts';
 import { oldConfigs, whyNotLowered, type Survivor } from '../decide/nodes/left-alone.ts';
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Inventory } from '../model/inventory.ts';
 import { DEAF } from '../model/left-alone.ts';
 import type { ClusterView } from '../model/observation.ts';
@@ -54,7 +54,7 @@ export async function markOwnNode(view: ClusterView, { api, runtime, signal }: V
   try {
     if ((await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null) return;
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
   }
   view.runnerOnOne = true;
 }
@@ -120,7 +120,7 @@ async function throughIt(
     const more = not.old ? `, ${oldConfigs(node, starts?.map(guestName) ?? null)}` : '';
     return { ...blind, problems: [`${node} has no quorum without ${other.name}, and ${not.why}${more}`] };
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return { ...blind, problems: [...blind.problems, messageOf(error)] };
   }
 }

@@ -1,6 +1,6 @@
 /** Marks the views that lack a current copy which the state has recorded. Reads only. */
 import { outdatedIn } from '../decide/copies/outdated.ts';
-import { PveError } from '../errors.ts';
+import { rethrowUnlessRequestFailed } from '../errors.ts';
 import { apiAnswers } from '../model/alive.ts';
 import type { Incarnation } from '../model/decision.ts';
 import { diskContent, isTask } from '../model/guest-kind.ts';
@@ -54,7 +54,7 @@ async function confirmed(view: ClusterView, entry: Outdated, deps: ViewDeps): Pr
     // An older config at the copy's vmid must never pass for the copy's own.
     return disks === null || guestsAt(view, copy.vmid).length > 0 ? [entry] : [];
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, deps.signal);
     return [entry];
   }
 }
@@ -95,6 +95,6 @@ async function addQdevice(view: ClusterView, { state }: Known, { api, signal }: 
       state.clusters[cluster]?.hasQdevice ??
       (await api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS })) !== null;
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
   }
 }

@@ -1,5 +1,5 @@
 /** Finds the ZFS storages that reserve the whole size of a VM's disk. The cluster's list does not tell. */
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { ArchivedConfig } from '../model/guest-config.ts';
 import type { ClusterView } from '../model/observation.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
@@ -18,7 +18,7 @@ export async function addZfsReservations(
       if (definitions.some(({ storage, sparse }) => storage === pool.storage && !sparse))
         pool.reservesVmDisks = true;
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     // ZFS itself refuses a reservation that does not fit, so the restore may still be tried.
     view.problems.push(`storages: ${messageOf(error)}`);
   }

@@ -31,3 +31,14 @@ for (const [what, change, cut] of cases)
     await bench.run(addBackupLocks(view, { api, cluster, runtime }));
     assert.deepEqual(view.backupLocks, cut === null ? [] : [{ node: 'pve1', vmid: 101, cut }]);
   });
+
+test('an interrupted read of a backup lock rejects, and is not taken for a node that does not respond', async (t) => {
+  const bench = new ActBench(t);
+  const { runtime, apis, inventory } = bench.context;
+  const [api, cluster] = [apis.get('home'), inventory.clusters['home']];
+  assert.ok(api !== undefined && cluster !== undefined);
+  const { view } = world();
+  view.details = [detailOf('pve1', 101, { lock: 'backup' })];
+  const reading = addBackupLocks(view, { api, cluster, runtime, signal: AbortSignal.abort() });
+  await assert.rejects(bench.run(reading), { failure: 'aborted' });
+});

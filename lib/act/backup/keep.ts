@@ -6,7 +6,7 @@ import { assess } from '../../decide/decide.ts';
 import { lastBefore } from '../../decide/backups/keep.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Verdict } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
@@ -126,8 +126,8 @@ async function setProtection(
     await (await quorateApi(one, cluster)).protectBackup(node, volid, on, { signal: one.signal });
     return null;
   } catch (error) {
-    if (one.signal?.aborted === true || !(error instanceof PveError || error instanceof NoQuorum))
-      throw error;
+    rethrowUnlessExpected(error, one.signal);
+    if (!(error instanceof PveError || error instanceof NoQuorum)) throw error;
     return error instanceof PveError && error.outcome === 'refused' ? messageOf(error) : undefined;
   }
 }

@@ -31,7 +31,7 @@ export async function untilItIsNext(
 ): Promise<void> {
   const { op } = context;
   if (!isBackedUpFirst(action) || hasBegun(op, 'stopSource')) return;
-  const why = await whatIsBefore(context, action.from).catch(unlessAnswered);
+  const why = await whatIsBefore(context, action.from).catch((error: unknown) => unlessAnswered(error, context));
   if (why === null) return;
   if (action.mode === 'automatic') throw new Cancelled(`not to be done now: ${why}`);
   if (op.steps.some(({ name }) => name === WAIT))
@@ -84,7 +84,7 @@ async function wait(
 /** Checks right before the stop that no other backup has begun meanwhile. Throws BlockedError. */
 export async function demandThatItIsNext(context: OperationContext, action: FailoverAction): Promise<void> {
   if (!isBackedUpFirst(action)) return;
-  const why = await whatIsBefore(context, action.from).catch(unlessAnswered);
+  const why = await whatIsBefore(context, action.from).catch((error: unknown) => unlessAnswered(error, context));
   if (why !== null)
     throw new BlockedError(
       `${ctOrVm(action.from)} is not stopped, because its backup would have to wait: ${why}`,
@@ -100,9 +100,9 @@ function isBackedUpFirst({ sourceAlive, volid }: FailoverAction): boolean {
   return sourceAlive && volid === null;
 }
 
-function unlessAnswered(error: unknown): null {
-  if (error instanceof PveError) return null;
-  throw error;
+function unlessAnswered(error: unknown, { signal }: OperationContext): null {
+  rethrowUnlessRequestFailed(error, signal);
+  return null;
 }
 
 /** Names the backup that comes before that of `from` on its node; null: there is none. Throws PveError when the node can't be asked. */

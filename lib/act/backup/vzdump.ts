@@ -4,7 +4,7 @@ import type { GuestKind } from '../../model/guest-kind.ts';
 import { backupMode, type BackupMode, type ModeChoice } from '../../decide/backups/vzdump-mode.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
 import { formatNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
-import { FailedError, PveError } from '../../errors.ts';
+import { FailedError, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import { listThrough } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -125,7 +125,7 @@ export async function modeOf(
   try {
     types = new Map((await api.inspect.storages({ signal })).map((d) => [d.storage, d.type]));
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
   }
   return backupMode({ wish, running: status === 'running', volumes, types, target });
 }

@@ -64,7 +64,7 @@ export async function restoreOnce(
       ),
     });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     const there = await readCopy(context, api, copy);
     // There is no copy, and the retired one that it was to replace is untouched.
     if (there === null || (action.ownVmid !== undefined && isRetired(there) && there.lock === null))

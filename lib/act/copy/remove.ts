@@ -4,7 +4,7 @@
  * for a superseded copy ../original/cleanup.ts.
  */
 import { isBare } from '../../decide/copies/half-restored.ts';
-import { BlockedError, FailedError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { ctOrVm, isTask } from '../../model/guest-kind.ts';
 import { isRetired, parseLineage } from '../../model/lineage.ts';
 import type { GuestDetail } from '../../model/observation.ts';
@@ -163,7 +163,7 @@ async function discardByRoot(
     await orderDiscard(context, api, { shell, node: copy.node, vmid: copy.vmid, type: copy.type });
     return true;
   } catch (error) {
-    if (signal?.aborted === true || !(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return false;
   }
 }

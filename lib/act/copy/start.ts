@@ -2,7 +2,14 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { parseLineage } from '../../model/lineage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessStepFailed,
+  staysInHand,
+} from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { markVerified, requestStart, withdrawStart } from '../../model/phase.ts';
@@ -10,7 +17,6 @@ import { isOurs, readCopy, type Copy } from './copy.ts';
 import { notesOf } from './notes.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { staysInHand } from '../operation/outcome.ts';
 import { waitForNeeds } from './needs.ts';
 import { runTask } from '../operation/task.ts';
 import { untilHeard } from './patience.ts';
@@ -148,8 +154,8 @@ async function unmark(context: OperationContext, copy: Copy, action: FailoverAct
     await setConfig(context, api, copy, { description });
   } catch (error) {
     // Then the copy counts as asked to start, and nothing is destroyed.
-    if (staysInHand(error, context) || !(error instanceof PveError || error instanceof FailedError))
-      throw error;
+    rethrowUnlessStepFailed(error, context.signal);
+    if (!(error instanceof PveError || error instanceof FailedError)) throw error;
     return;
   }
   withdrawStart(op);

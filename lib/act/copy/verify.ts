@@ -5,7 +5,7 @@ import { usualStartMs } from '../../decide/health/starts.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import type { ProbeResult } from '../../model/observation.ts';
 import { isOnlySeenToRun, ONLY_RUNS } from '../../model/only-runs.ts';
-import { FailedError, PveError } from '../../errors.ts';
+import { FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { probeAll } from '../../observe/prober.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { progressOf } from '../operation/progress.ts';
@@ -81,7 +81,7 @@ async function readStatus({ apis, signal }: OperationContext, copy: Copy) {
   try {
     return await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return undefined;
   }
 }

@@ -1,5 +1,5 @@
 /** Runs several tests, one after the other, so that there is room for the restores that people need. */
-import { BlockedError, FailedError, ProxwardenError, rethrowUnlessExpected } from '../../errors.ts';
+import { BlockedError, FailedError, rethrowUnlessExpected, type ProxwardenError } from '../../errors.ts';
 import type { DrillResult } from '../../model/drill.ts';
 import type { Container } from '../../model/inventory.ts';
 import { archiveOf } from '../../model/volid.ts';

@@ -3,7 +3,14 @@ import { ctOrVm, isTask, kindOnly } from '../../model/guest-kind.ts';
 import { vmidElsewhere } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, FailedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+  staysInHand,
+} from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../units.ts';
@@ -12,14 +19,7 @@ import { restoreCopy } from '../copy/restore.ts';
 import { clearKept, takeKept } from '../copy/kept.ts';
 import { startCopy, takeOverStopped } from '../copy/start.ts';
 import { verifyCopy } from '../copy/verify.ts';
-import {
-  AnswersOtherwise,
-  asCause,
-  Cancelled,
-  causeOf,
-  staysInHand,
-  type Outcome,
-} from '../operation/outcome.ts';
+import { AnswersOtherwise, asCause, Cancelled, causeOf, type Outcome } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { asideAt } from '../original/move-config.ts';
 import { takesTurnLater, takeTurn } from '../operation/restore-slot.ts';
@@ -199,7 +199,7 @@ async function runs({ apis, signal }: OperationContext, { cluster, node, vmid }:
   try {
     return (await apis.get(cluster)?.guestDetail(node, vmid, { signal }))?.status === 'running';
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return false;
   }
 }

@@ -1,8 +1,6 @@
 import { BlockedError, FailedError, messageOf } from '../../errors.ts';
 import type { Cause, Operation } from '../../model/operation.ts';
 
-export { NotYet, staysInHand } from '../../errors.ts';
-
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */
 export class Cancelled extends Error {}
 

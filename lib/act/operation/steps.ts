@@ -3,14 +3,13 @@
  * of it is asked for, and the result comes last. If a run is killed at any instant, the operation is resumed from here. For
  * PVE's tasks see task.ts.
  */
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf, staysInHand } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { keepingLease } from './heartbeat.ts';
-import { staysInHand } from './outcome.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 export interface OperationContext extends ActContext {

@@ -10,7 +10,7 @@ import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
 import { movingObstacles, RETIRED_FOLDER } from '../../decide/copies/same-vmid.ts';
 import { knownMacs, NO_MACS, otherMacs } from '../../decide/backups/identity.ts';
-import { BlockedError, FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/parse.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -88,7 +88,7 @@ async function settleMove(context: OperationContext, action: FailoverAction, api
       order: { kind: 'move-config', from: moved.from, to: moved.to, sha1: moved.sha1 },
     });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'not-sent') {
       // Only the list shows the result of an earlier run's move. So that stays in the journal, and is moved back.
       if ((await nodeOf(api, vmid, context)) === node) forget();
@@ -156,7 +156,7 @@ export async function moveConfigBack(
       order: { kind: 'move-config', from: moved.to, to: moved.from, sha1: moved.sha1 },
     });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'not-sent')
       throw new BlockedError(
         `${messageOf(error)}; the config of ${op.container} stays in ${asideAt(context)}`,

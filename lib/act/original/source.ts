@@ -2,7 +2,12 @@
 import { ctOrVm } from '../../model/guest-kind.ts';
 import type { FailoverAction, Incarnation } from '../../model/decision.ts';
 import { targetName } from '../../decide/copies/clusters-and-vmids.ts';
-import { BlockedError, FailedError, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
+import {
+  BlockedError,
+  FailedError,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { listenAhead } from '../../observe/services.ts';
 import { proveBackup } from '../backup/before-stop.ts';
@@ -67,7 +72,7 @@ export async function stopSource(
     });
   } catch (error) {
     // "CT 101 not running": somebody was faster. Only the node's next answer counts.
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     const now = await api.guestDetail(node, vmid, { signal });
     const isDeaf = from.type === 'qemu' && /powerdown failed/.test(error.message);
     if (now.status !== 'stopped' && !hard && isDeaf) {

@@ -1,6 +1,12 @@
 /** Shuts down the node's other guests for the rehearsal, and starts them again after it. */
 import { ctOrVm } from '../../model/guest-kind.ts';
-import { BlockedError, messageOf, PveError, rethrowUnlessStepFailed } from '../../errors.ts';
+import {
+  BlockedError,
+  messageOf,
+  PveError,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -176,7 +182,7 @@ async function start(context: OperationContext, record: StepRecord, guest: Runni
         : gatedStart(context, { container, copy: current, from: null, putBack: () => undefined })),
     });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, context.signal);
     const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [guest]);
     if (still !== undefined) throw error;
   }

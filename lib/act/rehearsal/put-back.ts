@@ -67,6 +67,7 @@ export async function notBackYet(context: OperationContext): Promise<string | nu
     );
     return booting === undefined ? null : `${booting.name} has booted, and is starting its guests`;
   } catch (error) {
+    rethrowUnlessExpected(error, signal);
     if (!(error instanceof NoQuorum || (error instanceof PveError && error.outcome !== 'refused')))
       throw error;
     return messageOf(error);

@@ -7,7 +7,7 @@ import type {
   RunnerFacts,
 } from '../../decide/doctor/facts.ts';
 import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
@@ -158,7 +158,7 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
       ...NOTHING,
       endpoints,
       tokenId,
-      privileges: refused ? await quietly(inspect.privileges(options)) : null,
+      privileges: refused ? await quietly(inspect.privileges(options), options) : null,
     };
   }
   api.useEndpoint(chosen.view.endpoint);
@@ -168,7 +168,7 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
     try {
       return await call;
     } catch (error) {
-      if (!(error instanceof PveError)) throw error;
+      rethrowUnlessRequestFailed(error, input.signal);
       unread.push(`${what}: ${messageOf(error)}`);
       return null;
     }
@@ -179,7 +179,7 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
   const [token, nodes, privileges, jobs, storages, votes, devices, replicated, tags, shells, waking, saved] =
     await Promise.all([
       // Some tokens may not read their own entry. That is no finding.
-      name === '' ? null : quietly(inspect.token(user, name, options)),
+      name === '' ? null : quietly(inspect.token(user, name, options), options),
       Promise.all(chosen.view.nodes.map((node) => nodeFacts(input, api, node, read))),
       read('privileges', inspect.privileges(options)),
       read('scheduled backups', inspect.backupJobs(options)),
@@ -192,8 +192,8 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
             seen.map(({ view }) => view),
             options,
           ),
-      quietly(inspect.replicated(options)),
-      quietly(inspect.tagAccess(options)),
+      quietly(inspect.replicated(options), options),
+      quietly(inspect.tagAccess(options), options),
       greetShells({
         cluster,
         nodes: chosen.view.nodes
@@ -271,11 +271,11 @@ async function nodeFacts(
   return { name, ip, clockOffsetMs, version };
 }
 
-async function quietly<T>(call: Promise<T>): Promise<T | null> {
+async function quietly<T>(call: Promise<T>, { signal }: CallOptions): Promise<T | null> {
   try {
     return await call;
   } catch (error) {
-    if (error instanceof PveError) return null;
-    throw error;
+    rethrowUnlessRequestFailed(error, signal);
+    return null;
   }
 }

@@ -1,6 +1,6 @@
 /** Reads the QDevice as each node sees it. A node whose corosync-qdevice has ended says nothing about it, and goes without its vote. */
 import type { ClusterFacts } from '../../decide/doctor/facts.ts';
-import { PveError } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { EndpointView } from '../../model/observation.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
@@ -20,7 +20,7 @@ export async function devicesSeen(
     try {
       return [node, await inspect.qdevice({ ...options, endpoint })];
     } catch (error) {
-      if (!(error instanceof PveError)) throw error;
+      rethrowUnlessRequestFailed(error, options.signal);
       return [node, 'unread'];
     }
   });

@@ -3,7 +3,7 @@ import { haSid, kindOnly, wordFor } from '../../model/guest-kind.ts';
 import { containerIssues, UNREAD } from '../../decide/target/container-issues.ts';
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
-import { messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { parseLineage, TAG } from '../../model/lineage.ts';
 import { parseHost } from '../../inventory/addresses.ts';
 import { RUNS, usableAddresses, whyLeftOut } from '../../inventory/draft/build.ts';
@@ -42,9 +42,9 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   const problems: string[] = [];
   const { guests, storages } = await api.resources({ signal });
   const looked = guests.filter(({ vmid }) => deps.except?.has(vmid) !== true);
-  const managed = await optional(() => managedByHa(deps), problems);
+  const managed = await optional(() => managedByHa(deps), problems, signal);
   const two = names.cluster !== null && names.nodes.length === 2;
-  const device = two ? await optional(() => api.inspect.qdevice({ signal }), problems) : undefined;
+  const device = two ? await optional(() => api.inspect.qdevice({ signal }), problems, signal) : undefined;
   const read = withMoved(await readGuests(looked, managed ?? new Set(), deps)).filter(
     ({ vmid }) => deps.except?.has(vmid) !== true,
   );
@@ -66,11 +66,15 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
 }
 
 /** Reads an optional part. If that fails, it returns undefined and notes the reason. */
-async function optional<T>(read: () => Promise<T>, problems: string[]): Promise<T | undefined> {
+async function optional<T>(
+  read: () => Promise<T>,
+  problems: string[],
+  signal: AbortSignal,
+): Promise<T | undefined> {
   try {
     return await read();
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     problems.push(messageOf(error));
     return undefined;
   }
@@ -214,7 +218,11 @@ async function findCanaries(
       note: 'gateway of the guests',
     });
   const forBackups = new Set(storages.filter((s) => s.content.includes('backup')).map((s) => s.storage));
-  const servers = await optional(() => deps.api.survey.storageServers({ signal: deps.signal }), problems);
+  const servers = await optional(
+    () => deps.api.survey.storageServers({ signal: deps.signal }),
+    problems,
+    deps.signal,
+  );
   for (const { storage, type, server } of servers ?? []) {
     const port = STORAGE_PORTS[type];
     const host = parseHost(server);
