@@ -20,15 +20,23 @@ export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 export class ProxwardenError extends Error {
   readonly exitCode: ExitCode;
   readonly hint: string | undefined;
-  constructor(message: string, options: { exitCode: ExitCode; hint?: string | undefined; cause?: unknown }) {
+  /** The message without its subject, for readers who already know the subject. */
+  readonly reason: string;
+  constructor(message: string, options: Extra & { exitCode: ExitCode }) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = new.target.name;
     this.exitCode = options.exitCode;
     this.hint = options.hint;
+    this.reason = options.reason ?? message;
   }
 }
 
-type Extra = { hint?: string | undefined; cause?: unknown };
+type Extra = { hint?: string | undefined; cause?: unknown; reason?: string };
+
+/** The arguments of an error whose message is `SUBJECT: REASON`. */
+export function withSubject(subject: string, reason: string, extra: Extra = {}): [string, Extra] {
+  return [`${subject}: ${reason}`, { ...extra, reason }];
+}
 
 /** A requested action could not be done. Exit 1. */
 export class FailedError extends ProxwardenError {
@@ -42,6 +50,9 @@ export class FailedError extends ProxwardenError {
  * stops where it is, asks for nothing more, and the next run goes on with it. Exit 1.
  */
 export class StateError extends FailedError {}
+
+/** An operator interrupted the command. The message says what was changed until then. Exit 1. */
+export class InterruptedError extends FailedError {}
 
 /** Wrong flags, an invalid inventory, an unknown container. Nothing was changed. Exit 2. */
 export class InputError extends ProxwardenError {
@@ -107,6 +118,9 @@ export class PveError extends ProxwardenError {
     this.status = options.status;
   }
 }
+
+/** The server's certificate is not the pinned one, so nothing was sent. */
+export class FingerprintError extends PveError {}
 
 /** The message of any thrown value; never a stack. */
 export function messageOf(error: unknown): string {

@@ -69,6 +69,7 @@ test('what cannot be started is a result with a reason', async (t) => {
     stdout: '',
     stderr: '',
     failure: 'not found, or the interpreter in its first line is not',
+    notFound: true,
   });
   assert.equal((await execFile(request(plain))).failure, 'not executable');
   assert.equal((await execFile(request('/bin/true', { args: ['x'.repeat(4_000_000)] }))).exitCode, null);

@@ -1,7 +1,7 @@
 /** Asks a person at a terminal, with or without echo. Ctrl-C and the end of the input end a question. */
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
-import { FailedError } from '../errors.ts';
+import { FailedError, InterruptedError } from '../errors.ts';
 import { plainText } from '../text.ts';
 import { drawAlone } from '../waits.ts';
 
@@ -53,7 +53,7 @@ export function terminalAsker(
       muted = !echo;
       return (await Promise.race([given, answer])).trim();
     } catch (error) {
-      throw signal.aborted ? new FailedError(interrupted, { cause: error }) : error;
+      throw signal.aborted ? new InterruptedError(interrupted, { cause: error }) : error;
     } finally {
       muted = false;
       lines.close();
@@ -93,7 +93,7 @@ export function askerAt(
 /** Rejects when nobody can answer any more. */
 function ended(lines: Interface, signal: AbortSignal, interrupted: string): Promise<never> {
   return new Promise((_, reject) => {
-    lines.once('SIGINT', () => reject(new FailedError(interrupted)));
+    lines.once('SIGINT', () => reject(new InterruptedError(interrupted)));
     lines.once('close', () => {
       if (!signal.aborted)
         reject(new FailedError(`the input ended before all questions were answered; ${interrupted}`));

@@ -73,8 +73,6 @@ function words({ exitCode, stdout, stderr, failure }: ExecResult): string {
   return lines.at(-1) ?? `exit ${exitCode ?? '?'}`;
 }
 
-function installHint(agent: string, { failure }: ExecResult): string {
-  return failure?.startsWith('not found') === true
-    ? ` (is ${agent} installed? apt install fence-agents)`
-    : '';
+function installHint(agent: string, { notFound }: ExecResult): string {
+  return notFound === true ? ` (is ${agent} installed? apt install fence-agents)` : '';
 }

@@ -36,6 +36,8 @@ export const ProbeResult = z.object({
    * answered as wanted.
    */
   said: z.enum(['other', 'failure']).optional(),
+  /** The HTTP status for which the check failed; absent: it passed, or failed for another reason. */
+  httpStatus: z.number().int().optional(),
   /**
    * The address that the name in the check led to; absent: the check names an address, or no name server answered.
    */

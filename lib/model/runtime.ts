@@ -225,4 +225,6 @@ export interface ExecResult {
   readonly stderr: string;
   /** Why there is no exit code (`timed out after 30 s`, `not executable`), else undefined. */
   readonly failure?: string | undefined;
+  /** The program, or its interpreter, does not exist. */
+  readonly notFound?: true;
 }

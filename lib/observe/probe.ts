@@ -28,6 +28,7 @@ interface Tried {
   readonly unknown: boolean;
   readonly said?: ProbeResult['said'];
   readonly onBattery?: boolean;
+  readonly httpStatus?: number | undefined;
   readonly latencyMs: number | null;
   readonly reason: string;
 }
@@ -59,6 +60,7 @@ export async function runProbe(spec: ProbeSpec, deps: ProbeDeps, signal?: AbortS
         ...said,
         ...(address === undefined ? {} : { address }),
         ...battery,
+        ...(tried.httpStatus === undefined ? {} : { httpStatus: tried.httpStatus }),
       };
     }
     await deps.clock.sleep(PAUSE_BETWEEN_ATTEMPTS_MS, signal);
@@ -99,6 +101,7 @@ async function tryOnce(
       alive,
       unknown: outcome.unknown === true,
       said: outcome.said,
+      httpStatus: outcome.httpStatus,
       onBattery: outcome.onBattery === true,
       latencyMs,
       reason: outcome.reason ?? answeredIn(latencyMs),

@@ -1,6 +1,6 @@
 /** Sorts the failures of requests, and says what each means for the request. */
 import { DeadlineError } from '../clock.ts';
-import { PveError, messageOf, type Outcome } from '../errors.ts';
+import { PveError, messageOf, type Outcome, FingerprintError } from '../errors.ts';
 
 /**
  * `network`, `tls`, `timeout`: no complete answer came, another endpoint may be asked. `auth`: 401 or 403. `answer`:
@@ -120,6 +120,7 @@ export function outcomeOfStatus(status: number, raw = ''): Outcome {
 /** Describes a network error in words, with its kind. */
 export function networkTrouble(error: unknown): { kind: 'network' | 'tls' | 'timeout'; text: string } {
   if (error instanceof DeadlineError) return { kind: 'timeout', text: error.message };
+  if (error instanceof FingerprintError) return { kind: 'tls', text: firstLine(error.message) };
   const codes = errorCodes(error);
   const code = codes.find((each) => NETWORK[each] !== undefined || TLS_CODE.test(each)) ?? codes[0] ?? '';
   const known = NETWORK[code];
@@ -135,7 +136,7 @@ export function networkTrouble(error: unknown): { kind: 'network' | 'tls' | 'tim
   // OpenSSL's own line: error:NUMBER:library:function:reason:file:line.
   const [, reason] = /\berror:[0-9A-F]+:[^:]*:[^:]*:([^:]+)/.exec(text) ?? [];
   if (reason !== undefined) return { kind: 'tls', text: `the TLS handshake failed (${reason})` };
-  if (TLS_CODE.test(code) || /certificate|fingerprint|TLS|SSL/.test(text)) return { kind: 'tls', text };
+  if (TLS_CODE.test(code) || /certificate|TLS|SSL/.test(text)) return { kind: 'tls', text };
   return { kind: 'network', text: text === '' ? code : text };
 }
 

@@ -244,7 +244,7 @@ function wrongPassword(cluster: string, user: string, error: RequestError): Requ
   );
 }
 
-const WITH_TFA = 'logs in with a second factor (TFA)';
+class SecondFactorError extends RequestError {}
 
 /** Whether the password was not accepted, so that nothing else was asked. */
 export function isLoginRefused(error: unknown): boolean {
@@ -253,13 +253,17 @@ export function isLoginRefused(error: unknown): boolean {
 
 /** Whether the password is right, but not enough. */
 export function isSecondFactor(error: unknown): boolean {
-  return error instanceof RequestError && error.message.includes(WITH_TFA);
+  // A request that could not log in has the login's error as its cause.
+  return error instanceof SecondFactorError || (error instanceof RequestError && isSecondFactor(error.cause));
 }
 
 function secondFactor(cluster: string, user: string): RequestError {
-  return new RequestError(`user ${user} of cluster ${cluster} ${WITH_TFA}, which nobody is there to give`, {
-    failure: 'auth',
-    outcome: 'refused',
-    hint: `use an API token: pveum user token add ${user} proxwarden --privsep 0, and api.token in the inventory`,
-  });
+  return new SecondFactorError(
+    `user ${user} of cluster ${cluster} logs in with a second factor (TFA), which nobody is there to give`,
+    {
+      failure: 'auth',
+      outcome: 'refused',
+      hint: `use an API token: pveum user token add ${user} proxwarden --privsep 0, and api.token in the inventory`,
+    },
+  );
 }

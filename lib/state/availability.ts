@@ -97,7 +97,7 @@ function prepare(dir: string, now: number): void {
     for (const [name, date] of filesIn(folder))
       if (date < oldest) rmSync(join(folder, name), { force: true });
   } catch (error) {
-    throw fileFailure(`tidy up ${folder}`, error);
+    throw fileFailure(folder, `tidy up ${folder}`, error);
   }
   sweepTemps(folder, now);
 }
@@ -134,7 +134,7 @@ export function readDays(dir: string, now: number): ReadDays {
       }
     }
   } catch (error) {
-    if (errnoOf(error) !== 'ENOENT') throw fileFailure(`read ${join(dir, 'days')}`, error);
+    if (errnoOf(error) !== 'ENOENT') throw fileFailure(join(dir, 'days'), `read ${join(dir, 'days')}`, error);
   }
   return { days, older, problems };
 }

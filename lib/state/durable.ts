@@ -49,10 +49,15 @@ export function errnoOf(error: unknown): string | undefined {
  * Turns a file system error into a sentence; anything else (a bug) comes back as it is. `what`: the verb and the path (`write
  * state/state.json`); `consequence`: the state after the error.
  */
-export function fileFailure(what: string, error: unknown, consequence = 'nothing was changed'): Error {
+export function fileFailure(
+  path: string,
+  what: string,
+  error: unknown,
+  consequence = 'nothing was changed',
+): Error {
   const code = errnoOf(error);
   if (code === undefined) return error instanceof Error ? error : new Error(String(error));
-  const onCluster = what.includes(` ${CLUSTER_FS}/`);
+  const onCluster = path.startsWith(`${CLUSTER_FS}/`);
   // When quorum is lost, pmxcfs answers EPERM to calls under way, and EACCES from then on.
   if (onCluster && (code === 'EACCES' || code === 'EPERM'))
     return new StandbyError(
@@ -79,12 +84,17 @@ export function writeDurable(path: string, text: string | Buffer, beforeReplace?
   try {
     replaceFile(path, text, { mode: 0o600, beforeReplace });
   } catch (error) {
-    throw fileFailure(`write ${path}`, error);
+    throw fileFailure(path, `write ${path}`, error);
   }
   try {
     syncFolder(dirname(path));
   } catch (error) {
-    throw fileFailure(`make ${path} durable`, error, 'it is written, but might not survive a power loss');
+    throw fileFailure(
+      path,
+      `make ${path} durable`,
+      error,
+      'it is written, but might not survive a power loss',
+    );
   }
 }
 
@@ -101,7 +111,7 @@ export function sweepTemps(folder: string, now: number): void {
     }
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return;
-    throw fileFailure(`tidy up ${folder}`, error);
+    throw fileFailure(folder, `tidy up ${folder}`, error);
   }
 }
 
@@ -119,7 +129,7 @@ function readBytes(path: string): Buffer | null {
     bytes = isOnClusterFs(path) ? readFromCluster(path) : readRegularFile(path, { most: MAX_BYTES }).bytes;
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return null;
-    throw fileFailure(`read ${path}`, error);
+    throw fileFailure(path, `read ${path}`, error);
   }
   if (bytes.length > MAX_BYTES)
     throw new StateError(
@@ -279,7 +289,7 @@ export function readHead(path: string, most = HEAD_BYTES): string {
     return readRegularFile(path, { most }).bytes.toString('utf8');
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return '';
-    throw fileFailure(`read ${path}`, error);
+    throw fileFailure(path, `read ${path}`, error);
   }
 }
 

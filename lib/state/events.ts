@@ -46,7 +46,7 @@ export function appendEvents(dir: string, events: readonly EventRecord[]): void 
       closeSync(file);
     }
   } catch (error) {
-    throw fileFailure(`write ${path}`, error, 'the event is not recorded');
+    throw fileFailure(path, `write ${path}`, error, 'the event is not recorded');
   }
 }
 
@@ -113,7 +113,7 @@ function sizeOf(path: string): number {
   try {
     return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
   } catch (error) {
-    throw fileFailure(`read ${path}`, error, 'the event is not recorded');
+    throw fileFailure(path, `read ${path}`, error, 'the event is not recorded');
   }
 }
 
@@ -121,6 +121,7 @@ function moveIfThere(from: string, to: string): void {
   try {
     renameSync(from, to);
   } catch (error) {
-    if (errnoOf(error) !== 'ENOENT') throw fileFailure(`rename ${from}`, error, 'the event is not recorded');
+    if (errnoOf(error) !== 'ENOENT')
+      throw fileFailure(from, `rename ${from}`, error, 'the event is not recorded');
   }
 }

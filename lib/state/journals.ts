@@ -56,7 +56,7 @@ export function journalNames(folder: string): string[] {
       .toSorted();
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
-    throw fileFailure(`read ${folder}`, error);
+    throw fileFailure(folder, `read ${folder}`, error);
   }
 }
 
@@ -64,7 +64,7 @@ export function openFolder(folder: string): void {
   try {
     makeSubfolder(folder, 0o700);
   } catch (error) {
-    throw fileFailure(`make the folder ${folder}`, error);
+    throw fileFailure(folder, `make the folder ${folder}`, error);
   }
 }
 

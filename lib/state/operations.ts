@@ -240,7 +240,12 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
         }
     } catch (error) {
       if (errnoOf(error) === undefined) throw error;
-      throw fileFailure(`delete old journals in ${folder}`, error, 'the operation itself is recorded');
+      throw fileFailure(
+        folder,
+        `delete old journals in ${folder}`,
+        error,
+        'the operation itself is recorded',
+      );
     }
   }
 

@@ -31,7 +31,7 @@ export function savePlan(dir: string, plan: Plan, now: number): void {
   try {
     makeSubfolder(folder, 0o700);
   } catch (error) {
-    throw fileFailure(`make the folder ${folder}`, error);
+    throw fileFailure(folder, `make the folder ${folder}`, error);
   }
   planFile(dir, plan.id).write(plan);
   prune(dir, plan.id, now);
@@ -80,7 +80,7 @@ function prune(dir: string, keep: string, now: number): void {
       if (index >= KEPT - 1 || now - expiresAt > KEPT_AFTER_EXPIRY_MS) rmSync(path, { force: true });
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
-    throw fileFailure(`delete old plans in ${folder}`, error, 'the new plan is written');
+    throw fileFailure(folder, `delete old plans in ${folder}`, error, 'the new plan is written');
   }
 }
 

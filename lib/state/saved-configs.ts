@@ -36,7 +36,7 @@ export function saveConfig(
   try {
     makeFolder(directory, 0o700);
   } catch (error) {
-    throw fileFailure(`create ${directory}`, error);
+    throw fileFailure(directory, `create ${directory}`, error);
   }
   writeDurable(pathOf(store, container, epoch, 'conf'), text);
   // The digest comes last, so that an interrupted save is repeated.
@@ -53,6 +53,6 @@ export function removeConfigs({ local }: Store, container: string, below = Infin
       if (name === container && Number(epoch) < below) rmSync(join(directory, file), { force: true });
     }
   } catch (error) {
-    throw fileFailure(`remove the saved configs of ${container} in ${directory}`, error);
+    throw fileFailure(directory, `remove the saved configs of ${container} in ${directory}`, error);
   }
 }

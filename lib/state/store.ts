@@ -156,7 +156,7 @@ function openFolder(folder: string): void {
     try {
       makeFolder(folder, 0o700);
     } catch (error) {
-      throw fileFailure(`make the state folder ${folder}`, error);
+      throw fileFailure(folder, `make the state folder ${folder}`, error);
     }
     return;
   }
@@ -173,6 +173,6 @@ function look(folder: string): Stats | undefined {
     return lstatSync(folder, { throwIfNoEntry: false });
   } catch (error) {
     if (errnoOf(error) === 'ENOTDIR') return undefined;
-    throw fileFailure(`look at the state folder ${folder}`, error);
+    throw fileFailure(folder, `look at the state folder ${folder}`, error);
   }
 }

@@ -6,7 +6,7 @@ import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { createSecureContext, TLSSocket } from 'node:tls';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
-import { InputError, PveError } from '../errors.ts';
+import { InputError, PveError, FingerprintError } from '../errors.ts';
 import type { Tls } from '../model/references.ts';
 import type { Vouched } from '../model/runtime.ts';
 import { once } from '../once.ts';
@@ -88,7 +88,7 @@ function pinned(origin: string, tls: Tls): buildConnector.connector {
       if (strange === null) return callback(null, socket);
       socket.destroy();
       return callback(
-        new PveError(`${origin}: ${strange}.`, {
+        new FingerprintError(`${origin}: ${strange}.`, {
           outcome: 'not-sent',
           hint: 'If its certificate was renewed, compare the new fingerprint on the node and put it into the inventory in place of the old one.',
         }),

@@ -28,9 +28,6 @@ const STOPPED_TOGETHER_MS = 200;
 /** The exit codes that a shell reports for a program that SIGINT or SIGTERM has ended. */
 const STOPPED_CODES: readonly (number | null)[] = [130, 143];
 
-/** The failure of a program that does not exist. */
-export const NOT_FOUND = 'not found, or the interpreter in its first line is not';
-
 export interface How {
   /** The program has nothing to tidy up, so it gets no SIGTERM first. */
   readonly killAtOnce?: boolean;
@@ -74,7 +71,7 @@ export async function execFile(request: ExecRequest, how: How = {}): Promise<Exe
     });
   } catch (error) {
     // Node throws at once for some errors (argument list too long, a null byte) and emits the others.
-    return { exitCode: null, stdout: '', stderr: '', failure: startFailure(error) };
+    return { exitCode: null, stdout: '', stderr: '', failure: startFailure(error), ...notFound(error) };
   }
   const { onLine } = how;
   const read = (from: 'stdout' | 'stderr'): (() => string) =>
@@ -82,6 +79,8 @@ export async function execFile(request: ExecRequest, how: How = {}): Promise<Exe
   const [stdout, stderr] = [read('stdout'), read('stderr')];
   feed(child, request.stdin);
   track(child.pid);
+  let missing: Pick<ExecResult, 'notFound'> = {};
+  child.once('error', (error) => (missing = notFound(error)));
   const end = await ended(child, request, how);
   if (end.exited) await drained(child);
   // A grandchild may still hold the other ends of the pipes, and would keep our process alive.
@@ -89,7 +88,7 @@ export async function execFile(request: ExecRequest, how: How = {}): Promise<Exe
   child.stdout?.destroy();
   child.stderr?.destroy();
   if (end.aborted) throw abortReason(request.signal);
-  return { exitCode: end.exitCode, stdout: stdout(), stderr: stderr(), failure: end.failure };
+  return { exitCode: end.exitCode, stdout: stdout(), stderr: stderr(), failure: end.failure, ...missing };
 }
 
 interface End {
@@ -228,9 +227,13 @@ function feed(child: ChildProcess, stdin: string): void {
   child.stdin?.end(stdin);
 }
 
+function notFound(error: unknown): Pick<ExecResult, 'notFound'> {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT' ? { notFound: true } : {};
+}
+
 function startFailure(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  if (code === 'ENOENT') return NOT_FOUND;
+  if (code === 'ENOENT') return 'not found, or the interpreter in its first line is not';
   if (code === 'EACCES' || code === 'EPERM') return 'not executable';
   if (code === 'E2BIG') return 'its arguments are too long';
   return `could not be started: ${plainText(messageOf(error))}`;

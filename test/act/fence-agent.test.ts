@@ -57,7 +57,7 @@ const reads: readonly (readonly [string, 'on' | 'off' | 'unknown', RegExp, Parti
   ],
   ['an error that says off', 'unknown', /OFF/, { exitCode: 1, stdout: 'Status: OFF' }],
   ['too long', 'unknown', /timed out/, { failure: 'timed out after 5 s' }],
-  ['not installed', 'unknown', /apt install fence-agents/, { failure: 'not found, or the interpreter …' }],
+  ['not installed', 'unknown', /apt install fence-agents/, { failure: 'any wording', notFound: true }],
   [
     'it repeats the secret',
     'unknown',

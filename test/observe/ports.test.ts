@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import pLimit from 'p-limit';
 import type { ProbeResult } from '../../lib/model/observation.ts';
 import type { ProbeSpec } from '../../lib/model/probe.ts';
-import { statusIn } from '../../lib/observe/probes/http.ts';
 import { proposeChecks } from '../../lib/observe/survey/ports.ts';
 
 const HOST = '10.0.0.53';
@@ -27,8 +26,8 @@ async function proposed(machine: Machine, more: readonly number[] = []) {
     most = Math.max(most, flying);
     await new Promise((resolve) => setImmediate(resolve));
     flying -= 1;
-    const [ok, reason] = answer(machine, spec);
-    return { probe: spec.label, ok, answered: ok, latencyMs: null, reason, attempts: 1 };
+    const [ok, reason, httpStatus] = answer(machine, spec);
+    return { probe: spec.label, ok, answered: ok, latencyMs: null, reason, attempts: 1, httpStatus };
   };
   const checks = await proposeChecks(HOST, more, {
     runtime: { probe },
@@ -42,7 +41,7 @@ async function proposed(machine: Machine, more: readonly number[] = []) {
 function answer(
   { open = [], http = {}, dns = [], pings = false }: Machine,
   spec: ProbeSpec,
-): [boolean, string] {
+): [boolean, string, number?] {
   if (spec.kind === 'tcp') return [open.includes(spec.port), 'connection refused'];
   if (spec.kind === 'dns') return [dns.includes(spec.name), 'SERVFAIL'];
   if (spec.kind === 'ping') return [pings, 'no answer within 3s'];
@@ -51,7 +50,7 @@ function answer(
   const status = http[Number(url.port === '' ? { 'http:': 80, 'https:': 443 }[url.protocol] : url.port)];
   if (status === undefined) return [false, 'the answer is not HTTP'];
   const ok = status >= 200 && status <= 399;
-  return [ok, ok ? 'answered in 3 ms' : `status ${status}, wanted 200-399`];
+  return ok ? [true, 'answered in 3 ms'] : [false, 'any wording', status];
 }
 
 test('http is checked by its status, and what only sounds like it by its port', async () => {
@@ -117,9 +116,4 @@ test('at most four checks; ports that a person names come first', async () => {
     ],
   );
   assert.equal(asked.filter((label) => label === `${HOST}:5432`).length, 1);
-});
-
-test('the status of a failed http probe', () => {
-  assert.equal(statusIn('status 502, wanted 200-399'), 502);
-  assert.equal(statusIn('connection refused'), null);
 });

@@ -95,6 +95,7 @@ test('a wrong status is an answer, and says what was wanted', async (t) => {
   });
   const result = await get(base, { body: 'Pi-hole' });
   assert.deepEqual([result.ok, result.answered, result.reason], [false, true, 'status 502, wanted 200-399']);
+  assert.equal(result.httpStatus, 502);
   assert.equal(typeof result.latencyMs, 'number');
   const exact = await get(base, {
     status: [

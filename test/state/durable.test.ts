@@ -153,10 +153,13 @@ describe('DurableJson', () => {
 test('a node that loses the others in the middle of a write says so, and leaves its work to them', () => {
   for (const code of ['EIO', 'EBUSY']) {
     const error = Object.assign(new Error(code), { code });
-    const said = fileFailure('write /etc/pve/proxwarden/state.json', error);
+    const said = fileFailure('/etc/pve/proxwarden/state.json', 'write /etc/pve/proxwarden/state.json', error);
     assert.ok(said instanceof StandbyError, code);
     assert.match(said.message, /lost its connection to the cluster meanwhile, so the others may have/);
-    assert.match(fileFailure('write /var/lib/proxwarden/state.json', error).message, /nothing was changed/);
+    assert.match(
+      fileFailure('/var/lib/proxwarden/state.json', 'write /var/lib/proxwarden/state.json', error).message,
+      /nothing was changed/,
+    );
   }
 });
 

@@ -7,7 +7,7 @@ import { volidIn } from '../../decide/copies/clusters-and-vmids.ts';
 import type { RestoreIssue } from '../../decide/target/issue.ts';
 import { place, type PlacementInput } from '../../decide/target/placement.ts';
 import { turnOf } from '../../decide/target/restore-slots.ts';
-import { BlockedError, FailedError, LockedError } from '../../errors.ts';
+import { BlockedError, FailedError, LockedError, withSubject } from '../../errors.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import type { Container, Target } from '../../model/inventory.ts';
@@ -44,7 +44,7 @@ export async function lookAtOriginal(
   refuseOutdated(container, observation, current);
   const backup = usableBackup(context, { container, current, observation, named });
   if (backup.archived === null)
-    throw new FailedError(`${name}: the config inside ${backup.volid} can't be read`);
+    throw new FailedError(...withSubject(name, `the config inside ${backup.volid} can't be read`));
   return { observation, current, backup, config: backup.archived.config };
 }
 
@@ -80,9 +80,11 @@ export async function placeBeside(
   { refusal, container, bars, vmidOf, roomProblem, only, not }: Beside,
 ): Promise<Place> {
   if (bars.length > 0)
-    throw new BlockedError(`${refusal}: ${bars.map((bar) => bar.what).join('; ')}`, {
-      hint: bars.find((bar) => bar.fix !== null)?.fix ?? undefined,
-    });
+    throw new BlockedError(
+      ...withSubject(refusal, bars.map((bar) => bar.what).join('; '), {
+        hint: bars.find((bar) => bar.fix !== null)?.fix ?? undefined,
+      }),
+    );
   const vmidIn = (cluster: string): number | null =>
     vmidOf((observation.clusters[cluster]?.guests ?? []).map(({ vmid }) => vmid));
   const input: PlacementInput = {
@@ -104,17 +106,20 @@ export async function placeBeside(
   const vmid = to === undefined ? null : vmidIn(to.cluster);
   if (to === undefined || vmid === null)
     throw new BlockedError(
-      `${refusal}: ${[
-        ...(others.length < targets.length ? [`${not?.node ?? ''} has tried it`] : []),
-        ...rejected.map(({ what, why }) => `${what}: ${why}`),
-        ...rooms.map(({ target, problem }) => `${target.cluster}/${target.node}: ${problem ?? ''}`),
-      ].join('; ')}`,
-      { hint: rejected.find(({ fix }) => fix !== undefined)?.fix },
+      ...withSubject(
+        refusal,
+        [
+          ...(others.length < targets.length ? [`${not?.node ?? ''} has tried it`] : []),
+          ...rejected.map(({ what, why }) => `${what}: ${why}`),
+          ...rooms.map(({ target, problem }) => `${target.cluster}/${target.node}: ${problem ?? ''}`),
+        ].join('; '),
+        { hint: rejected.find(({ fix }) => fix !== undefined)?.fix },
+      ),
     );
   const { underWay } = busyContainers(context);
   const turn = turnOf(context.inventory.limits, underWay, to, `${current.cluster}/${backup.storage}`);
   if (turn !== null)
-    throw new LockedError(`${refusal} now: ${turn}`, { hint: 'try again when that is over' });
+    throw new LockedError(...withSubject(`${refusal} now`, turn, { hint: 'try again when that is over' }));
   const api = context.apis.get(to.cluster);
   if (api === undefined) throw new FailedError(`cluster ${to.cluster} is not in the inventory any more`);
   const volid = volidIn(container, to.cluster, backup.volid);

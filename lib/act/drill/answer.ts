@@ -57,6 +57,7 @@ export async function firstAnswer(
   const passed = new Set<Question>();
   const flaws = new Map<Question, string>();
   /** Checks that the agent refuses, or for which the system has no program. This is known once the system is up, and doesn't change. */
+  const silent = new Set<Question>();
   const barred = new Map<Question, string>();
   const wanted = (): Question[] => questions.filter((one) => one.sure && !barred.has(one));
   const enough = (): boolean =>
@@ -76,6 +77,8 @@ export async function firstAnswer(
       const flaw = 'unable' in asked ? asked.unable : asked.flaw;
       if (flaw === null) passed.add(question);
       else flaws.set(question, flaw);
+      if ('isAgentSilent' in asked) silent.add(question);
+      else silent.delete(question);
     }
     const elapsedMs = clock.now() - begun;
     if (enough()) {
@@ -89,7 +92,7 @@ export async function firstAnswer(
     const [bad] = wanted().filter((one) => !passed.has(one));
     if (elapsedMs >= limitMs) {
       if (bad === undefined) return none('none of them has passed, and they may ask something else');
-      if (flaws.get(bad) === SILENT && !(await answersAtHome(context))) return none(SILENT);
+      if (silent.has(bad) && !(await answersAtHome(context))) return none(SILENT);
       const why = `without a network its check does not pass: ${bad.spec.label}: ${flaws.get(bad) ?? 'no answer'}`;
       if (container.needsNetwork === true)
         return { answers: false, unasked: labels, note: `as expected (drill: { expect: starts }), ${why}` };

@@ -36,7 +36,7 @@ export async function askByAgent(way: Way, spec: ProbeSpec): Promise<Asked> {
     return { flaw };
   } catch (error) {
     rethrowUnlessRequestFailed(error, way.signal);
-    if (isAgentSilent(error)) return { flaw: SILENT };
+    if (isAgentSilent(error)) return { flaw: SILENT, isAgentSilent: true };
     return error.outcome === 'refused' ? { unable: messageOf(error) } : { flaw: messageOf(error) };
   }
 }

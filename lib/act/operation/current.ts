@@ -3,7 +3,7 @@ import { incarnationsOf, type Incarnations } from '../../decide/copies/incarnati
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { BackupView } from '../../model/storage.ts';
-import { BlockedError, FailedError, InconclusiveError } from '../../errors.ts';
+import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../errors.ts';
 import type { Incarnation } from '../../model/decision.ts';
 import type { Container } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
@@ -23,9 +23,13 @@ export function findCurrent(
   const view = observation.clusters[cluster];
   if (view?.via == null)
     throw new InconclusiveError(
-      [`${name}: no node with quorum answers in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
+      ...withSubject(
+        name,
+        [`no node with quorum answers in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
+      ),
     );
-  if (current === null) throw new FailedError(`${name}: vmid ${vmid} is not in cluster ${cluster}`);
+  if (current === null)
+    throw new FailedError(...withSubject(name, `vmid ${vmid} is not in cluster ${cluster}`));
   return { ...seen, current };
 }
 
@@ -36,7 +40,8 @@ export function refuseOutdated(
   current: Incarnation | null,
 ): void {
   const gate = outdatedGate(observation, current);
-  if (gate !== null) throw new BlockedError(`${name}: ${gate.evidence}`, { hint: gate.flip ?? undefined });
+  if (gate !== null)
+    throw new BlockedError(...withSubject(name, gate.evidence, { hint: gate.flip ?? undefined }));
 }
 
 /** The backup that a person has named, whatever its age, else the one that a failover would use. Throws FailedError. */
@@ -64,6 +69,9 @@ export function usableBackup(
   });
   if (chosen !== null) return chosen;
   throw new FailedError(
-    `${name}: no usable backup${named === undefined ? '' : ` ${named}`} on ${backup.storage}${rejected.map((r) => `; ${r.what}: ${r.why}`).join('')}`,
+    ...withSubject(
+      name,
+      `no usable backup${named === undefined ? '' : ` ${named}`} on ${backup.storage}${rejected.map((r) => `; ${r.what}: ${r.why}`).join('')}`,
+    ),
   );
 }

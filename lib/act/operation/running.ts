@@ -8,7 +8,7 @@ import type { Container } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
-import { LockedError } from '../../errors.ts';
+import { LockedError, withSubject } from '../../errors.ts';
 import { rehearsalsOf } from './journals.ts';
 
 /** Containers with an operation under way, or with a journal that can't be read, and the copies that are being made. */
@@ -37,7 +37,8 @@ export function refuseBusy(
   hint = `\`proxwarden status ${name}\``,
 ): void {
   const inHand = busyContainers(context).busy.get(name);
-  if (inHand !== undefined) throw new LockedError(`${name}: operation ${inHand} is under way`, { hint });
+  if (inHand !== undefined)
+    throw new LockedError(...withSubject(name, `operation ${inHand} is under way`, { hint }));
 }
 
 /** Names the container that is being failed over now, or the node whose death is rehearsed, in a sentence; null: there is none. */

@@ -5,7 +5,7 @@ import { standbyCopyOf } from '../../decide/standby/copy.ts';
 import { whyStandbyStays } from '../../decide/standby/kept.ts';
 import { tagObstacle, type TagObstacle } from '../../decide/standby/tags.ts';
 import { UNREAD } from '../../decide/target/container-issues.ts';
-import { BlockedError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { BlockedError, rethrowUnlessRequestFailed, withSubject } from '../../errors.ts';
 import type { Container, Target } from '../../model/inventory.ts';
 import { standbyVmid, type Standby } from '../../model/standby.ts';
 import type { BackupView } from '../../model/storage.ts';
@@ -42,9 +42,11 @@ export async function planStandby(
   // The runner that starts a standby sets its tags, by which others find it.
   const obstacle = await obstacleOf(context, target.cluster);
   if (obstacle !== null)
-    throw new BlockedError(`${name} gets no standby: ${obstacle.why}`, {
-      hint: `as root on a node: ${obstacle.commands.join('; ')}`,
-    });
+    throw new BlockedError(
+      ...withSubject(`${name} gets no standby`, obstacle.why, {
+        hint: `as root on a node: ${obstacle.commands.join('; ')}`,
+      }),
+    );
   const { container, bars } = standbyCopyOf(given, config, observation.clusters[current.cluster] ?? UNREAD);
   const place = await placeBeside(context, original, {
     refusal: `${name} gets no standby`,

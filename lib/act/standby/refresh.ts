@@ -4,7 +4,7 @@
  */
 import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
 import { ranAsRoot } from '../../decide/target/hazards.ts';
-import { BlockedError, FailedError, messageOf, PveError, staysInHand } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, PveError, staysInHand, withSubject } from '../../errors.ts';
 import type { Container } from '../../model/inventory.ts';
 import { composeDescription, RETIRED_TAG, TAG } from '../../model/lineage.ts';
 import { cutOff, withoutMacs } from '../../model/nets.ts';
@@ -100,10 +100,16 @@ export async function refreshStandby(
     const why = context.signal?.aborted === true ? 'interrupted' : messageOf(error);
     if (left === null) endByHand(own, error instanceof Cancelled ? 'cancelled' : 'failed', why);
     const rest = left ?? own.op.data.remains;
-    const text = `the standby of ${container.name} is not refreshed: ${why}${rest === undefined ? '' : `; ${rest}`}`;
+    const subject = `the standby of ${container.name} is not refreshed`;
+    const reason = `${why}${rest === undefined ? '' : `; ${rest}`}`;
     throw error instanceof Cancelled
-      ? new BlockedError(text, { hint: 'refresh it again when that is over' })
-      : new FailedError(text, { hint: error instanceof PveError ? error.hint : undefined, cause: error });
+      ? new BlockedError(...withSubject(subject, reason, { hint: 'refresh it again when that is over' }))
+      : new FailedError(
+          ...withSubject(subject, reason, {
+            hint: error instanceof PveError ? error.hint : undefined,
+            cause: error,
+          }),
+        );
   }
   const went = own.op.steps.filter(({ name }) => name.startsWith('delete '));
   const text =

@@ -43,18 +43,12 @@ export async function refreshSeries(context: ActContext, containers: readonly Co
       return text;
     } catch (error) {
       if (error instanceof ProxwardenError && !(error instanceof StateError))
-        note(context, name, withoutName(error.message, name), isPassing(context, error));
+        note(context, name, error.reason, isPassing(context, error));
       throw error;
     }
   });
   for (const name of series.left) note(context, name, 'a failover went first', true);
   return series;
-}
-
-/** Removes the container's name from a text, where the reader knows whose standby it is. */
-function withoutName(text: string, name: string): string {
-  const [head = '', ...rest] = text.split(': ');
-  return rest.length > 0 && head.split(' ').includes(name) ? rest.join(': ') : text;
 }
 
 /** Whether the refresh may be tried again soon: something has to end first, or the next backup replaces a damaged one. */

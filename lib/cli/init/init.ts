@@ -2,7 +2,7 @@
  * Turns a live cluster into an inventory file: asks or reads the flags, checks the certificate, looks at the cluster, proposes,
  * and writes.
  */
-import { InputError, FailedError, messageOf, PveError } from '../../errors.ts';
+import { InputError, FailedError, PveError, InterruptedError } from '../../errors.ts';
 import { parseEndpoint } from '../../inventory/addresses.ts';
 import { buildDraft, clusterNameOf, NO_STORAGE } from '../../inventory/draft/build.ts';
 import { draftText, reviews } from '../../inventory/draft/text.ts';
@@ -65,8 +65,8 @@ export async function init(context: InitContext): Promise<InitResult> {
     return await initInner(context);
   } catch (error) {
     const { signal } = context.invocation;
-    const isSaid = error instanceof InputError || messageOf(error).startsWith('interrupted');
-    if (signal.aborted && !isSaid) throw new FailedError(INTERRUPTED, { cause: error });
+    const isSaid = error instanceof InputError || error instanceof InterruptedError;
+    if (signal.aborted && !isSaid) throw new InterruptedError(INTERRUPTED, { cause: error });
     throw error;
   }
 }

@@ -3,7 +3,7 @@
  * password is used.
  */
 import { rmSync } from 'node:fs';
-import { FailedError, InputError } from '../../errors.ts';
+import { InputError, InterruptedError } from '../../errors.ts';
 import { noteMade } from '../../install/rights/made.ts';
 import { makeRights, readThere } from '../../install/rights/make.ts';
 import { changesWhatIsThere, isComplete, planRights, type RightsPlan } from '../../install/rights/plan.ts';
@@ -89,7 +89,7 @@ async function make(
     return await makeRights(plan, root, signal);
   } catch (error) {
     if (!signal.aborted) throw error;
-    throw new FailedError(`interrupted: a part of it has been made in ${cluster}`, {
+    throw new InterruptedError(`interrupted: a part of it has been made in ${cluster}`, {
       hint: 'type the command again: it goes on from there',
       cause: error,
     });

@@ -15,7 +15,9 @@ interface Ended {
 }
 
 /** Why a check does not pass (null: it does), or why it can't be run this way. */
-export type Asked = { readonly flaw: string | null } | { readonly unable: string };
+export type Asked =
+  | { readonly flaw: string | null; readonly isAgentSilent?: true }
+  | { readonly unable: string };
 
 export interface Program {
   readonly command: readonly string[];

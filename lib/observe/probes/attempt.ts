@@ -36,6 +36,8 @@ export interface Outcome {
   readonly said?: 'other' | 'failure' | undefined;
   /** As in ProbeResult. */
   readonly onBattery?: boolean | undefined;
+  /** The HTTP status for which the check failed. */
+  readonly httpStatus?: number | undefined;
   /** Undefined: `answered in N ms`. */
   readonly reason?: string | undefined;
   /** Set when the probe measures better than the stop watch around it. */

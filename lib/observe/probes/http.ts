@@ -63,6 +63,7 @@ async function judge(spec: HttpSpec, response: IncomingMessage): Promise<Outcome
     return {
       ok: false,
       said: statusCode >= 500 ? 'failure' : 'other',
+      httpStatus: statusCode,
       reason: `status ${statusCode}, wanted ${statusText(spec.status)}`,
     };
   if (spec.body === undefined) return { ok: true };
@@ -85,12 +86,6 @@ async function contains(body: AsyncIterable<Uint8Array>, text: string): Promise<
     tail = seen.subarray(Math.max(0, seen.length - wanted.length + 1));
   }
   return wanted.length === 0;
-}
-
-/** The status code in a probe's reason, if the probe failed for it; null: it failed for another reason. */
-export function statusIn(reason: string): number | null {
-  const [, code] = /^status (\d{3}), wanted /.exec(reason) ?? [];
-  return code === undefined ? null : Number(code);
 }
 
 /** Writes ranges of codes: `200-399, 401`. */

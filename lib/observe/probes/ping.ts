@@ -2,7 +2,7 @@
 import pLimit from 'p-limit';
 import type { ProbeSpec } from '../../model/probe.ts';
 import type { ExecResult } from '../../model/runtime.ts';
-import { execFile, NOT_FOUND } from '../../system/exec.ts';
+import { execFile } from '../../system/exec.ts';
 import { plainText } from '../../text.ts';
 import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
 import { askFping, fpingOn } from './fping.ts';
@@ -50,7 +50,7 @@ function pingOutcome(ping: ExecResult, attempt: Attempt): Outcome {
     const time = /\btime[=<]([\d.]+) ?ms/.exec(ping.stdout)?.[1];
     return { ok: true, latencyMs: time === undefined ? undefined : Number(time) };
   }
-  if (ping.failure === NOT_FOUND) throw new ProbeError('ping not found (install iputils-ping)', false, true);
+  if (ping.notFound === true) throw new ProbeError('ping not found (install iputils-ping)', false, true);
   const said = `${ping.stdout}\n${ping.stderr}`;
   const failure = routeFailure(said);
   if (failure !== undefined) throw failure;

@@ -5,7 +5,6 @@ import type { ProposedCheck } from '../../inventory/draft/draft.ts';
 import { joinHostPort } from '../../inventory/addresses.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import { statusIn } from '../probes/http.ts';
 
 type Kind = 'dns' | 'http' | 'https' | 'tcp';
 
@@ -182,7 +181,7 @@ async function httpProposal(
     },
     signal,
   );
-  const status = answer.ok ? 200 : statusIn(answer.reason);
+  const status = answer.ok ? 200 : (answer.httpStatus ?? null);
   const tcp = { tcp: joinHostPort({ host, port }) };
   // A port that only sounds like http is just open.
   if (status === null) return what === '' ? { check: tcp } : { check: tcp, note: what };

@@ -53,7 +53,7 @@ export function lockAt(
           ask(path);
         }
       } catch (error) {
-        throw fileFailure(`take the lock ${path}`, error);
+        throw fileFailure(path, `take the lock ${path}`, error);
       }
       return busy(path);
     },
@@ -115,7 +115,7 @@ function held(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Held {
       try {
         rmdirSync(path);
       } catch (error) {
-        throw fileFailure(`release the lock ${path}`, error, 'others can go on in two minutes');
+        throw fileFailure(path, `release the lock ${path}`, error, 'others can go on in two minutes');
       }
     },
   };
@@ -125,7 +125,7 @@ function madeAt(path: string): number | undefined {
   try {
     return lstatSync(path, { throwIfNoEntry: false })?.mtimeMs;
   } catch (error) {
-    throw fileFailure(`look at the lock ${path}`, error);
+    throw fileFailure(path, `look at the lock ${path}`, error);
   }
 }
 

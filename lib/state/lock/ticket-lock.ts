@@ -44,7 +44,7 @@ export function ticketLock(dir: string): Lock {
     // The folder is made without its parents: a state folder that has vanished must not come back empty.
     makeSubfolder(folder, 0o700);
   } catch (error) {
-    throw fileFailure(`take the lock in ${folder}`, error);
+    throw fileFailure(folder, `take the lock in ${folder}`, error);
   }
   return { pollMs: 20, timeoutMs: 10_000, tryTake: () => tryTake(folder) };
 }
@@ -61,7 +61,7 @@ function tryTake(folder: string): Held | Busy {
       if (makeTicket(folder, number + 1, self)) return held(folder, number + 1);
     }
   } catch (error) {
-    throw fileFailure(`take the lock in ${folder}`, error);
+    throw fileFailure(folder, `take the lock in ${folder}`, error);
   }
   return { mine: false, refusal: (waitedMs) => refusal(folder, seen, waitedMs) };
 }
@@ -78,7 +78,7 @@ function held(folder: string, number: number): Held {
       try {
         pruneTickets(folder, number);
       } catch (error) {
-        throw fileFailure(`delete old tickets in ${folder}`, error);
+        throw fileFailure(folder, `delete old tickets in ${folder}`, error);
       }
     },
     // A live owner's ticket is never taken.
@@ -88,6 +88,7 @@ function held(folder: string, number: number): Held {
         releaseTicket(folder, number);
       } catch (error) {
         throw fileFailure(
+          folder,
           `release the lock in ${folder}`,
           error,
           'others can go on as soon as this process has ended',
