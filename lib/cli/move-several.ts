@@ -15,7 +15,7 @@ import type { Decision, Plan } from '../model/decision.ts';
 import type { Operation } from '../model/operation.ts';
 import { decisionLine } from '../tell/format.ts';
 import { toJson } from '../tell/json.ts';
-import { details } from '../tell/together.ts';
+import { nextsOf, reasonsOf } from '../tell/together.ts';
 import { wordFor } from '../model/guest-kind.ts';
 import { counted, listed } from '../text.ts';
 import { confirmed, planLine, type MoveArgs } from './move.ts';
@@ -105,12 +105,11 @@ function whyLeft({ container, why, gates }: Decision): Left {
 /** The message and hint for containers that were not moved. Equal ones appear once. */
 function notMoved(left: readonly Left[], dryRun: boolean): [string, { hint?: string }] {
   const names = left.map(({ container }) => container);
-  const lines = details({ all: left.map((one) => ({ ...one, title: '' })) });
-  const isNext = (line: string): boolean => line.startsWith('→ ');
-  const hint = lines.flatMap((line) => (isNext(line) ? [line.slice(2)] : [])).join('; ');
+  const all = left.map((one) => ({ ...one, title: '' }));
+  const hint = nextsOf(all).join('; ');
   const verb = dryRun ? 'would not be' : names.length === 1 ? 'is not' : 'are not';
   return [
-    `${listed(names)} ${verb} failed over: ${lines.filter((line) => !isNext(line)).join('; ')}`,
+    `${listed(names)} ${verb} failed over: ${reasonsOf({ all }).join('; ')}`,
     hint === '' ? {} : { hint },
   ];
 }

@@ -34,11 +34,6 @@ export function flagsOf(help: string): string[] {
 type Rephrase = readonly [RegExp, (found: readonly string[], usage: string) => string];
 
 const REPHRASED: readonly Rephrase[] = [
-  [
-    /^Unknown arguments?: (.+)$/,
-    ([, names = '']) =>
-      `there is no ${names.includes(', ') ? 'such argument or flag' : 'argument or flag'}: ${names}`,
-  ],
   [/^Not enough non-option arguments/, (_, usage) => `something is missing: proxwarden ${usage}`],
   [/^Too many non-option arguments/, (_, usage) => `there are too many words: proxwarden ${usage}`],
   [/^Not enough arguments following: (.+)$/, ([, name = '']) => `--${name} needs a value`],
@@ -73,25 +68,21 @@ export function rephrase(
   const [, unknown] = /^Unknown arguments?: (.+)$/.exec(line) ?? [];
   if (takesPassword && unknown?.split(', ').some((name) => !isLongFlag(name, argv)) === true)
     return new UsageError(STRAY_PASSWORD);
+  if (unknown !== undefined) return unknownArguments(unknown.split(', '), argv);
   for (const [pattern, say] of REPHRASED) {
     const found = pattern.exec(line);
-    if (found === null) continue;
-    const sentence = withDashes(say(found, usage), argv);
-    const [, flag] = /: (--\S+)$/.exec(sentence) ?? [];
-    return flag === undefined ? new UsageError(sentence) : new UnknownFlag(sentence, flag);
+    if (found !== null) return new UsageError(say(found, usage));
   }
   return new UsageError(line);
 }
 
 /** yargs names an unknown flag without its dashes. This shows it as it was typed. */
-function withDashes(sentence: string, argv: readonly string[]): string {
-  const [, names] = /^there is no (?:such )?argument or flag: (.+)$/.exec(sentence) ?? [];
-  if (names === undefined) return sentence;
-  const typed = names.split(', ').map((name) => {
-    const flag = argv.find(
-      (word) => word.replace(/=.*$/, '').replace(/^--?/, '') === name && word.startsWith('-'),
-    );
-    return flag?.replace(/=.*$/, '') ?? name;
-  });
-  return sentence.slice(0, -names.length) + [...new Set(typed)].join(', ');
+function unknownArguments(names: readonly string[], argv: readonly string[]): UsageError {
+  const asTyped = (name: string): string =>
+    argv
+      .map((word) => word.replace(/=.*$/, ''))
+      .find((word) => word.startsWith('-') && word.replace(/^--?/, '') === name) ?? name;
+  const typed = [...new Set(names.map(asTyped))].join(', ');
+  const message = `there is no ${names.length > 1 ? 'such argument or flag' : 'argument or flag'}: ${typed}`;
+  return /^--\S+$/.test(typed) ? new UnknownFlag(message, typed) : new UsageError(message);
 }

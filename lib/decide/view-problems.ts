@@ -5,6 +5,7 @@ import type { State } from '../model/state.ts';
 import { allSilent, type Known } from './nodes/all-silent.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
 import { outdatedText } from './copies/outdated.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 const POWER_ON = 'power on the nodes that do not respond, or check their network';
 /** Two nodes have a way on without the failed one. It has conditions, so a page explains it. */
@@ -98,5 +99,5 @@ export function endpointProblems(observation: Observation): string[] {
 
 /** Puts `cluster home: …` in front, and removes the cluster's name behind each address. */
 function ofCluster({ cluster }: { readonly cluster: string }, problem: string): string {
-  return `cluster ${cluster}: ${problem.replaceAll(` of cluster ${cluster}`, '')}`;
+  return `cluster ${cluster}: ${problem.replaceAll(clusterSuffix(cluster), '')}`;
 }

@@ -12,6 +12,8 @@ export interface Change {
   readonly subject: string;
   /** The old and the new state in one sentence. */
   readonly text: string;
+  /** `text` for a list of several guests, if it has a shorter form. */
+  readonly short?: string;
   /** Every setting that differs, `failover.proof: stopped → offline-accepted`. */
   readonly details: readonly string[];
   /** Reasons why a reviewer should look twice; empty: there are none. */
@@ -58,7 +60,11 @@ export function protectionChanges(before: Side, after: Side): Change[] {
           ? `new, will be ${LEVELS[to]}`
           : `was ${LEVELS[from]}, ${now === undefined ? 'is removed from the inventory' : `will be ${LEVELS[to]}`}`;
     const shown = old === undefined || now === undefined ? [] : details;
-    return [{ kind, subject: name, text, details: shown, risks: risksOf(old, now) } as const];
+    const short =
+      from === to || old === undefined || now === undefined
+        ? {}
+        : { short: `${LEVELS[from]} → ${LEVELS[to]}` };
+    return [{ kind, subject: name, text, ...short, details: shown, risks: risksOf(old, now) } as const];
   });
   const order: readonly ChangeKind[] = ['loses', 'everything', 'changes', 'gains'];
   return [...changes, ...rest(before, after)].toSorted(
@@ -111,7 +117,13 @@ function rest(before: Side, after: Side): Change[] {
     const details = differences(old, now);
     if (details.length === 0) return;
     const text = old === undefined ? 'is new' : now === undefined ? 'is gone' : 'is changed';
-    changes.push({ kind: 'everything', subject, text, details: text === 'is changed' ? details : [], risks });
+    changes.push({
+      kind: 'everything',
+      subject,
+      text,
+      details: old !== undefined && now !== undefined ? details : [],
+      risks,
+    });
   };
   for (const name of new Set([...Object.keys(a.clusters), ...Object.keys(b.clusters)])) {
     const [old, now] = [own(a.clusters, name), own(b.clusters, name)];

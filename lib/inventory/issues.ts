@@ -116,12 +116,12 @@ function branch(alternatives: readonly (readonly Issue[])[], path: Path, data: J
   const types = alternatives
     .flat()
     .flatMap((issue) => (issue.code === 'invalid_type' ? [typeName(issue.expected)] : []));
-  const [message] = wrongType('', valueAt(data, path), '');
   const expected = [...new Set(types)].join(' or ');
+  const [message] = wrongType(expected, valueAt(data, path), '');
   return [
     {
       path,
-      message: message.replace(/^must be ,/, `must be ${expected},`),
+      message,
       fix: `write ${expected}`,
       isKey: false,
     },

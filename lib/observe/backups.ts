@@ -15,6 +15,7 @@ import { isSilence } from '../pve/failure.ts';
 import type { PveReads, TaskListEntry } from '../pve/api.ts';
 import { groupBy } from '../lists.ts';
 import { listed as inWords } from '../text.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 /** Makes `Promise.any` go on to the next node. Each node's own error is kept beside it. */
 const NONE = new Error('no list');
@@ -61,7 +62,7 @@ export async function readStore(input: StoreInput): Promise<StoreRead> {
   const { nodes, others } = nodesThatSee(view, storage);
   if (nodes.length === 0) {
     const why = others.length === 0 ? '' : ` (${others.join('; ')})`;
-    const problem = `no node of cluster ${view.cluster} that answers sees the backup storage ${storage}${why}`;
+    const problem = `no node${clusterSuffix(view.cluster)} that answers sees the backup storage ${storage}${why}`;
     return { backups: [], node: null, problem };
   }
   const [aheads] = await Promise.all([clocksOf(input), addLeftOut(input)]);

@@ -15,6 +15,7 @@ import { haView, lrmsOf } from './ha-view.ts';
 import { isNodeAt } from '../model/node.ts';
 import { UNSEEN } from '../model/unseen.ts';
 import { groupBy } from '../lists.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 /** Parallel requests to one cluster beside the constant ones. */
 export const CONCURRENCY = 8;
@@ -71,7 +72,7 @@ async function look(deps: Looking): Promise<Omit<ClusterView, 'at'>> {
     // A node that was silent may be the only one left, and too busy after its boot to respond at once.
     if ((deps.quiet?.size ?? 0) > 0 && !seen.some((e) => e.ok)) return look({ ...deps, quiet: undefined });
     const empty = emptyView(cluster.name, seen);
-    if (seen.some((e) => e.ok)) empty.problems.push(`no endpoint of cluster ${cluster.name} has quorum`);
+    if (seen.some((e) => e.ok)) empty.problems.push(`no endpoint${clusterSuffix(cluster.name)} has quorum`);
     return empty;
   }
   api.useEndpoint(chosen.endpoint);

@@ -3,6 +3,7 @@ import { InputError } from '../errors.ts';
 import { registerSecret } from '../redact.ts';
 import { RequestError } from './failure.ts';
 import { createTicketLogin, type LoginOptions, type Login } from './tickets.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 /** The credentials themselves, read from the places in the inventory. */
 export type PveCredentials =
@@ -21,7 +22,7 @@ export function identityOf(cluster: string, credentials: PveCredentials): string
   if (credentials.kind === 'none') return '';
   if (credentials.kind === 'password') return credentials.user;
   if (!isToken(credentials.token))
-    throw new InputError(`the API token of cluster ${cluster} is not of the form user@realm!name=secret`, {
+    throw new InputError(`the API token${clusterSuffix(cluster)} is not of the form user@realm!name=secret`, {
       hint: 'for example proxwarden@pve!cli=00000000-0000-…; `pveum user token add` shows it once, when it is made',
     });
   return credentials.token.slice(0, credentials.token.indexOf('='));

@@ -4,6 +4,7 @@ import { isDrillVmid } from '../model/drill.ts';
 import { DRILL_POOL, grantLine, privilegesOf } from '../roles.ts';
 import { isDistrust, outcomeOfStatus, type FailureKind } from './failure.ts';
 import { inWords } from './words.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 export interface Answer {
   readonly cluster: string;
@@ -34,14 +35,14 @@ export function explainAnswer(answer: Answer): Sentence {
   if (answer.status === 595 || answer.status === 596) return { ...peer(answer), outcome, failure: 'answer' };
   if (answer.status >= 300 && answer.status < 400)
     return {
-      message: `${answer.what}: ${answer.endpoint} of cluster ${answer.cluster} answers with a redirect (${answer.status}), which a Proxmox VE API does not do over HTTPS`,
+      message: `${answer.what}: ${answer.endpoint}${clusterSuffix(answer.cluster)} answers with a redirect (${answer.status}), which a Proxmox VE API does not do over HTTPS`,
       hint: 'give the API itself in the inventory: https://HOST:8006',
       outcome,
       failure: 'answer',
     };
   if (answer.status >= 502 && answer.status <= 504)
     return {
-      message: `${answer.what}: ${answer.endpoint} of cluster ${answer.cluster} answers ${`${answer.status} ${answer.raw}`.trim()}, which comes from something in front of the API`,
+      message: `${answer.what}: ${answer.endpoint}${clusterSuffix(answer.cluster)} answers ${`${answer.status} ${answer.raw}`.trim()}, which comes from something in front of the API`,
       hint: 'give the nodes themselves as endpoints, not a proxy or load balancer',
       outcome,
       failure: 'answer',
@@ -59,11 +60,11 @@ function unauthorised({ cluster, who, raw }: Answer): { message: string; hint: s
   const said = raw === '' ? '401' : raw;
   if (!isToken(who))
     return {
-      message: `the API of cluster ${cluster} refuses the ticket of ${who} (${said}): it was got with the right password, so the user may have been disabled since, or the clocks of the nodes differ`,
+      message: `the API${clusterSuffix(cluster)} refuses the ticket of ${who} (${said}): it was got with the right password, so the user may have been disabled since, or the clocks of the nodes differ`,
       hint: 'the next call logs in anew; `timedatectl` on each node shows its clock',
     };
   return {
-    message: `the API of cluster ${cluster} refuses the token (${said}): check that ${who} exists, is not expired or disabled, and that its secret is the one given`,
+    message: `the API${clusterSuffix(cluster)} refuses the token (${said}): check that ${who} exists, is not expired or disabled, and that its secret is the one given`,
     hint: `pveum user token list ${who.split('!')[0] ?? who}`,
   };
 }
@@ -88,7 +89,7 @@ function forbidden({ cluster, who, what, raw }: Answer): { message: string; hint
   const lacking = lackedRight(raw, who);
   if (lacking !== null) return { message: `${what}: ${lacking}`, hint: undefined };
   return {
-    message: `${what}: ${isToken(who) ? 'token' : 'user'} ${who} of cluster ${cluster} is not allowed to do that (${raw === '' ? '403' : raw})`,
+    message: `${what}: ${isToken(who) ? 'token' : 'user'} ${who}${clusterSuffix(cluster)} is not allowed to do that (${raw === '' ? '403' : raw})`,
     hint: '`proxwarden init --print` shows what it needs',
   };
 }

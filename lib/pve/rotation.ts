@@ -8,6 +8,7 @@ import { InputError } from '../errors.ts';
 import type { CallOptions, Call } from './transport.ts';
 import { isNetworkFailure, isUnknownNode, RequestError } from './failure.ts';
 import type { Login } from './tickets.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 /** An endpoint without an answer is left out for this long, so that a dead one costs its deadline once, not per call. */
 const DEAD_MS = 60_000;
@@ -98,7 +99,7 @@ export function createRotation(options: {
   return {
     use(endpoint) {
       if (!endpoints.includes(endpoint))
-        throw new Error(`${endpoint} is not an endpoint of cluster ${cluster}`);
+        throw new Error(`${endpoint} is not an endpoint${clusterSuffix(cluster)}`);
       used = endpoint;
       deadSince.delete(endpoint);
     },
@@ -118,13 +119,16 @@ function nodeMayHang({ node }: Call, { failure, outcome }: RequestError): boolea
 /** Returns a single failure as it is, and several as one sentence, with each endpoint's reason. */
 function combined(cluster: string, call: Call, failures: readonly RequestError[]): RequestError {
   const [only, second] = failures;
-  if (only === undefined) throw new Error(`no endpoint of cluster ${cluster} was asked`);
+  if (only === undefined) throw new Error(`no endpoint${clusterSuffix(cluster)} was asked`);
   if (second === undefined) return only;
   const reasons = failures.map((failure) => failure.message.slice(`${call.what}: `.length));
-  return new RequestError(`${call.what}: no endpoint of cluster ${cluster} answers — ${reasons.join('; ')}`, {
-    failure: only.failure,
-    outcome: failures.every((failure) => failure.outcome === 'not-sent') ? 'not-sent' : 'unknown',
-    hint: only.hint,
-    cause: failures,
-  });
+  return new RequestError(
+    `${call.what}: no endpoint${clusterSuffix(cluster)} answers — ${reasons.join('; ')}`,
+    {
+      failure: only.failure,
+      outcome: failures.every((failure) => failure.outcome === 'not-sent') ? 'not-sent' : 'unknown',
+      hint: only.hint,
+      cause: failures,
+    },
+  );
 }

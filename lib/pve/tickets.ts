@@ -11,6 +11,7 @@ import type { CallOptions, Call, Transport } from './transport.ts';
 import { isNetworkFailure, RequestError } from './failure.ts';
 import { TicketReply } from './schemas.ts';
 import type * as z from 'zod';
+import { clusterSuffix } from '../model/fragments.ts';
 
 export interface LoginOptions {
   readonly cluster: string;
@@ -180,7 +181,7 @@ export function createTicketLogin(
       return fail(`${call.what}: given up (${abortReason(signal).message})`, 'aborted');
     if (error instanceof DeadlineError)
       return fail(
-        `${call.what}: login as ${user}: ${endpoint} of cluster ${cluster} gave no ticket within ${formatDuration(limitMs)}`,
+        `${call.what}: login as ${user}: ${endpoint}${clusterSuffix(cluster)} gave no ticket within ${formatDuration(limitMs)}`,
         'timeout',
       );
     if (!(error instanceof RequestError)) return error;
@@ -233,7 +234,7 @@ function isRefusal(error: unknown): error is RequestError {
 function wrongPassword(cluster: string, user: string, error: RequestError): RequestError {
   const said = error.raw === '' ? '401' : error.raw;
   return new RequestError(
-    `the API of cluster ${cluster} refuses the password of ${user} (${said}): check that the user exists in that realm, is not expired or disabled, and that the password is the one given`,
+    `the API${clusterSuffix(cluster)} refuses the password of ${user} (${said}): check that the user exists in that realm, is not expired or disabled, and that the password is the one given`,
     {
       failure: 'auth',
       outcome: 'refused',
@@ -259,7 +260,7 @@ export function isSecondFactor(error: unknown): boolean {
 
 function secondFactor(cluster: string, user: string): RequestError {
   return new SecondFactorError(
-    `user ${user} of cluster ${cluster} logs in with a second factor (TFA), which nobody is there to give`,
+    `user ${user}${clusterSuffix(cluster)} logs in with a second factor (TFA), which nobody is there to give`,
     {
       failure: 'auth',
       outcome: 'refused',

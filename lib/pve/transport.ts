@@ -17,6 +17,7 @@ import { formatDuration } from '../units.ts';
 import { plainText } from '../text.ts';
 import { watchStart } from './watch.ts';
 import { waitingFor } from '../waits.ts';
+import { clusterSuffix } from '../model/fragments.ts';
 
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
@@ -165,7 +166,7 @@ export function createTransport(options: TransportOptions): Transport {
           ? `no connection within ${formatDuration(timeoutMs)}`
           : trouble.text,
       );
-      const api = `${endpoint} of cluster ${cluster}`;
+      const api = `${endpoint}${clusterSuffix(cluster)}`;
       const sentence =
         outcome === 'unknown' ? `${api} gave no complete answer: ${text}` : `cannot reach ${api}: ${text}`;
       throw new RequestError(`${call.what}: ${sentence}`, {
@@ -194,7 +195,7 @@ export function createTransport(options: TransportOptions): Transport {
     }
     const unusable = (why: string): RequestError =>
       new RequestError(
-        `${call.what}: the answer of ${endpoint} of cluster ${cluster} cannot be used: ${why}`,
+        `${call.what}: the answer of ${endpoint}${clusterSuffix(cluster)} cannot be used: ${why}`,
         {
           failure: 'answer',
           // The server said 200, so the call may well have been carried out.

@@ -47,11 +47,10 @@ function folded(changes: readonly Change[]): Folded[] {
 }
 
 /** The heading: `web was …`; `38: protected by hand → protected automatically: app00, app01, …`. */
-function headOf({ subjects, text }: Folded, name: (text: string) => string): string {
+function headOf({ subjects, text, short = text }: Folded, name: (text: string) => string): string {
   const [first = '', ...more] = subjects;
   if (more.length === 0) return `${name(first)} ${text}`;
-  const what = text.replace(/^was (.*), will be (.*)$/, '$1 → $2');
-  return `${subjects.length}: ${what}: ${listed(subjects.map(name), MOST_NAMES)}`;
+  return `${subjects.length}: ${short}: ${listed(subjects.map(name), MOST_NAMES)}`;
 }
 
 /** The changes for a terminal, which shows the lines about lost protection in yellow. */

@@ -23,8 +23,7 @@ const formatters: Formatters = {
       : `${e.container} is up again${e.lastedMs === null ? '' : ` after ${formatDuration(e.lastedMs)}`}`,
   decision: (e) => formatDecision(e.decision),
   // The decision before it has just said what will be done.
-  'operation-started': (e) =>
-    `${e.container}: ${e.operation} started${DECIDED.has(e.of) ? '' : `: ${e.what}`}`,
+  'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
   'operation-resumed': (e) => `${e.container}: ${e.operation} goes on after ${e.after}`,
   // The event's step has reported this.
   answers: () => null,
@@ -41,6 +40,17 @@ const formatters: Formatters = {
 export function formatEvent(event: Event): string | null {
   const text = apply(event);
   return text === null || event.kind === 'decision' || event.kind === 'note' ? text : oneLine(text);
+}
+
+type Started = Extract<Event, { kind: 'operation-started' }>;
+
+function purposeOf({ of, what }: Started): string {
+  return DECIDED.has(of) ? '' : `: ${what}`;
+}
+
+/** The heading above an operation's steps. It has no verb, since it stays on the screen after the operation has ended. */
+export function operationTitle(event: Started): string {
+  return oneLine(`${event.container}: ${event.operation}${purposeOf(event)}`);
 }
 
 /** Makes each line printable, and indents all but the first: in a log only our own messages begin at the left edge. */

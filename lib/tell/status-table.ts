@@ -12,6 +12,7 @@ import { stepsAt } from '../model/phase.ts';
 import { formatAgo, formatDuration, formatSince, formatUntil } from '../units.ts';
 import { table } from './tables.ts';
 import { wrapLines } from './wrap.ts';
+import { withoutLatency } from '../model/fragments.ts';
 
 export interface StatusRow {
   readonly container: string;
@@ -180,7 +181,7 @@ export function statusTable(rows: readonly StatusRow[], width: number): string {
       r.where,
       r.latencyMs === null ? '-' : `${r.latencyMs} ms`,
       // The latency has a column of its own.
-      r.detail.replace(/, slowest [\d.]+ m?s\b/, ''),
+      withoutLatency(r.detail),
     ]),
     width,
     ['MODE', 'LATENCY', 'FAILURES'],

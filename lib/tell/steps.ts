@@ -2,7 +2,7 @@
 import type { Event, Teller } from '../model/events.ts';
 import { TURN } from '../act/operation/restore-slot.ts';
 import { createDrawing, type Drawing } from './drawing.ts';
-import { bar, formatEvent } from './format.ts';
+import { bar, formatEvent, operationTitle } from './format.ts';
 import { waitText } from '../waits.ts';
 import { after, openScreen, type Look, type Screen } from './screen.ts';
 
@@ -30,8 +30,8 @@ export function stepsTeller({
   }
 
   function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
-    // “started” is left out, since in the end the title stands there with a tick.
-    const title = formatEvent(event)?.replace(/ started(?=:|$)/, '') ?? event.operation;
+    const title =
+      event.kind === 'operation-started' ? operationTitle(event) : (formatEvent(event) ?? event.operation);
     const drawing = createDrawing(title, event.steps, look);
     if (screen === null) {
       screen = openScreen(look, drawn);

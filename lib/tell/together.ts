@@ -42,21 +42,25 @@ export function headline({ subject, said }: Pick<Together<Said>, 'subject' | 'sa
   return `${subject ?? ''}${said}`;
 }
 
-/** The reasons, for each container if they differ, and the next step, once if it is the same for all. */
-export function details({ all, subject }: Pick<Together<Said>, 'all'> & Partial<Together<Said>>): string[] {
+/** The reasons, followed by the next steps. */
+export function details(group: Group): string[] {
+  return [...reasonsOf(group), ...nextsOf(group.all).map((next) => `→ ${next}`)];
+}
+
+type Group = Pick<Together<Said>, 'all'> & Partial<Together<Said>>;
+
+/** The reasons, for each guest if they differ. */
+export function reasonsOf({ all, subject }: Group): string[] {
   // A title about a node does not name the guests.
   const areNamed = subject !== null || all.every(({ container }) => container === null);
   const whys = new Map<string, string[]>();
   for (const { text, container } of all)
     if (text !== '') whys.set(text, [...(whys.get(text) ?? []), container ?? '']);
-  return [
-    ...[...whys].map(([text, names]) =>
-      (whys.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
-        ? text
-        : `${listed(names)}: ${text}`,
-    ),
-    ...nextsOf(all).map((next) => `→ ${next}`),
-  ];
+  return [...whys].map(([text, names]) =>
+    (whys.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
+      ? text
+      : `${listed(names)}: ${text}`,
+  );
 }
 
 const FAILOVER = '`proxwarden failover ';
@@ -64,7 +68,7 @@ const FAILOVER = '`proxwarden failover ';
 const NAMES = `${FAILOVER}…`;
 
 /** The next steps. `failover` takes several names, so the containers share one command. */
-function nextsOf(all: readonly Said[]): string[] {
+export function nextsOf(all: readonly Said[]): string[] {
   const names = new Map<string, Set<string>>();
   for (const { container, next } of all) {
     if (next === undefined) continue;

@@ -2,7 +2,7 @@
 import type { State } from '../model/state.ts';
 import { oneLine } from '../text.ts';
 import { isShown, whyOfError } from './notify/needs.ts';
-import { details, headline, together, type Said } from './together.ts';
+import { details, headline, together, type Said, nextsOf, reasonsOf } from './together.ts';
 
 /** `since`: epoch ms. */
 export type Waiting = Said & { readonly since: number };
@@ -49,7 +49,7 @@ function isAcknowledged(
 /** The texts on one line each: `dns needs you: … → …`. */
 export function waitingTexts(waiting: readonly Waiting[]): string[] {
   return together(waiting).map((group) =>
-    oneLine(`${headline(group)}: ${details(group).join('; ').replaceAll('; →', ' →')}`),
+    oneLine(`${headline(group)}: ${[reasonsOf(group).join('; '), ...nextsOf(group.all)].join(' → ')}`),
   );
 }
 

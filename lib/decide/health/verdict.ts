@@ -17,6 +17,7 @@ import { isSilentAlone, isSilentNode } from '../nodes/silent-cluster.ts';
 import { failingByThemselves } from './own-failure.ts';
 import { outdatedCopy } from '../../model/outdated.ts';
 import { copyName } from '../copies/names.ts';
+import { latencySuffix } from '../../model/fragments.ts';
 
 /** The state of the runner's own network in this run, as far as it concerns one cluster. */
 export interface RunHealth {
@@ -270,7 +271,7 @@ function passReason(container: Container, probes: readonly ProbeResult[]): strin
   if (isOnlySeenToRun(container)) return ONLY_RUNS;
   const slowest = Math.max(...probes.map((p) => p.latencyMs ?? 0));
   const bad = probes.filter((p) => !p.ok).length;
-  return `${probes.length - bad} of ${probes.length} probes pass, slowest ${Math.round(slowest)} ms`;
+  return `${probes.length - bad} of ${probes.length} probes pass${latencySuffix(Math.round(slowest))}`;
 }
 
 function failReason(container: Container, probes: readonly ProbeResult[]): string {
