@@ -4,11 +4,13 @@ import { appendEvents, readEvents } from '../state/events.ts';
 import type { Event } from '../model/events.ts';
 import type { EventRecord } from '../model/operation.ts';
 import { formatEvent } from '../tell/format.ts';
+import { oneLine } from '../text.ts';
 
 /** The record of an event that people were told at `at` (epoch ms). */
 export function recordOf(event: Event, at: number): EventRecord {
   const container = event.kind === 'decision' ? event.decision.container : event.container;
-  const record = { at, kind: event.kind, container, text: formatEvent(event) ?? '' };
+  const cause = event.kind === 'availability' && event.down ? { cause: oneLine(event.reason) } : {};
+  const record = { at, kind: event.kind, container, text: formatEvent(event) ?? '', ...cause };
   if (event.kind !== 'availability' || event.since === null) return record;
   const { since, lastedMs } = event;
   return { ...record, since, ...(lastedMs === null ? {} : { until: since + lastedMs }) };

@@ -9,6 +9,7 @@ import type { Job } from './texts.ts';
 
 const PLACE = '/usr/local/bin/proxwarden';
 const OTHERS = ['/usr/local/sbin/proxwarden', '/usr/bin/proxwarden', '/usr/sbin/proxwarden'];
+/** Part of the file format; never reword it. Every version recognizes the command by this exact line. */
 const OURS = '# Made by `proxwarden install`; `proxwarden uninstall` removes it.';
 
 /** Makes the command, unless somebody else's is there. Returns why that was impossible, in a sentence; null: there is one. */

@@ -13,6 +13,7 @@ import { replaceFile } from '../write.ts';
 import { NAMES } from './places.ts';
 import type { InstalledFile, Kind } from './texts.ts';
 
+/** Part of the file format; never reword it. Every version recognizes its own unedited files by this exact line. */
 const FIRST = '# Made by `proxwarden install`; `proxwarden uninstall` removes it. Edited, it is left alone.';
 
 /** The file's text, with the line that says that it is ours. */

@@ -2,7 +2,8 @@
  * Builds a substitute inventory while the files are broken. A container stays protected if the files still say the same about
  * it as the last valid ones. All other known containers are only watched, and nothing is cleaned up.
  */
-import { isAbsolute, join } from 'node:path';
+import { createHash } from 'node:crypto';
+import { basename, isAbsolute, join } from 'node:path';
 import type { Cluster, Container, Inventory } from '../model/inventory.ts';
 import { own } from '../lists.ts';
 import { isOf } from './entries.ts';
@@ -105,7 +106,7 @@ export function standIn({ folder, before, env, placesOf }: Given): Inventory {
     ),
     containers,
     warnings: [],
-    standIn: { why: whyOf(now.problems), held },
+    standIn: { why: whyOf(now.problems), held, fingerprint: fingerprintOf(folder, now.problems, held) },
   };
 }
 
@@ -154,6 +155,12 @@ function mayClash(one: Container, other: Container): boolean {
 
 function withoutVotes(cluster: Cluster): Cluster {
   return { ...cluster, lowerVotes: undefined };
+}
+
+function fingerprintOf({ sources }: Given['folder'], problems: readonly Problem[], held: object): string {
+  const places = problems.map(({ file, line, col, path }) => [basename(file), line, col, path]);
+  const facts = [sources.map(({ text }) => text), places, Object.keys(held)];
+  return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 12);
 }
 
 function whyOf(problems: readonly Problem[]): string {

@@ -221,6 +221,8 @@ export interface Inventory {
 }
 
 export interface StandIn {
+  /** Identifies the files, the places of their errors and the guests that are only watched, whatever the messages say. */
+  readonly fingerprint: string;
   /** The errors, with file and line. */
   readonly why: string;
   /** By name: containers that are only watched, and the reason why nothing more is done. */

@@ -245,6 +245,8 @@ export const EventRecord = z.object({
    * an earlier version.
    */
   since: z.number().optional(),
+  /** For the start of an outage: why the guest is down. Read it through `outageCause`. */
+  cause: z.string().optional(),
   /** For the end of an outage: when the service first answered, which was some runs before people were told. */
   until: z.number().optional(),
 });

@@ -309,6 +309,8 @@ export const State = z.object({
         text: z.string(),
         /** The next step for a person. */
         next: z.string().optional(),
+        /** For a broken inventory: identifies the error, whatever its wording. */
+        fingerprint: z.string().optional(),
       }),
     )
     .default({}),

@@ -22,6 +22,7 @@ export function needsOfInventory(
       title: 'the inventory is broken',
       text: [standIn.why, ...whatGoesOn({ standIn, containers })].join('. '),
       next: '`proxwarden validate` says all that is wrong with it',
+      fingerprint: standIn.fingerprint,
     }),
   ];
 }
@@ -51,7 +52,7 @@ export function needOfWithdrawn(host: string, why: string): Need {
   });
 }
 
-function needOf(host: string, said: Pick<Need, 'title' | 'text' | 'next'>): Need {
+function needOf(host: string, said: Pick<Need, 'title' | 'text' | 'next' | 'fingerprint'>): Need {
   const digest = createHash('sha256').update(said.text).digest('hex').slice(0, 12);
   return { key: `inventory ${host} ${digest}`, container: null, ...said };
 }
@@ -66,9 +67,10 @@ export function amongRunners(
   found: readonly Need[],
   { host, now }: { readonly host: string; readonly now: number },
 ): { readonly needs: Need[]; readonly known: State['needs']; readonly others: State['needs'] } {
-  const digestOf = (key: string): string | undefined => KEY.exec(key)?.[2];
-  const mine = found.map(({ key }) => digestOf(key)).find((digest) => digest !== undefined);
-  const told = Object.keys(needs).find((key) => mine !== undefined && digestOf(key) === mine);
+  const mine = found.find(({ key }) => KEY.test(key));
+  const [told] =
+    Object.entries(needs).find(([key, need]) => mine !== undefined && isSameError(mine, { ...need, key })) ??
+    [];
   const known: State['needs'] = {};
   const others: State['needs'] = {};
   for (const [key, need] of Object.entries(needs)) {
@@ -79,12 +81,19 @@ export function amongRunners(
     else if (mine === undefined) known[key] = need;
   }
   return {
-    needs: found.map((need) =>
-      told !== undefined && digestOf(need.key) === mine ? { ...need, key: told } : need,
-    ),
+    needs: found.map((need) => (told !== undefined && need === mine ? { ...need, key: told } : need)),
     known,
     others,
   };
+}
+
+/** Versions without `fingerprint` drop it, and identify the error only by the digest of its text in the key. */
+function isSameError(
+  found: Need,
+  stored: { readonly key: string; readonly fingerprint?: string | undefined },
+): boolean {
+  if (found.fingerprint !== undefined && found.fingerprint === stored.fingerprint) return true;
+  return KEY.exec(found.key)?.[2] === KEY.exec(stored.key)?.[2];
 }
 
 function listed(names: readonly string[]): string {

@@ -185,6 +185,8 @@ interface Said {
 export interface Need extends Said {
   /** Identifies the need, and is the same in every run. */
   readonly key: string;
+  /** For a broken inventory: identifies the error, whatever its wording. */
+  readonly fingerprint?: string;
   /** People are only told after this time, since some troubles end by themselves. Default: at once. */
   readonly patienceMs?: number;
   /**

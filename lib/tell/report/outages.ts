@@ -49,17 +49,25 @@ type Told = Pick<Outage, 'since' | 'until' | 'cause'>;
  */
 function toldIn(events: readonly EventRecord[]): Map<string, Told[]> {
   const found = new Map<string, Told[]>();
-  for (const { at, kind, container, text, since = at, until = at } of events) {
+  for (const event of events) {
+    const { at, kind, container, since = at, until = at } = event;
     if (kind !== 'availability' || container === null) continue;
     const outages = found.get(container) ?? [];
     const last = outages.at(-1);
-    const down = `${container} is down: `;
-    if (text.startsWith(down)) outages.push({ since, until: null, cause: text.slice(down.length) });
+    const cause = outageCause(event);
+    if (cause !== null) outages.push({ since, until: null, cause });
     else if (last?.until === null) outages.splice(-1, 1, { ...last, until });
     else outages.push({ since, until, cause: null });
     found.set(container, outages);
   }
   return found;
+}
+
+/** Why the guest went down, by an availability event; null: the event reports the end of an outage. */
+function outageCause({ cause, container, text }: EventRecord): string | null {
+  // Versions without `cause` wrote these words. Never reword them.
+  const legacy = `${container ?? ''} is down: `;
+  return cause ?? (text.startsWith(legacy) ? text.slice(legacy.length) : null);
 }
 
 const ENDS: Readonly<Record<Exclude<HistoryRow['status'], 'done'>, string>> = {
