@@ -47,8 +47,12 @@ for mode in "${modes[@]}"; do
     printf '%s\n' "$said" | block
   } | summary
   if [ "$one" = 3 ]; then
-    id=$(sed -nE 's/^plan ([0-9a-f]+), holds for .*/\1/p' <<<"$said")
+    # A dry run that made a plan exits with 3.
+    json=$(plain failover "$CONTAINER" "${flags[@]}" "${more[@]}" --json) || [ $? = 3 ] || refuse 'no plan was made'
+    id=$(node -p 'JSON.parse(require("node:fs").readFileSync(0, "utf8")).plan ?? ""' <<<"$json")
     [ -n "$id" ] || refuse 'no plan was made'
+    # The id is a digest of the actions. Offer only the plan that the summary shows.
+    [[ $said == *"$id"* ]] || refuse 'the cluster changed while the plan was made: dispatch again'
     made=$((made + 1))
     echo "$mode=$id" >>"$GITHUB_OUTPUT"
     printf 'To execute exactly this within 30 minutes: dispatch again with mode `%s`, plan `%s`, confirm `%s`.\n\n' "$mode" "$id" "$CONTAINER" | summary
