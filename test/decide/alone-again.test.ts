@@ -64,7 +64,7 @@ class Rebooted extends World {
     const { alone, machine, observation, state, booted, otherOff, now } = this;
     const quorum = { at: NOW - MINUTE, booted };
     const home = { at: NOW - MINUTE, standalone: false, nodes, quorum, otherOff };
-    const standIn = { held: {}, why: 'a comma too many' };
+    const standIn = { fingerprint: '', held: {}, why: 'a comma too many' };
     const inventory = this.inventoryIsBroken ? { ...this.inventory, standIn } : this.inventory;
     return {
       inventory,
