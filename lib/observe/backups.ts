@@ -80,7 +80,7 @@ export async function readStore(input: StoreInput): Promise<StoreRead> {
       .map((b) => ({ ...b, damaged: damageIn(b.notes) ?? input.damaged[archiveOf(b.volid)]?.why ?? null }));
     return { backups: await lookInside(input, node, await markRunning(input, ours)), node, problem: null };
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     const problem = [messageOf(error), ...others].join('; ');
     return { backups: [], node: null, problem };
   }
@@ -225,7 +225,7 @@ async function runningDumps(
   try {
     return await api.runningTasks(node, 'vzdump', { signal });
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return [];
   }
 }
@@ -270,7 +270,7 @@ async function archivedOf(
   try {
     return { ...entry, archived: await api.archivedConfig(node, entry.volid, { signal }) };
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     const key = entry.encrypted === null ? null : await keys.problem(entry);
     return {
       ...entry,
@@ -295,7 +295,7 @@ class Keys {
       const definition = (await this.#read).find((d) => d.storage === storage);
       return definition === undefined ? null : keyProblem(encrypted, definition);
     } catch (error) {
-      if (!(error instanceof PveError)) throw error;
+      rethrowUnlessRequestFailed(error, signal);
       return null;
     }
   }

@@ -3,7 +3,7 @@ import { ctOrVm, kindOnly } from '../model/guest-kind.ts';
 import pLimit from 'p-limit';
 import { parseLineage, TAG, type Lineage } from '../model/lineage.ts';
 import type { ClusterView, EndpointView, GuestView, NodeView } from '../model/observation.ts';
-import { messageOf, PveError } from '../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Cluster } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
@@ -76,18 +76,21 @@ async function look(deps: Looking): Promise<Omit<ClusterView, 'at'>> {
     return empty;
   }
   api.useEndpoint(chosen.endpoint);
-  const [full, seen] = await Promise.all([settled(fullView(deps, chosen)), Promise.all(asked)]);
+  const [full, seen] = await Promise.all([settled(fullView(deps, chosen), deps.signal), Promise.all(asked)]);
   const empty = emptyView(cluster.name, seen);
   if ('problem' in full) return { ...empty, problems: [...empty.problems, full.problem] };
   return { ...empty, ...full, problems: [...empty.problems, ...full.problems] };
 }
 
 /** The result of a read, or the reason why it failed. */
-async function settled<T>(reading: Promise<T>): Promise<T | { readonly problem: string }> {
+async function settled<T>(
+  reading: Promise<T>,
+  signal: AbortSignal | undefined,
+): Promise<T | { readonly problem: string }> {
   try {
     return await reading;
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     return { problem: messageOf(error) };
   }
 }
@@ -243,7 +246,7 @@ async function nodeView(
   try {
     return { ...view, netstat: await api.netstat(node.name, options), apiAnswers: true };
   } catch (error) {
-    if (!(error instanceof PveError)) throw error;
+    rethrowUnlessRequestFailed(error, signal);
     // If several endpoints have heard nothing from the node, it has had its time.
     const isSilent = isSilence(error) && api.endpoints.length > 1;
     return { ...view, apiAnswers: isSilent ? false : await api.nodeAnswers(node.name, options) };
@@ -279,7 +282,7 @@ async function readTagged(
           const line = parseLineage(description);
           if (line !== null) lineages.push({ node, vmid, ...kindOnly(guest), line });
         } catch (error) {
-          if (!(error instanceof PveError)) throw error;
+          rethrowUnlessRequestFailed(error, signal);
           unread.push({ node, vmid });
           problems.push(`${ctOrVm(guest)} on ${node}: ${messageOf(error)}`);
         }

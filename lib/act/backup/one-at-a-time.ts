@@ -31,7 +31,9 @@ export async function untilItIsNext(
 ): Promise<void> {
   const { op } = context;
   if (!isBackedUpFirst(action) || hasBegun(op, 'stopSource')) return;
-  const why = await whatIsBefore(context, action.from).catch((error: unknown) => unlessAnswered(error, context));
+  const why = await whatIsBefore(context, action.from).catch((error: unknown) =>
+    unlessAnswered(error, context),
+  );
   if (why === null) return;
   if (action.mode === 'automatic') throw new Cancelled(`not to be done now: ${why}`);
   if (op.steps.some(({ name }) => name === WAIT))
@@ -84,7 +86,9 @@ async function wait(
 /** Checks right before the stop that no other backup has begun meanwhile. Throws BlockedError. */
 export async function demandThatItIsNext(context: OperationContext, action: FailoverAction): Promise<void> {
   if (!isBackedUpFirst(action)) return;
-  const why = await whatIsBefore(context, action.from).catch((error: unknown) => unlessAnswered(error, context));
+  const why = await whatIsBefore(context, action.from).catch((error: unknown) =>
+    unlessAnswered(error, context),
+  );
   if (why !== null)
     throw new BlockedError(
       `${ctOrVm(action.from)} is not stopped, because its backup would have to wait: ${why}`,
