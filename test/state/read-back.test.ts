@@ -19,6 +19,7 @@ import {
   readDrillNotes,
   testCopyText,
 } from '../../lib/model/drill.ts';
+import { Plan } from '../../lib/model/decision.ts';
 import { formatLineage, isRetired, parseLineage, RETIRED_TAG, TAG } from '../../lib/model/lineage.ts';
 import { formatOnbootNote, parseOnbootNote } from '../../lib/model/onboot-note.ts';
 import { EventRecord, Operation } from '../../lib/model/operation.ts';
@@ -53,8 +54,8 @@ function* keysOf(given: unknown, at: string): Generator<string> {
   yield* keysOf(schema.additionalProperties, `${at}.*`);
 }
 
-test('no key of a journal, of the state or of an event is renamed or dropped', () => {
-  const schemas = { journal: Operation, state: State, event: EventRecord };
+test('no key of a journal, the state, an event or a plan is renamed or dropped', () => {
+  const schemas = { journal: Operation, state: State, event: EventRecord, plan: Plan };
   const now = new Set(
     Object.entries(schemas).flatMap(([name, schema]) => [
       ...keysOf(z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'inline' }), name),
