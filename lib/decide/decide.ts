@@ -8,7 +8,7 @@ import { emptyContainerState, type State } from '../model/state.ts';
 import { afterBoot } from './health/after-boot.ts';
 import { fenceGate, maintenanceGate } from './brakes.ts';
 import { safetyGates } from './gates.ts';
-import { fail } from './gate.ts';
+import { fail, stopAt } from './gate.ts';
 import { incarnationsOf } from './copies/incarnations.ts';
 import { failoversWithinDay, offNode } from './limits.ts';
 import type { Observation } from '../model/observation.ts';
@@ -17,16 +17,7 @@ import { promised } from './target/reservations.ts';
 import { beginOf, preparesAhead, turnOf } from './target/restore-slots.ts';
 import { worthAMove } from './health/outages.ts';
 import { runHealth, verdictOf, type RunHealth } from './health/verdict.ts';
-import {
-  answersGate,
-  brakesOf,
-  graceGate,
-  hiddenGates,
-  modeGate,
-  NOT_AFTER_BOOT,
-  ONLY_MOVES,
-  unaskedGates,
-} from './unasked.ts';
+import { answersGate, brakesOf, graceGate, hiddenGates, modeGate, unaskedGates } from './unasked.ts';
 import { decideBesideKept } from './reuse.ts';
 import { startInPlace, startWhereItIs } from './in-place.ts';
 import { oneByOne, pagesLast } from './restart-order.ts';
@@ -34,6 +25,7 @@ import type { DecideInput, Assessment, Case } from './case.ts';
 import { outdatedAt } from '../model/outdated.ts';
 import { outdatedGate } from './copies/outdated.ts';
 import { afterStop, recoveryGate, withStop } from './recovery.ts';
+import { ruleOf } from '../model/gate-rules.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */
 export function managedGuests(inventory: Inventory): Container[] {
@@ -72,6 +64,7 @@ export function assess(inventory: Inventory, observation: Observation, state: St
       pending: [],
       kept: [],
       problems: [],
+      unread: [],
     };
     const cluster = incarnations.current?.cluster ?? container.cluster;
     const known = { record: state.containers[container.name], kept: state };
@@ -179,16 +172,15 @@ function decideCurrent(one: Case): Decision {
       `${record.failures} of ${container.failureThreshold} consecutive failures: ${verdict.reason}`,
     );
   const grace = graceGate(one);
-  if (grace !== null) return { ...quiet(one, 'wait', `${grace.gate}: ${grace.evidence}`), gates: [grace] };
+  if (grace !== null) return waiting(one, [grace], grace);
   if (container.mode === 'observe')
     return quiet(one, 'none', `down, and mode: observe never acts: ${verdict.reason}`);
   const gates = unaskedGates(one);
-  const mayStart = gates.every(({ gate, ok }) => ok || ONLY_MOVES.includes(gate));
+  const mayStart = gates.every((gate) => gate.ok || ruleOf(gate).allowsStartInPlace === true);
   const why = mayStart ? startWhereItIs(one) : null;
   const start = why === null ? null : { ...quiet(one, 'start', why), gates: gates.filter(({ ok }) => ok) };
   const stuck = gates.find((g) => !g.ok && g.waits !== true) ?? gates.find((g) => !g.ok);
-  if (stuck?.waits === true)
-    return start ?? { ...quiet(one, 'wait', `${stuck.gate}: ${stuck.evidence}`), gates };
+  if (stuck?.waits === true) return start ?? waiting(one, gates, stuck);
   if (stuck !== undefined) return start ?? blocked(one, gates, stuck);
   const inPlace = startInPlace(one);
   if (inPlace !== null) return { ...quiet(one, inPlace.kind, inPlace.why), gates };
@@ -205,7 +197,7 @@ function decideCurrent(one: Case): Decision {
 function startAfterBoot(one: Case): Decision | null {
   const why = afterBoot(one.container, one.incarnations.current, one.record, one.observation);
   if (why === null) return null;
-  const gates = unaskedGates(one).filter(({ gate }) => !NOT_AFTER_BOOT.includes(gate));
+  const gates = unaskedGates(one).filter((gate) => ruleOf(gate).allowsStartAfterBoot !== true);
   // If a gate fails, people are told when the failures have been counted.
   return gates.every((g) => g.ok) ? { ...quiet(one, 'start', why), gates } : null;
 }
@@ -238,26 +230,17 @@ function acting(one: Case, gates: readonly Gate[]): Decision {
   const bad = all.find((g) => !g.ok && g.waits !== true) ?? all.find((g) => !g.ok);
   // The gate opens after a while, so nobody is needed. A person who asks now is told the reason.
   if (bad?.waits === true && one.request === undefined)
-    return {
-      ...quiet(one, 'wait', `${bad.gate}: ${bad.evidence}`),
-      gates: all,
-      rejected: [...outcome.rejected],
-    };
+    return { ...waiting(one, all, bad), rejected: [...outcome.rejected] };
   if (bad !== undefined || outcome.action === null)
     return {
-      ...blocked(one, all, bad ?? { gate: 'action', ok: false, evidence: 'nothing can be done', flip: null }),
+      ...blocked(one, all, bad ?? fail('action', 'nothing can be done', null)),
       rejected: [...outcome.rejected],
     };
   // This also holds for a failover that waits: its room is reserved, and the others of its `keepApart` groups avoid
   // its node.
   one.chosen.set(one.container.name, outcome.action.target);
   const wait = turnGate(one, outcome.action);
-  if (wait !== null)
-    return {
-      ...quiet(one, 'wait', `${wait.gate}: ${wait.evidence}`),
-      gates: [...all, wait],
-      rejected: [...outcome.rejected],
-    };
+  if (wait !== null) return { ...waiting(one, [...all, wait], wait), rejected: [...outcome.rejected] };
   return {
     ...quiet(one, 'failover', outcome.why),
     gates: all,
@@ -283,7 +266,11 @@ function turnGate(
 }
 
 function blocked(one: Case, gates: readonly Gate[], stuck: Gate): Decision {
-  return { ...quiet(one, 'blocked', `${stuck.gate}: ${stuck.evidence}`), gates: [...gates] };
+  return stopAt(quiet(one, 'blocked', ''), 'blocked', stuck, gates);
+}
+
+function waiting(one: Case, gates: readonly Gate[], stuck: Gate): Decision {
+  return stopAt(quiet(one, 'wait', ''), 'wait', stuck, gates);
 }
 
 function quiet({ container, verdict, incarnations }: Case, kind: Decision['kind'], why: string): Decision {

@@ -1,10 +1,11 @@
 /** The gates of a failover, beyond those that every action has to pass. Pure. */
 import { ctOrVm } from '../model/guest-kind.ts';
-import { knownMacs, NO_MACS } from './backups/identity.ts';
+import { knownMacs } from './backups/identity.ts';
 import type { Container } from '../model/inventory.ts';
 import { formatDuration } from '../units.ts';
 import {
   acceptance,
+  acceptedBackup,
   ageText,
   chooseBackup,
   lossOf,
@@ -22,11 +23,11 @@ import type { ClusterView, Observation } from '../model/observation.ts';
 import type { FailoverAction, Gate, Incarnation } from '../model/decision.ts';
 import type { ArchivedConfig } from '../model/guest-config.ts';
 import type { StandbySeen } from '../model/standby.ts';
-import { THERE, type Placement } from './target/placement.ts';
+import type { Placement } from './target/placement.ts';
 import { isEnough, proofOf, waysUp } from './proof/proof.ts';
-import { doubtText, proofText } from './proof/words.ts';
+import { doubtText, proofSummary, proofText } from './proof/words.ts';
 import { containerIn, targetName } from './copies/clusters-and-vmids.ts';
-import type { RestoreIssue } from './target/issue.ts';
+import type { Bar, RestoreIssue } from './target/issue.ts';
 import { retirement } from './proof/return.ts';
 import { freshBackupGate, unreadList } from './backups/fresh.ts';
 import { movingGate } from './copies/same-vmid.ts';
@@ -34,6 +35,7 @@ import { stoppedSource } from './source.ts';
 import { unlistedBackup } from './standby/choose.ts';
 import { archiveOf } from '../model/volid.ts';
 import { watchdogDue, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
+import { INTERNAL } from '../model/internal.ts';
 
 export function notLookedAt({ name, cluster: home }: Container, other: Incarnation): Gate {
   return fail(
@@ -87,14 +89,14 @@ export function targetGate(
         ...unsure,
       ].join('; '),
     );
-  const others = rejected.filter((r) => r.why !== THERE);
+  const others = rejected.filter((r) => r.cause !== 'current-node');
   const said = others.length === 0 ? rejected : others;
   const soon = rejected.find((r) => r.waits === true);
   const fix = (soon ?? rejected.find((r) => r.fix !== undefined))?.fix;
   return (soon === undefined ? fail : notYet)(
     'target',
     `no node can take it: ${said.map((r) => `${r.what}: ${r.why}`).join('; ') || 'the inventory names none'}`,
-    fix ?? roomAdvice(said.map((r) => r.why)),
+    fix ?? roomAdvice(said.map((r) => r.cause)),
   );
 }
 
@@ -134,13 +136,19 @@ export function proofGate(
     how.fence.add(where);
     return pass('proof', `${text}; the fence will switch ${other.node} off first (P3)`);
   }
-  const doubt = doubtText(proof, other, container);
+  const unproven = (gate: typeof notYet, detail: string, flip: string): Gate => ({
+    ...gate('proof', `${doubtText(proof, other, container)}; ${detail}`, flip),
+    [INTERNAL]: {
+      unproven: { copy: other, summary: proofSummary(proof, other, container.cluster) },
+      plainEvidence: `${doubtText(proof, other, container, { withLevel: false })}; ${detail}`,
+    },
+  });
   const due = watchdogDue(view, other.node);
   if (due !== null && isEnough(prove(withWatchdogOff(observation, view, other.node)), container.failover))
-    return notYet('proof', `${doubt}; ${due.detail}`, 'wait, or power it off by hand');
-  const gate = fail(
-    'proof',
-    `${doubt}; ${fenced}${watchdogText(view, other.node)}`,
+    return unproven(notYet, due.detail, 'wait, or power it off by hand');
+  const gate = unproven(
+    fail,
+    `${fenced}${watchdogText(view, other.node)}`,
     waysUp(proof, container.failover).join('; '),
   );
   const confirmed = withConfirmation(input, other);
@@ -150,12 +158,11 @@ export function proofGate(
 }
 
 /** Advice for a container that no node can take, by the reasons of its nodes. */
-function roomAdvice(reasons: readonly string[]): string {
-  if (reasons.some((why) => /^vmid \d+ is taken/.test(why)))
-    return 'free that vmid, or give the copies others under failover.vmids';
-  if (reasons.some((why) => why.includes('storage')))
+function roomAdvice(causes: readonly Bar['cause'][]): string {
+  if (causes.includes('vmid-taken')) return 'free that vmid, or give the copies others under failover.vmids';
+  if (causes.includes('backup-storage'))
     return 'compare backup.storage and failover.restoreStorage with `pvesm status`; the token needs Datastore.Audit on them';
-  if (reasons.every((why) => why === 'it is offline' || why === THERE))
+  if (causes.every((cause) => cause === 'offline' || cause === 'current-node'))
     return 'bring that node back, or name another one under nodes';
   return 'make room on one of its nodes, or name another one under nodes';
 }
@@ -211,15 +218,19 @@ function unreadGate(why: string): Gate {
 
 /** Why no backup may be used, and what a person can do about it. */
 function noBackupGate(
-  { tooOld, rejected, isClockWrong }: BackupChoice,
+  { tooOld, rejected, isClockWrong, unclaimed }: BackupChoice,
   rules: BackupRules,
   backups: readonly BackupView[],
 ): Gate {
   const { container, current } = rules;
   const { name, backup } = container;
+  const unlessAccepted = (usable: BackupView, evidence: string, flip: string): Gate => ({
+    ...fail('backup', evidence, flip),
+    [INTERNAL]: { acceptable: acceptedBackup(usable, rules) },
+  });
   if (tooOld !== null)
-    return fail(
-      'backup',
+    return unlessAccepted(
+      tooOld,
       lossOf(tooOld, rules) > backup.maxAgeMs
         ? `the newest usable backup is ${ageText(tooOld, rules)}, and backup.maxAge is ${formatDuration(backup.maxAgeMs)}`
         : `the newest usable backup is of an earlier copy, and ${ageText(tooOld, rules)}`,
@@ -235,16 +246,14 @@ function noBackupGate(
   const undated = isClockWrong === true ? rejected.at(-1) : undefined;
   const newest = backups.find(({ volid }) => volid === undated?.what);
   if (undated !== undefined && newest !== undefined)
-    return fail(
-      'backup',
+    return unlessAccepted(
+      newest,
       `nobody can say how old the newest backup of ${name} is: ${undated.what} was ${undated.why}`,
       `set the clocks right (\`timedatectl\`), and the next run goes on; or ${acceptance(container, newest, rules)}`,
     );
-  const nameless = rejected.find(({ why }) => why === NO_MACS);
-  const unclaimed = backups.find(({ volid }) => volid === nameless?.what);
   if (unclaimed !== undefined)
-    return fail(
-      'backup',
+    return unlessAccepted(
+      unclaimed,
       `${ctOrVm(current)} has backups on ${backup.storage}, but whether they are those of ${name} is not known: ${current.node} fell silent before its MAC addresses had been read`,
       `if no other cluster has its backups there, ${acceptance(container, unclaimed, rules)}`,
     );

@@ -1,14 +1,37 @@
-import type { Gate } from '../model/decision.ts';
+import type { Decision, Gate } from '../model/decision.ts';
+import type { GateName } from '../model/gate-rules.ts';
+import { INTERNAL } from '../model/internal.ts';
 
-export function pass(gate: string, evidence: string): Gate {
+export function pass(gate: GateName, evidence: string): Gate {
   return { gate, ok: true, evidence, flip: null };
 }
 
-export function fail(gate: string, evidence: string, flip: string | null): Gate {
+export function fail(gate: GateName, evidence: string, flip: string | null): Gate {
   return { gate, ok: false, evidence, flip };
 }
 
 /** A gate that passes by itself after a while, so nobody is needed. */
-export function notYet(gate: string, evidence: string, flip: string): Gate {
+export function notYet(gate: GateName, evidence: string, flip: string): Gate {
   return { ...fail(gate, evidence, flip), waits: true };
+}
+
+/** The decision with a failed gate as its reason, and without an action. `gates`: all gates that were checked. */
+export function stopAt(
+  decision: Decision,
+  kind: 'wait' | 'blocked',
+  gate: Gate,
+  gates: readonly Gate[] = [...decision.gates, gate],
+): Decision {
+  const why = `${gate.gate}: ${gate.evidence}`;
+  return { ...decision, kind, why, gates: [...gates], action: null, [INTERNAL]: { stoppedBy: gate } };
+}
+
+/** The failed gate that is the decision's reason; undefined: the reason is not one of its gates. */
+export function stoppingGate(decision: Decision): Gate | undefined {
+  return decision.gates.find((gate) => gate === decision[INTERNAL]?.stoppedBy);
+}
+
+/** The gate's evidence without proof levels. */
+export function plainEvidence(gate: Gate): string {
+  return gate[INTERNAL]?.plainEvidence ?? gate.evidence;
 }

@@ -17,7 +17,6 @@ import type { LeftAlone } from '../model/left-alone.ts';
 import type { Gate, Incarnation } from '../model/decision.ts';
 import { orphanByHand, orphansOf, orphanText } from './copies/orphans.ts';
 import { keptHere } from './copies/kept.ts';
-import { UNREAD } from './copies/problems.ts';
 import { viewsOf } from './copies/clusters-and-vmids.ts';
 import { fail, notYet, pass } from './gate.ts';
 import type { Case } from './case.ts';
@@ -138,7 +137,7 @@ export function safetyGates(input: Case): Gate[] {
       : fail(
           'lineage',
           incarnations.problems.join('; '),
-          incarnations.problems.every((problem) => problem.endsWith(UNREAD))
+          incarnations.unread.length === incarnations.problems.length
             ? 'bring its node back, or give the inventory a `shell:`, which reads it on a living node'
             : 'correct the inventory, or the notes of that copy',
         ),

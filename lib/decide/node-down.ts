@@ -8,6 +8,7 @@ import { groupBy } from '../lists.ts';
 import { withConfirmation } from './nodes/confirmation.ts';
 import { toldTogether } from './nodes/wrong-plug.ts';
 import { decideSeveral } from './several.ts';
+import { ruleOf } from '../model/gate-rules.ts';
 
 export interface NodeDown extends Target {
   /** For each waiting guest, the decision on an operator's request, after a confirmation where one is needed and accepted. */
@@ -20,7 +21,7 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
     const failed = gates.filter(({ ok }) => !ok);
     const needsOperator = failed.some(({ gate, confirms }) => gate === 'auto' || confirms !== undefined);
     // An error state or a brake has an alert of its own.
-    const isHeld = failed.some(({ gate }) => HOLDS.includes(gate));
+    const isHeld = failed.some((gate) => ruleOf(gate).hasOwnAlert === true);
     return kind === 'blocked' &&
       needsOperator &&
       !isHeld &&
@@ -45,8 +46,6 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
     return [{ cluster, node, requested: confirmed === null ? unconfirmed : decideOn(confirmed) }];
   });
 }
-
-const HOLDS = ['error', 'pause', 'inventory'];
 
 /** `fence confirm` refuses while a fence reports power, and does not count alone after a possibly wrong plug. */
 function isAccepted({ observation, state }: Situation, { cluster, node }: Target): boolean {

@@ -1,7 +1,7 @@
 /** Plans: the decisions of one run, with an id that stays the same as long as the actions are the same. Pure. */
 import { createHash } from 'node:crypto';
 import type { Inventory } from '../model/inventory.ts';
-import type { Decision, Plan, Request } from '../model/decision.ts';
+import type { Decision, Plan, Request, StoredDecision } from '../model/decision.ts';
 
 const LIFETIME_MS = 30 * 60_000;
 
@@ -9,7 +9,7 @@ const LIFETIME_MS = 30 * 60_000;
  * The parts that make two plans the same: who is moved, from where to where, from which backup. Times and latencies
  * are left out.
  */
-function essence(decision: Decision): unknown {
+function essence(decision: StoredDecision): unknown {
   const { container, kind, current, action } = decision;
   if (kind !== 'failover' && kind !== 'start' && kind !== 'restart') return null;
   return { container, kind, current, action: action === null ? null : { ...action, backupAt: null } };
@@ -44,10 +44,10 @@ export function makePlan(
 }
 
 /** Whether a fresh decision does the same as the planned one. A node that has been fenced meanwhile needs no fence. */
-export function sameAction(fresh: Decision, planned: Decision): boolean {
+export function sameAction(fresh: StoredDecision, planned: StoredDecision): boolean {
   const fence = fresh.action?.fence ?? [];
   if (!fence.every((node) => planned.action?.fence.includes(node) ?? false)) return false;
-  const strip = (decision: Decision): string =>
+  const strip = (decision: StoredDecision): string =>
     JSON.stringify(
       essence(
         decision.action === null ? decision : { ...decision, action: { ...decision.action, fence: [] } },

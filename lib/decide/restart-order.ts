@@ -2,10 +2,10 @@
  * Orders the restarts of containers that fail on living nodes. When one service needs another, both fail, and only
  * one has to be restarted: mostly the silent one, while the others send pages about it. Pure.
  */
-import type { Decision, Gate } from '../model/decision.ts';
+import type { Decision } from '../model/decision.ts';
 import type { Observation } from '../model/observation.ts';
 import { formatAgo } from '../units.ts';
-import { notYet } from './gate.ts';
+import { notYet, stopAt } from './gate.ts';
 import type { Assessment, DecideInput } from './case.ts';
 import { sendsPage } from './health/answers.ts';
 import { knownOffline } from './health/verdict.ts';
@@ -55,7 +55,7 @@ export function oneByOne(decisions: readonly Decision[], around: Around): Decisi
   };
   return decisions.map((one) => {
     const why = waitsFor(one);
-    return why === null ? one : waiting(one, notYet('order', why, FLIP));
+    return why === null ? one : stopAt(one, 'wait', notYet('order', why, FLIP));
   });
 }
 
@@ -76,14 +76,4 @@ function isDue({ kind, gates }: Decision): boolean {
   return kind === 'wait'
     ? stuck.every(({ gate }) => gate === 'grace')
     : kind === 'start' || kind === 'restart' || kind === 'failover';
-}
-
-function waiting(decision: Decision, gate: Gate): Decision {
-  return {
-    ...decision,
-    kind: 'wait',
-    why: `${gate.gate}: ${gate.evidence}`,
-    gates: [...decision.gates, gate],
-    action: null,
-  };
 }

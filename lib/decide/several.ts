@@ -8,6 +8,7 @@ import type { Assessment, DecideInput } from './case.ts';
 import { limitGate } from './limits.ts';
 import { isAlive } from '../model/alive.ts';
 import { onItsWay } from './target/restore-slots.ts';
+import { stopAt } from './gate.ts';
 
 /**
  * Makes one decision for each request, by priority. Room that one takes on a node is gone for the next. The failovers
@@ -38,16 +39,11 @@ export function decideSeveral(
     // Failovers that ProxWarden began itself within the hour don't count: a person may want to go on with them.
     const counted = { ...state, failovers: [], failoversOff: [] };
     const gate = limitGate({ ...input, state: counted, decidedNow }, node);
-    if (!gate.ok) return blockedBy(decision, { ...gate, flip: alone(request) });
+    if (!gate.ok) return stopAt(decision, 'blocked', { ...gate, flip: alone(request) });
     decidedNow.push(node ?? container.name);
     underWay.push(onItsWay(decision.action));
     return { ...decision, gates: [...decision.gates, gate], action: { ...decision.action, inTurn: true } };
   });
-}
-
-function blockedBy(decision: Decision, gate: Decision['gates'][number]): Decision {
-  const why = `${gate.gate}: ${gate.evidence}`;
-  return { ...decision, kind: 'blocked', why, gates: [...decision.gates, gate], action: null };
 }
 
 function alone({ container, mode, to }: Request): string {

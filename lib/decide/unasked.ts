@@ -85,22 +85,6 @@ export function hiddenGates(one: Case): Gate[] {
   return gate === null ? [] : [gate];
 }
 
-/** The gates that keep a container from being moved too often, but not a stopped one from being started where it is. */
-export const ONLY_MOVES = ['cooldown', 'flapping', 'retry', 'limits'];
-
-/** The gates that don't concern the start after a boot. */
-export const NOT_AFTER_BOOT = [
-  'auto',
-  'cooldown',
-  'flapping',
-  'retry',
-  'battery',
-  'boot',
-  'limits',
-  'nodes',
-  'needs',
-];
-
 /**
  * The gate for a running container that answers on a living node (rule 11): it is not moved for something that
  * another node would not fix.

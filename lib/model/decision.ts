@@ -1,6 +1,8 @@
 /** The conclusions from an observation: copies, verdicts, proofs, gates, decisions, plans. */
 import * as z from 'zod';
+import type { GateName } from './gate-rules.ts';
 import { GuestKind } from './guest-kind.ts';
+import type { INTERNAL } from './internal.ts';
 import { LeftAlone } from './left-alone.ts';
 
 /** A copy of a container in a cluster. */
@@ -37,7 +39,14 @@ export const Verdict = z.object({
   /** For `stopped-by-hand`: the node was shut down or rebooted, and failures count from this time on (epoch ms). */
   until: z.number().optional(),
 });
-export type Verdict = z.infer<typeof Verdict>;
+export type Verdict = z.infer<typeof Verdict> & {
+  readonly [INTERNAL]?: {
+    /** For `inconclusive`: why the failed checks do not count, without the checks themselves. */
+    readonly doubt?: string;
+    /** For `unhealthy`: the guest's node, which its cluster reports as offline. */
+    readonly offlineNode?: string;
+  };
+};
 
 export type ProofLevel = 0 | 1 | 2 | 3;
 export interface Proof {
@@ -51,7 +60,8 @@ export interface Proof {
 }
 
 /** A condition of a decision. `flip` is the smallest change that would turn it. */
-export const Gate = z.object({
+const StoredGate = z.object({
+  /** Not the union of names: a plan of another version may have other gates. */
   gate: z.string(),
   ok: z.boolean(),
   evidence: z.string(),
@@ -63,7 +73,17 @@ export const Gate = z.object({
   /** The gate passes once an operator confirms that this node (`cluster/node`) is powered off. */
   confirms: z.string().optional(),
 });
-export type Gate = z.infer<typeof Gate>;
+export interface Gate extends z.infer<typeof StoredGate> {
+  gate: GateName;
+  readonly [INTERNAL]?: {
+    /** For a failed `proof`: the copy that is not proven off, and the result without its evidence. */
+    readonly unproven?: { readonly copy: Incarnation; readonly summary: string };
+    /** For a failed `backup`: the backup that an operator could accept, as `flip` advises. */
+    readonly acceptable?: NonNullable<Request['backup']>;
+    /** The evidence for alerts, if it differs: proof levels are only for `decide --explain`. */
+    readonly plainEvidence?: string;
+  };
+}
 
 /** The room that a copy takes on its target, and the storage that its backup is read from. */
 export const Takes = z.object({
@@ -148,19 +168,25 @@ export const FailoverAction = z.object({
 });
 export type FailoverAction = z.infer<typeof FailoverAction>;
 
-export const Decision = z.object({
+const StoredDecision = z.object({
   container: z.string(),
   kind: z.enum(['none', 'wait', 'start', 'restart', 'failover', 'blocked']),
   /** The reason, in a sentence. */
   why: z.string(),
   verdict: Verdict,
   current: Incarnation.nullable(),
-  gates: z.array(Gate),
+  gates: z.array(StoredGate),
   /** Rejected nodes and backups, each with its reason. */
   rejected: z.array(z.object({ what: z.string(), why: z.string() })),
   action: FailoverAction.nullable(),
 });
-export type Decision = z.infer<typeof Decision>;
+export type StoredDecision = z.infer<typeof StoredDecision>;
+export interface Decision extends StoredDecision {
+  verdict: Verdict;
+  gates: Gate[];
+  /** `stoppedBy`: the failed gate that `why` quotes. */
+  readonly [INTERNAL]?: { readonly stoppedBy: Gate };
+}
 
 /**
  * A person's request for a failover. It stands in for the verdict, the counts and the automatic gates, never for the
@@ -185,7 +211,7 @@ export const Plan = z.object({
   at: z.number(),
   expiresAt: z.number(),
   inventory: z.string(),
-  decisions: z.array(Decision),
+  decisions: z.array(StoredDecision),
   /**
    * The request that the plan was made for; undefined: the plan has the actions that are due by themselves. An older
    * version takes every plan for one of those, and so finds this one stale.

@@ -4,10 +4,11 @@ import { wordFor } from '../model/guest-kind.ts';
 import { kindOf } from '../model/volid.ts';
 import type { BackupView } from '../model/storage.ts';
 import { parseNotes } from '../decide/backups/notes.ts';
-import { PROTECTED, type PruneEntry } from '../decide/backups/prune.ts';
+import type { PruneEntry } from '../decide/backups/prune.ts';
 import { whoseIs, type WhoseRules } from '../decide/backups/identity.ts';
 import { formatSpan, formatSize, formatStamp } from '../units.ts';
 import { table } from './tables.ts';
+import { INTERNAL } from '../model/internal.ts';
 
 /** A backup; also a row of `--json`. Times are epoch ms, sizes bytes. */
 export interface BackupRow {
@@ -96,11 +97,15 @@ export interface PruneRow {
   readonly size: number;
   readonly remove: boolean;
   readonly why: string;
+  readonly [INTERNAL]?: { readonly isProtected: boolean };
 }
 
-export function pruneRow(container: string, { backup, remove, why }: PruneEntry): PruneRow {
+export function pruneRow(
+  container: string,
+  { backup, remove, why, isProtected = false }: PruneEntry,
+): PruneRow {
   const { volid, at, size } = backup;
-  return { container, volid, at, size, remove, why };
+  return { container, volid, at, size, remove, why, [INTERNAL]: { isProtected } };
 }
 
 export function pruneTable(rows: readonly PruneRow[], columns: number): string {
@@ -129,7 +134,7 @@ export function pruneTable(rows: readonly PruneRow[], columns: number): string {
 /** Lines about protected backups. Nothing ever prunes them, so people are told their size, and how to remove the protection. */
 export function protectedLines(rows: readonly PruneRow[]): string[] {
   return rows
-    .filter(({ why }) => why === PROTECTED)
+    .filter((row) => row[INTERNAL]?.isProtected === true)
     .map(
       ({ container, volid, size }) =>
         `${formatSize(size)} of a protected backup stay until you type \`proxwarden backup unprotect ${container} --volid ${volid}\``,

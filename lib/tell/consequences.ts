@@ -10,6 +10,8 @@ import { listed } from '../text.ts';
 import { formatAgo, formatDuration, formatSpan } from '../units.ts';
 import { fill, hanging } from './wrap.ts';
 import { nodeAt } from '../model/node.ts';
+import { INTERNAL } from '../model/internal.ts';
+import { stoppingGate } from '../decide/gate.ts';
 
 export interface Outcome {
   readonly event: string;
@@ -150,14 +152,18 @@ function sentence(ones: readonly Consequence[], now: number): string {
     case 'automatic':
       return `${first}automatic: ${actionText(actions, now)}`;
     case 'by-hand':
-      return `${first}waits for you, because ${reason(one)}: ${one.commands.some((c) => c.includes('fence confirm')) ? 'confirm it' : 'type this'}, and ${actionText(actions, now)}`;
+      return `${first}waits for you, because ${reason(one)}: ${one.needsConfirmation ? 'confirm it' : 'type this'}, and ${actionText(actions, now)}`;
     case 'blocked':
       return `${first}blocked: ${reason(one)}`;
     case 'nothing':
       if (isLeftAlone(one.decision.verdict)) return `it stays off: ${one.decision.verdict.reason}`;
-      // From `tcp …: no answer, but no quorate view …` only the second part is the same for all containers.
-      return `nothing is done: ${one.decision.why.split(', but ').at(-1) ?? ''}`;
+      // The failed checks differ between guests, and the doubt is the same for all.
+      return `nothing is done: ${doubtOf(one) ?? one.decision.why}`;
   }
+}
+
+function doubtOf({ decision }: Consequence): string | undefined {
+  return stoppingGate(decision) === undefined ? decision.verdict[INTERNAL]?.doubt : undefined;
 }
 
 /** The evidence of the gate that blocks. The text of a proof is long, so only the copy at its beginning is named. */
@@ -169,12 +175,15 @@ export function reason(one: Consequence): string {
   if (isLastOne(one))
     return `without ${node} the rest has no quorum, and without quorum nothing can be restored`;
   if (stuck.gate !== 'proof') return stuck.evidence;
-  return isAboutAnother(one) ? (stuck.evidence.split(' (')[0] ?? '') : `nothing proves that ${node} is off`;
+  return isAboutAnother(one)
+    ? (stuck[INTERNAL]?.unproven?.summary ?? stuck.evidence)
+    : `nothing proves that ${node} is off`;
 }
 
 /** Whether an older copy on a healthy node blocks. */
-function isAboutAnother({ stuck, node }: Consequence): boolean {
-  return stuck?.gate === 'proof' && !stuck.evidence.includes(` on ${node} is `);
+function isAboutAnother({ stuck, cluster, node }: Consequence): boolean {
+  const copy = stuck?.[INTERNAL]?.unproven?.copy;
+  return stuck?.gate === 'proof' && (copy?.cluster !== cluster || copy.node !== node);
 }
 
 /** Whether the others have no quorum without the dead node, so that nobody can act. */
@@ -197,10 +206,10 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
   const [action] = actions;
   if (action === undefined) return 'nothing';
   const { fence, sourceAlive, retire, standby } = action;
-  const to = [...new Set(actions.map(({ target, from }) => targetName(target, from.cluster)))]
-    .toSorted()
-    .join(', ')
-    .replace(/, ([^,]+)$/, ' or $1');
+  const targets = [
+    ...new Set(actions.map(({ target, from }) => targetName(target, from.cluster))),
+  ].toSorted();
+  const to = [targets.slice(0, -1).join(', '), targets.at(-1)].filter(Boolean).join(' or ');
   const nodes = fence.map((key) => nodeAt(key).node);
   const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} is powered off, `;
   if (sourceAlive) return `it is stopped, backed up, and moved to ${to}`;
@@ -227,8 +236,7 @@ function cutOff(one: Consequence, all: readonly Consequence[]): string {
   if (dead.twoCopies)
     return `${same}, while it runs on: two copies until the link is mended (proof: offline-accepted takes that risk)`;
   if (dead.outcome === 'automatic') return `${same}: it is really powered off before the copy starts`;
-  if (dead.outcome === 'by-hand' && dead.commands.some((c) => c.includes('fence confirm')))
-    return `${same}, but it runs on: power it off before you confirm`;
+  if (dead.needsConfirmation) return `${same}, but it runs on: power it off before you confirm`;
   return same;
 }
 

@@ -5,6 +5,7 @@ import type { CopyProof } from '../decide/copy-proofs.ts';
 import { formatDuration } from '../units.ts';
 import { oneLine } from '../text.ts';
 import type { Event } from '../model/events.ts';
+import { stoppingGate } from '../decide/gate.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
 
@@ -93,9 +94,7 @@ export function decisionText({ container, kind, why }: Decision): string {
 /** The gates of a decision with their evidence, one line each, as `decide --explain` shows them. */
 export function explainDecision(decision: Decision): string[] {
   // The gate that blocks gives the reason below.
-  const stuck = decision.gates.some(
-    ({ ok, gate, evidence }) => !ok && decision.why === `${gate}: ${evidence}`,
-  );
+  const stuck = stoppingGate(decision) !== undefined;
   const lines = [
     stuck ? `${decision.container}: ${decision.kind}` : decisionText(decision),
     `  verdict   ${decision.verdict.kind} (${decision.verdict.reason})`,

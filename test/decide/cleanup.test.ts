@@ -124,7 +124,11 @@ const gates: readonly (readonly [string, string, Change])[] = [
 for (const [what, gate, change] of gates)
   test(`nothing goes: ${what}`, () => {
     const { goes, fails } = plan(change);
-    assert.deepEqual({ goes, has: fails.includes(gate) }, { goes: [], has: true }, fails.join());
+    assert.deepEqual(
+      { goes, has: fails.some((failed) => failed === gate) },
+      { goes: [], has: true },
+      fails.join(),
+    );
   });
 
 const hindrances: readonly (readonly [string, RegExp, Change])[] = [

@@ -17,6 +17,7 @@ import { ownVmidAt } from '../copy/own-vmid.ts';
 import { foldObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
 import { observeAllClosely, observeClosely } from '../operation/observe-closely.ts';
+import { stopAt } from '../../decide/gate.ts';
 
 /** The decision on a request. Throws InputError for a container that is `mode: off`. */
 export async function decideRequest(
@@ -102,8 +103,7 @@ function homewards({ container, home }: Way): Request {
 
 function withHome(decision: Decision, { wanted }: Way): Decision {
   const gates = [...decision.gates, wanted];
-  if (decision.kind !== 'blocked' && !wanted.ok)
-    return { ...decision, kind: 'blocked', why: `home: ${wanted.evidence}`, gates, action: null };
+  if (decision.kind !== 'blocked' && !wanted.ok) return stopAt(decision, 'blocked', wanted);
   const why = decision.kind === 'failover' ? `back home: ${decision.why}` : decision.why;
   return { ...decision, why, gates };
 }

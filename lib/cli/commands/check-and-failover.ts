@@ -25,6 +25,8 @@ import { toJson } from '../../tell/json.ts';
 import { hostOf, tellNeeds, tellOfInventory, tellOperations } from '../../tell/notify/tell-needs.ts';
 import { healthText, statusRows } from '../../tell/status-table.ts';
 import { formatDuration } from '../../units.ts';
+import { stoppingGate } from '../../decide/gate.ts';
+import { ruleOf } from '../../model/gate-rules.ts';
 
 /** The heartbeat sends only the end of the log. */
 const LOG_LINES = 500;
@@ -228,9 +230,10 @@ async function oneRun(
   }
   for (const name of handsOff(result.state, result.decisions)) {
     // The container's decision has just said why.
-    const told = result.decisions.some(
-      (d) => d.container === name && d.kind === 'blocked' && /^(error|flapping): /.test(d.why),
-    );
+    const told = result.decisions.some((d) => {
+      const gate = d.container === name && d.kind === 'blocked' ? stoppingGate(d) : undefined;
+      return gate !== undefined && ruleOf(gate).isErrorState === true;
+    });
     const why = told ? '' : `: ${result.state.containers[name]?.error?.reason ?? ''}`;
     warn(invocation.io, [`${name} is not protected${why}; when that is mended, \`proxwarden ack ${name}\``]);
   }

@@ -13,6 +13,7 @@ import { isOf, isOfItsTime, NO_MACS, otherMacs, whoseIs } from './identity.ts';
 export const CLOCK_SLACK_MS = 60_000;
 /** If a copy has been silent for less than this, the age of its backup is near enough to what would be lost. */
 const TOLD_MS = 3_600_000;
+const HOUR_MS = 3_600_000;
 
 export interface BackupRules {
   readonly container: Container;
@@ -39,6 +40,8 @@ export interface BackupChoice {
   readonly isClockWrong?: true;
   /** The chosen backup was made of an earlier copy, since the current one has no usable backup of its own. */
   readonly isEarlier?: true;
+  /** The newest backup that was rejected because the guest's MACs are not known. An operator could accept it. */
+  readonly unclaimed?: BackupView;
 }
 
 /**
@@ -54,11 +57,12 @@ export function chooseBackup(backups: readonly BackupView[], rules: BackupRules)
   // Where copies keep the vmid, backups of earlier copies were among these already.
   const others = own.rejected.filter(({ what }) => !found.some(({ volid }) => volid === what));
   const rejected = [...others, ...earlier.rejected];
-  return earlier.chosen === null ? { ...earlier, rejected } : { ...earlier, rejected, isEarlier: true };
+  if (earlier.chosen !== null) return { ...earlier, rejected, isEarlier: true };
+  return { ...earlier, rejected, ...(own.unclaimed === undefined ? {} : { unclaimed: own.unclaimed }) };
 }
 
 /** Why a sound backup may not be used for the current copy; `loss`: only because of what would be lost with it. */
-type Problem = { readonly why: string; readonly loss: boolean } | null;
+type Problem = { readonly why: string; readonly loss: boolean; readonly isUnclaimed?: true } | null;
 
 function choose(
   found: readonly BackupView[],
@@ -68,12 +72,14 @@ function choose(
   const rejected: { what: string; why: string }[] = [];
   let chosen: BackupView | null = null;
   let tooOld: BackupView | null = null;
+  let unclaimed: BackupView | undefined;
   const candidates = found.toSorted((a, b) => b.at - a.at);
   for (const backup of candidates) {
     const problem = soundness(backup, rules) ?? problemOf(backup, rules);
     if (problem !== null) {
       rejected.push({ what: backup.volid, why: problem.why });
       if (problem.loss) tooOld ??= backup;
+      if (problem.isUnclaimed === true) unclaimed ??= backup;
     } else if (chosen !== null) rejected.push({ what: backup.volid, why: `older than ${chosen.volid}` });
     else if (
       rules.named === undefined &&
@@ -86,7 +92,8 @@ function choose(
       return { chosen: null, rejected, tooOld: null, doubt: null, isClockWrong: true };
     } else chosen = backup;
   }
-  return { chosen, rejected, tooOld, doubt: chosen === null ? null : smallness(chosen, candidates) };
+  const doubt = chosen === null ? null : smallness(chosen, candidates);
+  return { chosen, rejected, tooOld, doubt, ...(unclaimed === undefined ? {} : { unclaimed }) };
 }
 
 /**
@@ -143,9 +150,11 @@ function soundness(backup: BackupView, { container, now, named }: BackupRules): 
 function ownProblem(backup: BackupView, rules: BackupRules): Problem {
   const { container, current, macs, named } = rules;
   const why = isOfItsTime(backup, current)
-    ? identityProblem(backup.archived, current, macs, named !== undefined, container.name)
+    ? identityProblem(backup.archived, current, macs, container.name)
     : `made before this copy (epoch ${current.epoch}) came into being`;
-  return why === null ? ageProblem(backup, rules) : { why, loss: false };
+  if (why !== null) return { why, loss: false };
+  if (macs.length === 0 && named === undefined) return { why: NO_MACS, loss: false, isUnclaimed: true };
+  return ageProblem(backup, rules);
 }
 
 /**
@@ -155,7 +164,7 @@ function ownProblem(backup: BackupView, rules: BackupRules): Problem {
 function earlierProblem(backup: BackupView, rules: BackupRules): Problem {
   const { current, named } = rules;
   const whose = whoseIs(backup, rules);
-  const isUnclaimed = named !== undefined && 'why' in whose && whose.why === NO_MACS;
+  const isUnclaimed = named !== undefined && 'why' in whose && whose.isUnclaimed === true;
   if (whose.kind !== 'retired' && !isUnclaimed)
     return { why: 'why' in whose ? whose.why : `it is of epoch ${whose.epoch}`, loss: false };
   const isOrigin = current.source !== undefined && archiveOf(backup.volid) === archiveOf(current.source);
@@ -168,7 +177,6 @@ function identityProblem(
   archived: BackupView['archived'],
   current: Incarnation,
   macs: readonly string[],
-  named: boolean,
   name: string,
 ): string | null {
   if (archived === null) return 'its config has not been read';
@@ -179,8 +187,7 @@ function identityProblem(
   if (lineage !== null && lineage.cluster !== current.cluster)
     return `it is of a ${name} in cluster ${lineage.cluster}`;
   if (lineage === null && !isOf(current, 0)) return `it lacks the lineage line of epoch ${current.epoch}`;
-  if (macs.length === 0) return named ? null : NO_MACS;
-  return otherMacs(archived.macs, macs);
+  return macs.length === 0 ? null : otherMacs(archived.macs, macs);
 }
 
 function ageProblem(backup: BackupView, rules: BackupRules): Problem {
@@ -214,13 +221,22 @@ export function ageText(
   return long ? `${age} old (${then} when its node fell silent)` : `${age} old`;
 }
 
-/** The command with which an operator accepts this backup, whatever would be lost. */
+/** The request with which an operator accepts this backup, whatever would be lost. */
+export function acceptedBackup(
+  backup: BackupView,
+  rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
+): NonNullable<BackupRules['named']> {
+  // Adds a minute, since `doctor` names the command before the node has died.
+  const hours = Math.ceil((lossOf(backup, rules) + 60_000) / HOUR_MS);
+  return { volid: backup.volid, acceptAgeMs: hours * HOUR_MS };
+}
+
+/** The same as a command. */
 export function acceptance(
   { name }: Container,
   backup: BackupView,
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): string {
-  // Adds a minute, since `doctor` names the command before the node has died.
-  const hours = Math.ceil((lossOf(backup, rules) + 60_000) / 3_600_000);
-  return `\`proxwarden failover ${name} --backup ${backup.volid} --accept-data-loss ${hours}h\``;
+  const { volid, acceptAgeMs } = acceptedBackup(backup, rules);
+  return `\`proxwarden failover ${name} --backup ${volid} --accept-data-loss ${acceptAgeMs / HOUR_MS}h\``;
 }

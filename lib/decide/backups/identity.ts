@@ -13,7 +13,8 @@ import { clustersOf } from '../copies/clusters-and-vmids.ts';
 export type Whose =
   | { readonly kind: 'current'; readonly epoch: number }
   | { readonly kind: 'retired'; readonly epoch: number }
-  | { readonly kind: 'foreign' | 'unknown'; readonly why: string };
+  /** `isUnclaimed`: nothing speaks against the backup, but the guest's MACs are not known. */
+  | { readonly kind: 'foreign' | 'unknown'; readonly why: string; readonly isUnclaimed?: true };
 
 export interface WhoseRules {
   readonly container: Container;
@@ -41,7 +42,7 @@ export function whoseIs(backup: BackupView, { container, current, macs }: WhoseR
   // Copies of the container can't be in that cluster, so the backup is of another container with the same name.
   if (lineage !== null && ![backup.cluster, ...clustersOf(container, undefined)].includes(lineage.cluster))
     return { kind: 'foreign', why: `it is of a ${container.name} in cluster ${lineage.cluster}` };
-  if (macs.length === 0) return { kind: 'unknown', why: NO_MACS };
+  if (macs.length === 0) return { kind: 'unknown', why: NO_MACS, isUnclaimed: true };
   const other = otherMacs(archived.macs, macs);
   if (other !== null) return { kind: 'foreign', why: other };
   const epoch = lineage?.epoch ?? (backup.vmid === container.vmid ? 0 : null);

@@ -24,9 +24,9 @@ export interface PruneEntry {
   readonly backup: BackupView;
   readonly remove: boolean;
   readonly why: string;
+  /** The backup stays because of its protection. */
+  readonly isProtected?: boolean;
 }
-
-export const PROTECTED = 'protected';
 
 /**
  * Says what happens to each of the container's backups, newest first. A backup is removed only if it is proven to be
@@ -47,7 +47,8 @@ export function prunePlan(backups: readonly BackupView[], rules: PruneRules): Pr
   const sound = chosen ?? tooOld;
   return newestFirst.map((backup) => {
     const reason = spared.get(backup) ?? kept[candidates.indexOf(backup)] ?? null;
-    if (reason !== null) return { backup, remove: false, why: reason };
+    if (reason !== null)
+      return { backup, remove: false, why: reason, isProtected: backup.protected && !isInUse(backup, rules) };
     if (sound === null) return { backup, remove: false, why: 'no backup of it is sound: nothing is removed' };
     if (backup === sound)
       return { backup, remove: false, why: 'the newest usable one: a failover would use it' };
@@ -93,9 +94,8 @@ function spareReason(
   rules: PruneRules,
   heirOf: ReadonlyMap<number, Lineage>,
 ): string | null {
-  if ([...rules.inUse].some((volid) => archiveOf(volid) === archiveOf(backup.volid)))
-    return 'in use by an operation';
-  if (backup.protected) return PROTECTED;
+  if (isInUse(backup, rules)) return 'in use by an operation';
+  if (backup.protected) return 'protected';
   if (backup.unfinished !== null) return `not finished: ${backup.unfinished}`;
   if (madeByOurs(backup) > rules.now + CLOCK_SLACK_MS) return 'made in the future: check the clocks';
   const whose = whoseIs(backup, rules);
@@ -142,4 +142,8 @@ export function keptBy(times: readonly number[], keep: KeepPolicy): (string | nu
     }
   }
   return kept;
+}
+
+function isInUse(backup: BackupView, { inUse }: PruneRules): boolean {
+  return [...inUse].some((volid) => archiveOf(volid) === archiveOf(backup.volid));
 }

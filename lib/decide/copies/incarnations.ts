@@ -31,6 +31,8 @@ export interface Incarnations {
   readonly kept: readonly Incarnation[];
   /** Why these findings can't be trusted: two copies with one epoch, or a known copy that can't be read. */
   readonly problems: readonly string[];
+  /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
+  readonly unread: readonly string[];
 }
 
 /** All copies, the current one first, and those that are being made last. */
@@ -126,16 +128,17 @@ export function incarnationsOf(
   // The copy lacks its line since its restore was cut short, or its node is silent.
   for (const attempt of attempts)
     if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
-  for (const view of views)
-    problems.push(
-      ...unreadProblems(container, view, { observation, found, known, type }),
-      ...unlinedProblems(container, view, found, { macs, makers, type }),
-    );
+  const unread: string[] = [];
+  for (const view of views) {
+    const unreadHere = unreadProblems(container, view, { observation, found, known, type });
+    unread.push(...unreadHere);
+    problems.push(...unreadHere, ...unlinedProblems(container, view, found, { macs, makers, type }));
+  }
   const told = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
   problems.push(...sameVmidProblems(container, home, known, { type, taken: taken || told }));
   const kept = found.filter((i) => i.kept === true && !isUsed(i, observation));
   const others = found.filter((i) => !kept.includes(i));
-  return { ...arrange(container, others, problems), kept };
+  return { ...arrange(container, others, problems), kept, unread };
 }
 
 /** The copy that has taken over under the container's own vmid, as this copy's line says. */
@@ -219,7 +222,7 @@ function arrange(
   { name, cluster }: Pick<Container, 'name' | 'cluster'>,
   found: readonly Incarnation[],
   problems: string[],
-): Omit<Incarnations, 'kept'> {
+): Omit<Incarnations, 'kept' | 'unread'> {
   const sorted = found.toSorted((a, b) => b.epoch - a.epoch);
   for (const [index, one] of sorted.entries()) {
     const next = sorted[index + 1];

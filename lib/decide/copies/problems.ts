@@ -50,9 +50,6 @@ export function driftProblems(
   return problems;
 }
 
-/** The end of the message about a copy whose node is silent. */
-export const UNREAD = "and its config can't be read";
-
 /**
  * Finds guests on vmids that only copies of this container take, and whose description could not be read: each may be
  * a later copy. Their tag proves nothing: a list drops it when their node has been dead for five minutes, and a
@@ -95,12 +92,14 @@ export function unreadProblems(
     if (cluster !== container.cluster)
       return before
         ? []
-        : [`${what} in cluster ${cluster} may be a later copy of ${container.name}, ${UNREAD}`];
+        : [
+            `${what} in cluster ${cluster} may be a later copy of ${container.name}, and its config can't be read`,
+          ];
     // After one round through the list, later epochs take the same vmids again.
     const older =
       (leastEpochOf(container, cluster, vmid) ?? 0) <= highest &&
       (before || !mayComeNext(container, view, { vmid, highest, known: known !== null }));
-    return older ? [] : [`${what} may be a later copy of ${container.name}, ${UNREAD}`];
+    return older ? [] : [`${what} may be a later copy of ${container.name}, and its config can't be read`];
   });
 }
 

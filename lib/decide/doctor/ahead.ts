@@ -9,8 +9,13 @@ import type { Diagnosis } from './diagnose.ts';
 import { listed } from '../../text.ts';
 import type { FindingId } from './facts.ts';
 import { addTo, groupBy } from '../../lists.ts';
+import { ruleOf, type GateName } from '../../model/gate-rules.ts';
+import type { Verdict } from '../../model/decision.ts';
 
 export type Ahead = NonNullable<State['ahead']>['found'][number];
+
+/** The first failed gate, or the verdict if no gate has failed. */
+type Cause = GateName | Verdict['kind'];
 
 /** Findings that will end the protection, or have ended it, and that no decision shows yet. */
 const WEARS_OUT: readonly FindingId[] = [
@@ -23,24 +28,25 @@ const WEARS_OUT: readonly FindingId[] = [
   'backup-directory-shared',
 ];
 
-/** People are told of these in another way, or time alone solves them. */
-const ELSEWHERE = ['error', 'flapping', 'cooldown', 'retry', 'limits', 'turn', 'stopped-by-hand'];
-
 /** Makes one entry for each problem, however many containers it concerns. */
 export function aheadOf(
   { containers }: Pick<Inventory, 'containers'>,
   { containers: known }: Pick<State, 'containers'>,
   { consequences, findings }: Pick<Diagnosis, 'consequences' | 'findings'>,
 ): Ahead[] {
-  const groups = new Map<string, Consequence[]>();
+  const groups = new Map<Cause, Consequence[]>();
   for (const one of consequences) {
     const { event, outcome, container, decision } = one;
     // If a container is down, or stopped by hand, people are told of that already.
     if (known[container]?.verdict?.kind !== 'healthy') continue;
     if (event !== 'node-dies' || outcome === 'automatic') continue;
     if (containers[container]?.failover.auto !== true) continue;
-    const gate = gateOf(one)?.gate ?? decision.verdict.kind;
-    if (!ELSEWHERE.includes(gate)) addTo(groups, gate, one);
+    const gate = gateOf(one);
+    const isSkipped =
+      gate === undefined
+        ? decision.verdict.kind === 'stopped-by-hand'
+        : ruleOf(gate).skipsDailyWarning === true;
+    if (!isSkipped) addTo(groups, gate?.gate ?? decision.verdict.kind, one);
   }
   return [
     ...[...groups].map(([gate, ones]) => ({ key: gate, ...groupText(gate, ones, findings) })),
@@ -68,7 +74,7 @@ function gateOf({ decision }: Consequence) {
 }
 
 function groupText(
-  gate: string,
+  gate: Cause,
   ones: readonly Consequence[],
   findings: Diagnosis['findings'],
 ): { readonly title: string; readonly text: string } {

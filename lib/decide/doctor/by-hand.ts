@@ -1,16 +1,18 @@
 /** Finds the commands with which a person makes a blocked failover go on, by trying them on a supposed observation. Pure. */
 import type { Container } from '../../model/inventory.ts';
-import type { Decision, Gate, Request } from '../../model/decision.ts';
+import type { Decision, Request } from '../../model/decision.ts';
 import { decide } from '../decide.ts';
 import type { DecideInput } from '../case.ts';
 import type { Consequence } from './consequences.ts';
 import type { Facts } from './facts.ts';
 import type { Supposed } from './suppose.ts';
 import { withConfirmation } from '../nodes/confirmation.ts';
+import { ruleOf } from '../../model/gate-rules.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 export type Mended = Pick<
   Consequence,
-  'outcome' | 'decision' | 'action' | 'twoCopies' | 'commands' | 'stuck'
+  'outcome' | 'decision' | 'action' | 'twoCopies' | 'commands' | 'needsConfirmation' | 'stuck'
 >;
 
 /** The commands until the failover goes on: a word that the node is off, the failover by hand, an accepted loss. */
@@ -33,15 +35,15 @@ export function mend(
   // Each round opens one gate, and a person can open three.
   for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
     const stuck = decision.gates.find((g) => !g.ok);
-    if (request === undefined && (stuck === undefined || AUTOMATIC.includes(stuck.gate)))
+    if (request === undefined && (stuck === undefined || ruleOf(stuck).allowsManualFailover === true))
       request = { container: container.name, mode: 'by-hand' };
     else if (stuck === undefined) break;
     else if (stuck.confirms === `${cluster}/${node}` && !confirmed) {
       confirmed = true;
       observation =
         withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;
-    } else if (stuck.gate === 'backup' && acceptedLoss(stuck) !== null && request?.backup === undefined)
-      request = { container: container.name, mode: 'by-hand', backup: acceptedLoss(stuck) ?? undefined };
+    } else if (stuck[INTERNAL]?.acceptable !== undefined && request?.backup === undefined)
+      request = { container: container.name, mode: 'by-hand', backup: stuck[INTERNAL].acceptable };
     else break;
     const [next] = decide({
       inventory: alone,
@@ -69,17 +71,9 @@ export function mend(
           ...(request === undefined ? [] : [byHand(container.name, request)]),
         ]
       : [],
+    needsConfirmation: done && confirmed,
     stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : stuck,
   };
-}
-
-/** Gates that only hold for automatic actions. */
-const AUTOMATIC = ['auto', 'error', 'cooldown', 'battery', 'boot', 'limits', 'nodes', 'target'];
-
-/** The backup in the gate's own advice, and the age that a person would have to accept. */
-function acceptedLoss(gate: Gate): { volid: string; acceptAgeMs: number } | null {
-  const [, volid, hours] = /--backup (\S+) --accept-data-loss (\d+)h/.exec(gate.flip ?? '') ?? [];
-  return volid === undefined ? null : { volid, acceptAgeMs: Number(hours) * 3_600_000 };
 }
 
 function byHand(name: string, { backup }: Request): string {

@@ -22,6 +22,7 @@ import {
   whereabouts,
   type Supposed,
 } from './suppose.ts';
+import { ruleOf } from '../../model/gate-rules.ts';
 
 export type EventKind = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
 
@@ -55,6 +56,8 @@ export interface Consequence {
   readonly twoCopies: boolean;
   /** The commands to type, in this order. */
   readonly commands: readonly string[];
+  /** One of the commands confirms that the node is powered off. */
+  readonly needsConfirmation: boolean;
   /** The gate that blocks: the first one, or the last one that no command opens. */
   readonly stuck: Gate | null;
   /**
@@ -132,7 +135,7 @@ export function withoutBrakes(
   facts: Facts,
   found: readonly Consequence[],
 ): readonly Consequence[] {
-  const isBrake = ({ gate, ok }: Gate): boolean => !ok && (gate === 'pause' || gate === 'maintenance');
+  const isBrake = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isBrake === true;
   if (!found.some(({ decision }) => decision.gates.some(isBrake))) return found;
   const { observation, state } = facts;
   const clusters = Object.fromEntries(
@@ -223,6 +226,7 @@ function ask(
         action: decision.action,
         twoCopies: onItsWord(decision),
         commands: [],
+        needsConfirmation: false,
         stuck: null,
       });
       continue;

@@ -18,6 +18,7 @@ import { failingByThemselves } from './own-failure.ts';
 import { outdatedCopy } from '../../model/outdated.ts';
 import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 /** The state of the runner's own network in this run, as far as it concerns one cluster. */
 export interface RunHealth {
@@ -217,26 +218,23 @@ export function verdictOf(
   const offline = current !== null && knownOffline(observation, cluster, current.node);
   const seen = view?.via != null && (view.quorate || offline);
   if (view === undefined || !(seen || isSilentNode(view)))
-    return {
-      kind: 'inconclusive',
-      reason: `${failed}, but no node with quorum answers in cluster ${cluster}`,
-    };
+    return doubted(failed, `no node with quorum answers in cluster ${cluster}`);
   const disagree = disagreement(view, current?.node);
-  if (disagree !== null) return { kind: 'inconclusive', reason: `${failed}, but ${disagree}` };
+  if (disagree !== null) return doubted(failed, disagree);
   const lost = isAskedOutside(container, probes) ? run.lostOutside : run.lost;
   if (lost !== null)
-    return {
-      kind: 'inconclusive',
-      reason: `${failed}, but only ${lost.count} of ${lost.total} canaries answer: the runner's own network is in doubt`,
-    };
+    return doubted(
+      failed,
+      `only ${lost.count} of ${lost.total} canaries answer: the runner's own network is in doubt`,
+    );
   if (current === null)
     return {
       kind: 'inconclusive',
       reason: `${failed}, and vmid ${container.vmid} is not in cluster ${container.cluster}`,
     };
   if (isSilentNode(view)) {
-    const doubt = doubtOfSilence(run);
-    if (doubt !== null) return { kind: 'inconclusive', reason: `${failed}, ${doubt}` };
+    const doubt = doubtOfSilence(failed, run);
+    if (doubt !== null) return doubt;
   }
   const byHand = onPurpose(container, observation, current, known);
   if (byHand !== null) return byHand;
@@ -247,24 +245,31 @@ export function verdictOf(
       return { kind: 'inconclusive', reason: `${failed}: that says nothing of the service` };
     const isFull = detailOfCopy(observation, current)?.standstill === 'no-room';
     if (run.massFailure && !isFull && !run.byThemselves.has(container.name))
-      return {
-        kind: 'inconclusive',
-        reason: `${failed}, but so do ${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on live nodes: more likely the runner's trouble`,
-      };
+      return doubted(
+        failed,
+        `so do ${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on live nodes: more likely the runner's trouble`,
+      );
     return { kind: 'unhealthy', reason: failed };
   }
-  const gone = isSilentNode(view)
-    ? `stand-alone node ${current.node} is silent`
-    : `node ${current.node} is offline`;
-  return { kind: 'unhealthy', reason: `${gone}; ${failed}` };
+  if (isSilentNode(view))
+    return { kind: 'unhealthy', reason: `stand-alone node ${current.node} is silent; ${failed}` };
+  const reason = `node ${current.node} is offline; ${failed}`;
+  return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
+}
+
+function doubted(failed: string, doubt: string): Verdict {
+  return { kind: 'inconclusive', reason: `${failed}, but ${doubt}`, [INTERNAL]: { doubt } };
 }
 
 /** No other node can say that a stand-alone one is down, so something else has to show that the runner's own network works. */
-function doubtOfSilence({ hasCanaries, answers }: RunHealth): string | null {
-  if (answers != null) return `and the API of its node is silent, but ${answers}`;
+function doubtOfSilence(failed: string, { hasCanaries, answers }: RunHealth): Verdict | null {
+  if (answers != null) return doubted(`${failed}, and the API of its node is silent`, answers);
   return hasCanaries
     ? null
-    : "and its node is silent, but there is no canary to vouch for the runner's own network";
+    : doubted(
+        `${failed}, and its node is silent`,
+        "there is no canary to vouch for the runner's own network",
+      );
 }
 
 function passReason(container: Container, probes: readonly ProbeResult[]): string {

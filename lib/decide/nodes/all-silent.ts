@@ -47,7 +47,7 @@ export function allSilent(
     const how = tells ? ': `proxwarden fence status`' : '';
     return { text, next: `see which of them have power${how}; then see to their switch` };
   }
-  const power = givePower(inventory, { cluster, node: first.name }).replace('give it', `give ${first.name}`);
+  const power = givePower(inventory, { cluster, node: first.name }, first.name);
   const see = `see to the power and the switch of ${listed(others)}`;
   // The node that was switched off has the oldest configs, so it boots last.
   return { text, next: others.length === 0 ? power : `${see}; after the boot has finished, ${power}` };

@@ -10,12 +10,16 @@ import type { State } from '../../model/state.ts';
 /** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */
 const SEEN_LATE_MS = 10_000;
 
-/** The advice to give the node power again. */
-export function givePower({ clusters }: Pick<Inventory, 'clusters'>, { cluster, node }: Target): string {
+/** The advice to give the node power again. `subject`: how the sentence refers to the node. */
+export function givePower(
+  { clusters }: Pick<Inventory, 'clusters'>,
+  { cluster, node }: Target,
+  subject = 'it',
+): string {
   const name = Object.keys(clusters).length === 1 ? node : `${cluster}/${node}`;
   return switchesOn(fencesOf({ clusters }, { cluster, node }))
-    ? `give it power with \`proxwarden fence on ${name} --yes ${node}\``
-    : 'give it power by hand';
+    ? `give ${subject} power with \`proxwarden fence on ${name} --yes ${node}\``
+    : `give ${subject} power by hand`;
 }
 
 /** When ProxWarden switched the node off (epoch ms), if it has not answered since. */

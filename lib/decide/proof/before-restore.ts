@@ -5,7 +5,7 @@ import { isAbout, pctOrQm } from '../../model/guest-kind.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
 import { targetName } from '../copies/clusters-and-vmids.ts';
 import { isMarked } from '../nodes/ha-guard.ts';
-import { copyObjections, objections, type StartInput } from './start.ts';
+import { objections, type StartInput } from './start.ts';
 
 export interface StartRefusal {
   readonly reasons: readonly string[];
@@ -17,8 +17,7 @@ export function refusalBeforeRestore(
   input: StartInput & { readonly from: Incarnation },
   backup: string,
 ): StartRefusal | null {
-  const ofCopy = copyObjections(input).map(({ text }) => text);
-  const against = objections(input).filter(({ text }) => !ofCopy.includes(text));
+  const against = objections(input).filter(({ isAboutCopy }) => isAboutCopy !== true);
   if (against.length === 0) return null;
   const fix = fixOf(input, backup) ?? against.find(({ next }) => next !== undefined)?.next;
   return { reasons: against.map(({ text }) => text), fix };

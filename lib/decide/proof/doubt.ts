@@ -6,8 +6,8 @@ import { sayOff } from '../nodes/say-off.ts';
 import { doubtOf } from '../nodes/wrong-plug.ts';
 import type { ProofInput } from './evidence.ts';
 
-/** Returns the proof with that doubt, if there is one. `way`: the one of its ways up that asks for a word on that node alone. */
-export function withDoubt(proof: Proof, input: ProofInput, way: string): Proof {
+/** Returns the proof with that doubt, if there is one. `asksToConfirm`: its first way up is a confirmation for that node alone. */
+export function withDoubt(proof: Proof, input: ProofInput, asksToConfirm: boolean): Proof {
   const { incarnation, observation, inventory, state } = input;
   const { cluster, node } = incarnation;
   const view = observation.clusters[cluster];
@@ -25,7 +25,7 @@ export function withDoubt(proof: Proof, input: ProofInput, way: string): Proof {
       : `look at ${listed(places.map((place) => nodeAt(place).node))}: if all of them are off, ${said}; else give power back to those that should run`;
   return {
     ...proof,
-    rests: [...(proof.raise.includes(way) ? [`node ${node} is silent`] : proof.rests), doubt.why],
-    raise: proof.raise.map((one) => (one === way ? together : one)),
+    rests: [...(asksToConfirm ? [`node ${node} is silent`] : proof.rests), doubt.why],
+    raise: asksToConfirm ? proof.raise.with(0, together) : proof.raise,
   };
 }

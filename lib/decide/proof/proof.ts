@@ -21,7 +21,10 @@ interface Row {
   readonly level: ProofLevel;
   readonly when: (e: Evidence) => boolean;
   readonly rests: (e: Evidence) => string[];
-  readonly raise: (e: Evidence) => string[];
+  /** `confirm`: an operator confirms that the node is powered off. */
+  readonly raise: 'confirm' | ((e: Evidence) => string[]);
+  /** An alternative to the confirmation. */
+  readonly orElse?: string;
 }
 
 /**
@@ -133,14 +136,14 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.standalone,
     rests: (e) => [`stand-alone node ${e.node} is silent, which proves nothing`],
-    raise: (e) => [powerOff(e)],
+    raise: 'confirm',
   },
   {
     row: 'silent, as all of its cluster is',
     level: 0,
     when: (e) => e.remembered,
     rests: (e) => [`nothing of cluster ${e.cluster} can be seen, which proves nothing`],
-    raise: (e) => [powerOff(e)],
+    raise: 'confirm',
   },
   {
     row: 'silent, and there is no quorum',
@@ -154,21 +157,21 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => !e.listed,
     rests: (e) => [`node ${e.node} is not in the cluster's list`],
-    raise: (e) => [powerOff(e)],
+    raise: 'confirm',
   },
   {
     row: 'offline, but its API was not asked',
     level: 0,
     when: (e) => !e.apiAsked,
     rests: (e) => [`whether the API of ${e.node} answers has not been asked`],
-    raise: (e) => [powerOff(e)],
+    raise: 'confirm',
   },
   {
     row: 'offline, but fewer than two others say so',
     level: 0,
     when: (e) => e.others < 2,
     rests: (e) => [`node ${e.node} is offline, but only ${e.others} other vote says so`],
-    raise: (e) => [powerOff(e)],
+    raise: 'confirm',
   },
   {
     row: 'offline, but none of its addresses could be asked',
@@ -177,7 +180,8 @@ export const TRUTH_TABLE: readonly Row[] = [
     rests: (e) => [
       `node ${e.node} is offline, but none of its guest's addresses could be asked: ${e.unasked?.reason ?? ''}`,
     ],
-    raise: (e) => [powerOff(e), 'give a check that goes to its IP address'],
+    raise: 'confirm',
+    orElse: 'give a check that goes to its IP address',
   },
   {
     row: 'offline and silent, but the canaries are silent, too',
@@ -186,7 +190,8 @@ export const TRUTH_TABLE: readonly Row[] = [
     rests: ({ node, canaries }) => [
       `node ${node} is offline, but only ${canaries?.count ?? 0} of ${canaries?.total ?? 0} canaries answer: what is silent for this runner may be well`,
     ],
-    raise: (e) => [powerOff(e), "mend the runner's own network"],
+    raise: 'confirm',
+    orElse: "mend the runner's own network",
   },
   {
     row: 'offline and silent, but not watched for long enough',
@@ -197,10 +202,8 @@ export const TRUTH_TABLE: readonly Row[] = [
         ? `node ${node} is offline, but for how long has not been watched`
         : `node ${node} is offline, but it has been silent for ${formatDuration(Math.floor(silentMs / 1000) * 1000)} only`,
     ],
-    raise: (e) => [
-      powerOff(e),
-      `look again: the cluster's word alone counts after ${formatDuration(SILENT_LONG_MS)} of runs`,
-    ],
+    raise: 'confirm',
+    orElse: `look again: the cluster's word alone counts after ${formatDuration(SILENT_LONG_MS)} of runs`,
   },
   {
     row: 'offline and silent',
@@ -210,7 +213,7 @@ export const TRUTH_TABLE: readonly Row[] = [
       `node ${node} is offline, as ${others} other nodes with quorum say; its API and its guests are silent${ping === false ? `, and so is ${address ?? 'its address'}` : ''}`,
       ...(on === null ? [] : [`${on.driver} says that it has power (${on.detail})`]),
     ],
-    raise: (e) => [powerOff(e)],
+    raise: 'confirm',
   },
 ];
 
@@ -276,9 +279,10 @@ export function proofOf(input: ProofInput): Proof {
   const evidence = evidenceOf(input);
   const found = TRUTH_TABLE.find((row) => row.when(evidence));
   if (found === undefined) throw new Error('no row of the truth table fits');
-  const { row, level, rests, raise } = found;
-  const proof = { row, level, rests: rests(evidence), raise: raise(evidence) };
-  return withDoubt(proof, input, powerOff(evidence));
+  const { row, level, rests, raise, orElse } = found;
+  const ways =
+    raise === 'confirm' ? [powerOff(evidence), ...(orElse === undefined ? [] : [orElse])] : raise(evidence);
+  return withDoubt({ row, level, rests: rests(evidence), raise: ways }, input, raise === 'confirm');
 }
 
 function powerOff(e: Evidence): string {

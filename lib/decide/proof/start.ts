@@ -11,7 +11,6 @@ import type { Incarnation } from '../../model/decision.ts';
 import { targetName, samePlace, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { incarnationsOf, isAttempt, isUnstarted } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
-import { UNREAD } from '../copies/problems.ts';
 import { orphansOf } from '../copies/orphans.ts';
 import { apiAnswers } from '../../model/alive.ts';
 import { unseenProblems } from './hidden-clusters.ts';
@@ -52,6 +51,8 @@ export interface Objection {
   readonly next?: string | undefined;
   /** Only an autostart block is missing, and an operation can set it. */
   readonly blockable?: boolean;
+  /** It only concerns the copy that is to start, or its node. */
+  readonly isAboutCopy?: boolean;
 }
 
 const heard = (text: string): Objection => ({ text, unheard: false });
@@ -90,9 +91,9 @@ export function objections(input: StartInput): Objection[] {
     ...[...new Set([view, ...views])].flatMap(({ at }) =>
       isFresh(at, now) ? [] : [unheard(`the reads are ${Math.round((now - at) / 1000)} s old`)],
     ),
-    ...seen.problems.map((text) => (text.endsWith(UNREAD) ? unheard(text) : heard(text))),
+    ...seen.problems.map((text) => (seen.unread.includes(text) ? unheard(text) : heard(text))),
     ...hiddenClusters(input).map(unheard),
-    ...copyObjections(input),
+    ...copyObjections(input).map((objection) => ({ ...objection, isAboutCopy: true })),
     ...view.ha
       .filter((e) => isAbout(e.sid, copy.vmid) && e.state !== 'ignored')
       .map((e) =>

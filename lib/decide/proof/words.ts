@@ -10,13 +10,23 @@ const SAID: Readonly<Record<ProofLevel, string>> = {
   3: 'is off',
 };
 
-/** For people: `CT 101 on pve1 is off (P3): node pve1 is silent, and http says off`. */
-export function proofText(
-  { level, rests }: Proof,
+/** The result alone: `CT 101 on pve1 is probably off`. */
+export function proofSummary(
+  { level }: Proof,
   other: Parameters<typeof copyName>[0],
   seenFrom: string,
 ): string {
-  return `${copyName(other, seenFrom)} ${SAID[level]} (P${level}): ${rests.join('; ')}`;
+  return `${copyName(other, seenFrom)} ${SAID[level]}`;
+}
+
+/** For people: `CT 101 on pve1 is off (P3): node pve1 is silent, and http says off`. */
+export function proofText(
+  proof: Proof,
+  other: Parameters<typeof copyName>[0],
+  seenFrom: string,
+  { withLevel = true } = {},
+): string {
+  return `${proofSummary(proof, other, seenFrom)}${withLevel ? ` (P${proof.level})` : ''}: ${proof.rests.join('; ')}`;
 }
 
 /** Describes a proof that is not enough, and names the inventory's key that demands more where the words leave that open. */
@@ -24,8 +34,9 @@ export function doubtText(
   proof: Proof,
   other: Parameters<typeof copyName>[0],
   { cluster, failover: { proof: demanded, identity } }: Pick<Container, 'cluster' | 'failover'>,
+  { withLevel = true } = {},
 ): string {
-  const text = proofText(proof, other, cluster);
+  const text = proofText(proof, other, cluster, { withLevel });
   if (proof.level === 0) return text;
   const key = demanded === 'offline-accepted' ? `identity: ${identity}` : `proof: ${demanded}`;
   return `${text}; that is no proof, and failover.${key} demands one`;

@@ -18,6 +18,8 @@ export interface RestoreIssue {
 export type Bar = Pick<RestoreIssue, 'what' | 'fix'> & {
   /** The reason passes by itself after a while. */
   readonly waits?: true;
+  /** Selects the advice when no node has a `fix`. */
+  readonly cause?: 'current-node' | 'offline' | 'backup-storage' | 'vmid-taken';
 };
 
 /** Rights of the token that only some restores need; null: not read. */

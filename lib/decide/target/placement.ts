@@ -58,15 +58,13 @@ export interface Placement {
     readonly why: string;
     readonly fix?: string | undefined;
     readonly waits?: true | undefined;
+    readonly cause?: Bar['cause'];
   }[];
   /** The losses of a copy on the first target. */
   readonly losses: readonly RestoreIssue[];
   /** Room that is less than the copy may take, or that could not be compared, since it isn't known. */
   readonly unsure: readonly string[];
 }
-
-/** The message about the node that the container is on. */
-export const THERE = 'it is there already';
 
 interface Candidate {
   readonly target: Target;
@@ -93,12 +91,13 @@ export function place(input: PlacementInput): Placement {
       (input.isMade === true ? null : (input.unreadable?.get(what) ?? taken(target, input)));
     if (barred === null) found.push({ target, issues, free: memoryFree(target, input) });
     else {
-      const { what: why, fix, waits } = barred;
+      const { what: why, fix, waits, cause } = barred;
       rejected.push({
         what,
         why,
         ...(fix === null ? {} : { fix }),
         ...(waits === undefined ? {} : { waits }),
+        ...(cause === undefined ? {} : { cause }),
       });
     }
   };
@@ -184,8 +183,8 @@ function isHome({ cluster, node }: Target, { home }: PlacementInput): boolean {
   return home?.target.cluster === cluster && home.target.node === node;
 }
 
-function bar(what: string): Bar {
-  return { what, fix: null };
+function bar(what: string, cause?: Bar['cause']): Bar {
+  return { what, fix: null, ...(cause === undefined ? {} : { cause }) };
 }
 
 /** Why a node can't be used at all: it doesn't exist, or can't be asked. */
@@ -205,7 +204,8 @@ function unfit(
     };
   if (target.cluster !== current.cluster && current.type === 'qemu')
     return withinCluster(container, current.cluster);
-  if (target.cluster === current.cluster && target.node === current.node) return bar(THERE);
+  if (target.cluster === current.cluster && target.node === current.node)
+    return bar('it is there already', 'current-node');
   const view = observation.clusters[target.cluster];
   // The last of two nodes gets quorum before the copy is made.
   const quorate = view?.quorate === true || view?.leftAlone?.other === current.node;
@@ -213,7 +213,7 @@ function unfit(
     return bar(`no node with quorum answers in cluster ${target.cluster}`);
   const node = view.nodes.find((n) => n.name === target.node);
   if (node === undefined) return bar(`there is no node ${target.node} in cluster ${target.cluster}`);
-  if (!node.online) return bar('it is offline');
+  if (!node.online) return bar('it is offline', 'offline');
   if (node.apiAnswers !== true) return bar('its API does not answer');
   const resting = nodeInMaintenance({ state, observation, now: observation.at }, target);
   return resting === null ? null : { what: resting.why, fix: resting.flip };
@@ -235,7 +235,7 @@ function taken(
   const view = observation.clusters[cluster];
   const { storage } = containerIn(container, cluster).backup;
   if (view?.storages.some((s) => s.node === node && s.storage === storage && s.active) !== true)
-    return bar(`it can't see the backup storage ${storage}`);
+    return bar(`it can't see the backup storage ${storage}`, 'backup-storage');
   const archive = backup === null ? null : archiveOf(backup.volid);
   const listed = observation.backups.some(
     (b) => b.cluster === cluster && b.storage === storage && archiveOf(b.volid) === archive,
@@ -261,5 +261,5 @@ function taken(
       (over !== null && over.node === node && samePlace({ ...there, cluster }, over)));
   return there === undefined || makesRoom
     ? null
-    : bar(`vmid ${vmid} is taken by ${there.name || 'a guest'} on ${there.node}`);
+    : bar(`vmid ${vmid} is taken by ${there.name || 'a guest'} on ${there.node}`, 'vmid-taken');
 }

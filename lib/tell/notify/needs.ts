@@ -16,6 +16,8 @@ import { nodeDownAlert } from './node-down.ts';
 import type { Need } from './notices.ts';
 import { addTo } from '../../lists.ts';
 import { listed } from '../../text.ts';
+import { plainEvidence, stoppingGate } from '../../decide/gate.ts';
+import { INTERNAL } from '../../model/internal.ts';
 
 /** Short trouble of a network ends by itself, so people are only told if it lasts this long. */
 const PATIENCE_MS = 600_000;
@@ -130,16 +132,15 @@ export function whyOfError(container: string, error: ContainerState['error']): P
 }
 
 /** The reason of a block without the names of gates and the levels of proof, which are for `decide --explain`. */
-function whyBlocked({ why, gates, verdict }: Decision): Why {
-  const stuck = gates.find(({ gate, ok, evidence }) => !ok && why === `${gate}: ${evidence}`);
+function whyBlocked(decision: Decision): Why {
+  const { why, gates, verdict } = decision;
+  const stuck = stoppingGate(decision);
   const next = gates.find(({ ok, flip }) => !ok && flip !== null)?.flip ?? null;
   // The missing permission says nothing about the event, so the event is added.
-  const event = stuck?.gate === 'auto' ? /^node \S+ is offline/.exec(verdict.reason)?.[0] : undefined;
+  const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
+  const event = offline === undefined ? '' : `node ${offline} is offline, and `;
   return {
-    text: `${event === undefined ? '' : `${event}, and `}${stuck?.evidence ?? why}`.replaceAll(
-      / \(P\d\)/g,
-      '',
-    ),
+    text: `${event}${stuck === undefined ? why : plainEvidence(stuck)}`,
     ...(next === null ? {} : { next }),
   };
 }
@@ -171,7 +172,8 @@ function ofSight({ state, problems: all, decisions, observation }: RunResult): N
       cluster === undefined ||
       observation.clusters[cluster]?.leftAlone === undefined ||
       !decisions.some(
-        (one) => one.kind === 'blocked' && one.current?.cluster === cluster && one.why.startsWith('quorum: '),
+        (one) =>
+          one.kind === 'blocked' && one.current?.cluster === cluster && stoppingGate(one)?.gate === 'quorum',
       ),
   );
   // A cluster without quorum has a message of its own.

@@ -5,6 +5,7 @@ import { needsOf } from '../../../lib/tell/notify/needs.ts';
 import { probeOf } from '../../decide/parts.ts';
 import { world, type World } from '../../decide/world.ts';
 import { NOW } from './about.ts';
+import { fail, stopAt } from '../../../lib/decide/gate.ts';
 
 /** The advice for people when nothing is known about the containers. */
 function told({ inventory, observation, state }: World, texts: readonly string[]): string | undefined {
@@ -31,8 +32,8 @@ test('what the last of two nodes lacks is told once: with the container that wai
   const problems = [
     { kind: 'sight', cluster: 'home', text: 'cluster home: node pve2 has no quorum without pve1' },
   ] as const;
-  const why = 'quorum: pve2 has no quorum without pve1, and nothing proves pve1 off';
-  const blocked = { ...w.decides(), kind: 'blocked', why } as const;
+  const gate = fail('quorum', 'pve2 has no quorum without pve1, and nothing proves pve1 off', null);
+  const blocked = stopAt(w.decides(), 'blocked', gate);
   const titles = (decisions: RunResult['decisions']): string[] =>
     needsOf({ observation, state, problems, decisions, outcomes: [], findings: [] }, inventory, NOW).map(
       ({ title }) => title,

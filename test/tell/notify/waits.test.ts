@@ -4,20 +4,22 @@ import type { Decision } from '../../../lib/model/decision.ts';
 import { needsOf } from '../../../lib/tell/notify/needs.ts';
 import { world } from '../../decide/world.ts';
 import { NOW } from './about.ts';
+import { notYet, stopAt } from '../../../lib/decide/gate.ts';
 
 test('people are told after five minutes why a container is not moved yet: its node makes another backup', () => {
   const { inventory, observation, state } = world();
   const evidence = 'pve1 is making a backup of guest 110, and a node makes one at a time';
-  const decision: Decision = {
+  const undecided: Decision = {
     container: 'web',
-    kind: 'wait',
-    why: `busy: ${evidence}`,
+    kind: 'none',
+    why: '',
     verdict: { kind: 'unhealthy', reason: '' },
     current: null,
-    gates: [{ gate: 'busy', ok: false, evidence, flip: 'wait until it is over', waits: true }],
+    gates: [],
     rejected: [],
     action: null,
   };
+  const decision = stopAt(undecided, 'wait', notYet('busy', evidence, 'wait until it is over'));
   const result = { observation, state, problems: [], decisions: [decision], outcomes: [], findings: [] };
   const need = needsOf(result, inventory, NOW).find(({ key }) => key === 'container web');
   assert.deepEqual([need?.text, need?.next, need?.patienceMs], [evidence, 'wait until it is over', 300_000]);

@@ -1,0 +1,85 @@
+/** The names of all gates, and what follows when each one fails. */
+
+export interface GateRule {
+  /** A manual failover gets past it, so `doctor` and `audit` try one. */
+  readonly allowsManualFailover?: true;
+  /** It only limits moves: a stopped guest is still started on its own node. */
+  readonly allowsStartInPlace?: true;
+  /** It is not checked for the start after a node's boot. */
+  readonly allowsStartAfterBoot?: true;
+  /** An operator has set it, so `doctor` also predicts the outcome without it. */
+  readonly isBrake?: true;
+  /** The guest is in the error state until `proxwarden ack`. */
+  readonly isErrorState?: true;
+  /** It has a dedicated alert, so the guest is left out of the alert about its failed node. */
+  readonly hasOwnAlert?: true;
+  /** The daily check does not warn about it: it is reported in another way, or passes with time. */
+  readonly skipsDailyWarning?: true;
+}
+
+const RATE_LIMIT = {
+  allowsManualFailover: true,
+  allowsStartInPlace: true,
+  allowsStartAfterBoot: true,
+  skipsDailyWarning: true,
+} as const;
+
+const RULES = {
+  // Brakes and the inventory. A manual failover ignores maintenance, but is never the advice for it.
+  mode: {},
+  pause: { isBrake: true, hasOwnAlert: true },
+  maintenance: { isBrake: true },
+  inventory: { hasOwnAlert: true },
+
+  // Automatic actions only.
+  auto: { allowsManualFailover: true, allowsStartAfterBoot: true },
+  error: { allowsManualFailover: true, isErrorState: true, hasOwnAlert: true, skipsDailyWarning: true },
+  cooldown: RATE_LIMIT,
+  flapping: { ...RATE_LIMIT, isErrorState: true },
+  retry: RATE_LIMIT,
+  limits: RATE_LIMIT,
+  battery: { allowsManualFailover: true, allowsStartAfterBoot: true },
+  boot: { allowsManualFailover: true, allowsStartAfterBoot: true },
+  nodes: { allowsManualFailover: true, allowsStartAfterBoot: true },
+
+  // A move is not due yet, or would not help.
+  grace: {},
+  needs: { allowsStartAfterBoot: true },
+  answers: {},
+  order: {},
+  turn: { skipsDailyWarning: true },
+
+  // Safety: these apply to every action.
+  quorum: {},
+  lineage: {},
+  pending: {},
+  outdated: {},
+  orphan: {},
+  ha: {},
+  lock: {},
+  clusters: {},
+
+  // The failover itself. A manual one may go to the guest's home node sooner.
+  source: {},
+  proof: {},
+  return: {},
+  backup: {},
+  busy: {},
+  standby: {},
+  restore: {},
+  target: { allowsManualFailover: true },
+  home: {},
+  vmid: {},
+  action: {},
+
+  // The deletion of old copies.
+  current: {},
+  service: {},
+  age: {},
+} as const satisfies Record<string, GateRule>;
+
+export type GateName = keyof typeof RULES;
+
+export function ruleOf({ gate }: { readonly gate: GateName }): GateRule {
+  return RULES[gate];
+}

@@ -1,0 +1,14 @@
+- cron
+- wait 20s
+- kill pve1
+- cron 3
+- expect running web on pve2
+- revive pve1
+- cron 2
+- run audit
+- expect exit 0
+- kill pve2
+- cron 4
+- expect nothing runs of web
+- run failover web
+- expect running web on pve3

@@ -1,0 +1,10 @@
+- cron
+- run failover web --planned --to attic/pve9
+- expect running web on pve9
+- cron
+- run audit
+- expect exit 3
+- inventory manual.yaml
+- cron
+- run audit
+- expect exit 0
