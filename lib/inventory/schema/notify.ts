@@ -16,17 +16,6 @@ const TOPICS = [
   'brake',
 ] as const satisfies readonly Topic[];
 
-const KINDS = [
-  'email',
-  'ntfy',
-  'slack',
-  'discord',
-  'telegram',
-  'gotify',
-  'webhook',
-  'exec',
-] as const satisfies readonly NotifyVia['kind'][];
-
 const REFERENCE = /^(env|file):/;
 
 /** A URL, or a reference to one: the URL of a chat's webhook is a secret itself. */
@@ -197,25 +186,32 @@ function chatWebhook(kind: 'slack' | 'discord') {
   return f.secretRef.transform((url): NotifyVia => ({ kind, url }));
 }
 
+/** The key of each channel in an entry of `notify.to`. A kind of NotifyVia that is missing here does not compile. */
+const CHANNELS = {
+  email: email.optional().describe('A mail by SMTP.'),
+  ntfy: ntfy.optional().describe('ntfy: server and topic, or a mapping with url and token.'),
+  slack: chatWebhook('slack')
+    .optional()
+    .describe('URL of an incoming webhook, as env:NAME or file:PATH.')
+    .meta({ written: ['env:SLACK_WEBHOOK'] }),
+  discord: chatWebhook('discord')
+    .optional()
+    .describe('URL of a webhook, as env:NAME or file:PATH.')
+    .meta({ written: ['file:/etc/proxwarden/discord'] }),
+  telegram: telegram.optional().describe('A bot of Telegram.'),
+  gotify: gotify.optional().describe('A Gotify server.'),
+  webhook: webhook.optional().describe('Any other HTTP service.'),
+  exec: hook
+    .transform((program): NotifyVia => ({ kind: 'exec', ...program }))
+    .optional()
+    .describe('A program of the inventory folder; it gets the message as JSON on stdin.'),
+} satisfies Record<NotifyVia['kind'], z.ZodType<NotifyVia | undefined>>;
+
+const KINDS = z.object(CHANNELS).keyof().options;
+
 const target = f
   .strict({
-    email: email.optional().describe('A mail by SMTP.'),
-    ntfy: ntfy.optional().describe('ntfy: server and topic, or a mapping with url and token.'),
-    slack: chatWebhook('slack')
-      .optional()
-      .describe('URL of an incoming webhook, as env:NAME or file:PATH.')
-      .meta({ written: ['env:SLACK_WEBHOOK'] }),
-    discord: chatWebhook('discord')
-      .optional()
-      .describe('URL of a webhook, as env:NAME or file:PATH.')
-      .meta({ written: ['file:/etc/proxwarden/discord'] }),
-    telegram: telegram.optional().describe('A bot of Telegram.'),
-    gotify: gotify.optional().describe('A Gotify server.'),
-    webhook: webhook.optional().describe('Any other HTTP service.'),
-    exec: hook
-      .transform((program): NotifyVia => ({ kind: 'exec', ...program }))
-      .optional()
-      .describe('A program of the inventory folder; it gets the message as JSON on stdin.'),
+    ...CHANNELS,
     name: f
       .text(/^[a-z0-9][a-z0-9-]{0,62}$/, 'a name (lower-case letters, digits, hyphens)', 'phone')
       .optional()
