@@ -4,7 +4,7 @@ import type { Facts } from '../decide/doctor/facts.ts';
 import { messageOf, ProxwardenError } from '../errors.ts';
 import type { Cluster, Inventory } from '../model/inventory.ts';
 import { examine, type Access } from '../observe/doctor/examine.ts';
-import { runnerFacts } from '../observe/doctor/runner.ts';
+import { runnerFacts } from '../observe/doctor/runner-facts.ts';
 import { emptyState } from '../model/state.ts';
 import { openOperations } from '../state/operations.ts';
 import { readDrilled } from '../state/drilled.ts';

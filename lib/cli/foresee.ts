@@ -3,7 +3,7 @@ import type { Place } from '../act/fence/word.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { aloneWithout } from '../decide/doctor/alone.ts';
 import { consequences } from '../decide/doctor/consequences.ts';
-import { quorateWithout } from '../decide/doctor/without-node.ts';
+import { quorateWithout } from '../decide/nodes/quorum-without.ts';
 import { printOf } from '../decide/nodes/takes-down.ts';
 import { BlockedError } from '../errors.ts';
 import type { Container } from '../model/inventory.ts';

@@ -7,7 +7,7 @@ import pLimit from 'p-limit';
 import { assess } from '../decide/decide.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Volume } from '../model/storage.ts';
-import { heldAt, type Privileges } from '../decide/doctor/rights.ts';
+import { heldAt, type Privileges } from '../model/privileges.ts';
 import { oldDisks, type OldDisk } from '../decide/leftovers/old-disks.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Container, Inventory } from '../model/inventory.ts';

@@ -9,7 +9,7 @@ import { PARAMETERS } from '../../lib/lab/api/params-table.ts';
 import { own } from '../../lib/lists.ts';
 import * as calls from '../../lib/pve/calls.ts';
 import * as z from 'zod';
-import { heldAt, type Privileges } from '../../lib/decide/doctor/rights.ts';
+import { heldAt, type Privileges } from '../../lib/model/privileges.ts';
 import { isDrillVmid } from '../../lib/model/drill.ts';
 import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/roles.ts';
 import { client, json, serve, UPID, type TestServer } from '../pve/harness.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { heldAt } from '../../lib/decide/doctor/rights.ts';
+import { heldAt } from '../../lib/model/privileges.ts';
 import { mappingPath } from '../../lib/model/mappings.ts';
 import { visit, type Patient } from './clinic.ts';
 

@@ -2,10 +2,12 @@
  * Lifts a failover's protection of its backup. A failover protects it until the copy has a backup of its own. If that was made
  * only later, or the storage was silent at the end, the backup is still protected when nobody needs it any more.
  */
+import type { BackupChoice } from '../../decide/backups/choose.ts';
 import { isMended } from '../../decide/backups/keep.ts';
 import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
-import type { ContainerLook } from '../../decide/doctor/look.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
+import type { Incarnation } from '../../model/decision.ts';
+import type { Container } from '../../model/inventory.ts';
 import type { BackupView } from '../../model/storage.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { leftProtected, liftProtection } from './protect.ts';
@@ -14,14 +16,19 @@ import { beginByHand, endByHand } from '../operation/interrupted.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 
+interface ReleaseInput {
+  readonly container: Container;
+  /** The current copy, if it is in the guest's own cluster. */
+  readonly at: Incarnation | null;
+  /** The backup that a failover would choose now. */
+  readonly choice: BackupChoice | null;
+}
+
 /**
  * Releases backups that are no longer needed. `looks`: the containers as they are now. A backup is needed until a failover
  * would use another one and all is well.
  */
-export async function releaseBackups(
-  context: ActContext,
-  looks: readonly Pick<ContainerLook, 'container' | 'at' | 'choice'>[],
-): Promise<void> {
+export async function releaseBackups(context: ActContext, looks: readonly ReleaseInput[]): Promise<void> {
   const { operations } = context.operations.list();
   const { containers, paused } = context.state.read();
   if (paused !== null) return;

@@ -3,7 +3,7 @@
  *
  * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that pool.
  */
-import { heldAt } from '../../decide/doctor/rights.ts';
+import { heldAt } from '../../model/privileges.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { ctOrVm } from '../../model/guest-kind.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';

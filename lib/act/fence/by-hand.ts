@@ -5,7 +5,7 @@ import { apiAnswers } from '../../model/alive.ts';
 import { noteTakesDown } from '../../decide/nodes/takes-down.ts';
 import type { FenceConfig } from '../../model/fence.ts';
 import { fenceName, switchesPower } from '../../model/fence.ts';
-import { quorateWithout } from '../../decide/doctor/without-node.ts';
+import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';

@@ -7,7 +7,8 @@ import { drilledText } from '../drill/verdict.ts';
 import { destroyHalfMade } from '../copies/half-restored.ts';
 import type { Finding, Subject } from './facts.ts';
 import { finding, type ClusterLook, type Look } from './look.ts';
-import { heldAt, rightsCommand } from './rights.ts';
+import { heldAt } from '../../model/privileges.ts';
+import { rightsCommand } from './rights.ts';
 
 export function checkDrills(look: Look): Finding[] {
   return look.clusters.flatMap((cluster) => [

@@ -1,4 +1,5 @@
 /** The input and output of `doctor`. Plain, read-only. Times are epoch milliseconds. */
+import type { VoteFacts } from '../nodes/quorum-without.ts';
 import type { BackupDirectory } from '../backups/shared-directory.ts';
 import type { TagAccess } from '../../model/tag-access.ts';
 import type { Fitness } from '../../state/folder/file-system.ts';
@@ -48,7 +49,7 @@ export interface NodeFacts {
   readonly version: string | null;
 }
 
-export interface ClusterFacts {
+export interface ClusterFacts extends VoteFacts {
   /** Why there is no usable token; null: there is one. */
   readonly credentialProblem: { readonly text: string; readonly fix: string | null } | null;
   /** `proxwarden@pve!cli`, or the user who logs in with a password; null: not known. */
@@ -65,12 +66,6 @@ export interface ClusterFacts {
   readonly saved?: readonly Saved[] | undefined;
   /** Where backups go; null or undefined: not read, which is only needed beside another cluster. */
   readonly directories?: readonly BackupDirectory[] | null | undefined;
-  /** Votes by node, in corosync's configuration; null: not read. */
-  readonly votes: Readonly<Record<string, number>> | null;
-  /** `null`: there is none; `unread`: nobody could be asked, and it counts as absent. */
-  readonly qdevice: { readonly state: string; readonly host: string } | null | 'unread';
-  /** Nodes that don't hear the QDevice, since their corosync-qdevice has ended. */
-  readonly deaf?: readonly string[] | undefined;
   /** Whether a root shell works, by node that answers; null: nothing needs one. */
   readonly shells:
     | readonly {

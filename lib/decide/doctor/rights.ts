@@ -1,5 +1,6 @@
 /** Checks the token: is it accepted, until when, and does it have what a failover needs, path by path. Pure. */
 import { mappingPath } from '../../model/mappings.ts';
+import { heldAt, STANDARD_PATHS } from '../../model/privileges.ts';
 import { formatDuration } from '../../units.ts';
 import { nextVmid } from '../copies/next-copy.ts';
 import { guardHolds } from '../nodes/ha-guard.ts';
@@ -48,26 +49,6 @@ const ASK_AGENTS_BEFORE_9 = {
     commands: ['pveum role modify ProxWardenVm --append 1 --privs VM.Monitor'],
   },
 } as const;
-
-export type Privileges = Readonly<Record<string, Readonly<Record<string, boolean>>>>;
-
-/** Paths that PVE always lists if the token has any privilege there. */
-const STANDARD = '/ /access /access/groups /nodes /pool /sdn /storage /vms'.split(' ');
-
-/** The privileges at a path: those that are listed, or those that the nearest listed path above passes on. */
-export function heldAt(privileges: Privileges, path: string): ReadonlySet<string> {
-  const own = privileges[path];
-  if (own !== undefined) return new Set(Object.keys(own));
-  let above = path;
-  while (above !== '/' && above !== '') {
-    above = above.slice(0, above.lastIndexOf('/')) || '/';
-    const there = privileges[above];
-    if (there !== undefined) return new Set(Object.keys(there).filter((name) => there[name] === true));
-    // This path is always listed if there is any privilege, so its entry has none.
-    if (STANDARD.includes(above)) return new Set();
-  }
-  return new Set();
-}
 
 export function checkRights(look: Look): Finding[] {
   return look.clusters.flatMap((cluster) => {
@@ -233,7 +214,7 @@ function needs(cluster: ClusterLook): Need[] {
 function excess(cluster: ClusterLook, about: Subject): Finding[] {
   const { privileges, tokenId } = cluster.facts;
   if (privileges === null) return [];
-  const everywhere = STANDARD.flatMap((path) => [...heldAt(privileges, path)]);
+  const everywhere = STANDARD_PATHS.flatMap((path) => [...heldAt(privileges, path)]);
   const needed = new Set(needs(cluster).flatMap((need) => need.privileges));
   const more = DANGEROUS.filter((name) => everywhere.includes(name) && !needed.has(name));
   if (more.length === 0) return [];

@@ -15,7 +15,8 @@ import { roughly, timesOf } from '../times/expected.ts';
 import { copiesIn } from './copies-saved.ts';
 import { mayMakeCopies } from './drills.ts';
 import type { Finding, Subject } from './facts.ts';
-import { heldAt, rightsCommand } from './rights.ts';
+import { heldAt } from '../../model/privileges.ts';
+import { rightsCommand } from './rights.ts';
 import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
 
 /** By then a new backup has been restored. */

@@ -4,7 +4,7 @@
  */
 import { listed } from '../../text.ts';
 import type { ClusterFacts } from './facts.ts';
-import { deviceVotes } from './without-node.ts';
+import { deviceVotes } from '../nodes/quorum-without.ts';
 
 export interface Recipe {
   readonly fix: string;

@@ -5,7 +5,7 @@ import { finding, type ClusterLook, type Look } from './look.ts';
 import { fenceName } from '../../model/fence.ts';
 import { untried } from '../nodes/takes-down.ts';
 import { aloneWithout } from './alone.ts';
-import { deviceVotes, quorateWithout } from './without-node.ts';
+import { deviceVotes, quorateWithout } from '../nodes/quorum-without.ts';
 import { RESTART_QDEVICE, thirdVoteRecipe } from './third-vote.ts';
 import { isToRun } from '../nodes/ha-guard.ts';
 import { armedNow } from '../nodes/watchdog.ts';

@@ -1,7 +1,8 @@
 /** Supposes what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
+import { quorateWithout } from '../nodes/quorum-without.ts';
 import { isArmed } from '../nodes/watchdog.ts';
 import type { LeftAlone } from '../../model/left-alone.ts';
-import type { ClusterView, NodeView } from '../../model/observation.ts';
+import type { ClusterView } from '../../model/observation.ts';
 import { UNSEEN } from '../../model/unseen.ts';
 import type { ClusterFacts } from './facts.ts';
 
@@ -65,25 +66,4 @@ export function blind(view: ClusterView, why: string, isGone: (endpoint: string)
     ...UNSEEN,
     problems: [],
   };
-}
-
-/** Whether the nodes that are online now would have more than half of the votes without this one. */
-export function quorateWithout(
-  nodes: readonly Pick<NodeView, 'name' | 'online'>[],
-  gone: string,
-  facts: Pick<ClusterFacts, 'votes' | 'qdevice' | 'deaf'> | undefined,
-): boolean {
-  const votesOf = (name: string): number => facts?.votes?.[name] ?? 1;
-  const device = facts?.qdevice ?? null;
-  const has = device !== null && device !== 'unread';
-  const expected = nodes.reduce((sum, n) => sum + votesOf(n.name), has ? 1 : 0);
-  const left = nodes.filter((n) => n.online && n.name !== gone);
-  const isHeard = left.some(({ name }) => facts?.deaf?.includes(name) !== true);
-  const given = has && isHeard && deviceVotes(device.state) ? 1 : 0;
-  return left.reduce((sum, n) => sum + votesOf(n.name), given) * 2 > expected;
-}
-
-/** `Connected` means that it votes; any other text says why not. */
-export function deviceVotes(state: string): boolean {
-  return /^connected$/i.test(state);
 }

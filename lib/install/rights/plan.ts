@@ -1,5 +1,5 @@
 /** Plans what a cluster lacks for ProxWarden: its user, roles, pool, and what the user may do where. Pure. */
-import { heldAt, type Privileges } from '../../decide/doctor/rights.ts';
+import { heldAt, type Privileges } from '../../model/privileges.ts';
 import type { AclEntry } from '../../pve/accounts.ts';
 import { DRILL_POOL, grantsFor, privilegesOf, type Grant, type Role } from '../../roles.ts';
 

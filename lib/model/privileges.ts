@@ -1,0 +1,21 @@
+/** The privileges of a token by path, as `GET /access/permissions` lists them. Pure. */
+
+export type Privileges = Readonly<Record<string, Readonly<Record<string, boolean>>>>;
+
+/** Paths that PVE always lists if the token has any privilege there. */
+export const STANDARD_PATHS = '/ /access /access/groups /nodes /pool /sdn /storage /vms'.split(' ');
+
+/** The privileges at a path: those that are listed, or those that the nearest listed path above passes on. */
+export function heldAt(privileges: Privileges, path: string): ReadonlySet<string> {
+  const own = privileges[path];
+  if (own !== undefined) return new Set(Object.keys(own));
+  let above = path;
+  while (above !== '/' && above !== '') {
+    above = above.slice(0, above.lastIndexOf('/')) || '/';
+    const there = privileges[above];
+    if (there !== undefined) return new Set(Object.keys(there).filter((name) => there[name] === true));
+    // This path is always listed if there is any privilege, so its entry has none.
+    if (STANDARD_PATHS.includes(above)) return new Set();
+  }
+  return new Set();
+}
