@@ -1,21 +1,11 @@
 /** Makes API clients with the credentials that the inventory names. */
-import { join } from 'node:path';
 import { InputError } from '../errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import type { Cluster, Inventory } from '../model/inventory.ts';
 import type { SecretRef } from '../model/references.ts';
-import type { Runtime } from '../model/runtime.ts';
 import type { PveApi } from '../pve/api.ts';
 import type { PveCredentials } from '../pve/login.ts';
-import { BUILD } from '../state/seal.ts';
-import { openVouched } from '../system/vouched.ts';
 import type { Invocation } from './command.ts';
-
-interface ConnectOptions {
-  readonly lenient: boolean;
-  /** Where it is remembered which certificates have been checked; null: nowhere. */
-  readonly folder: string | null;
-}
 
 /**
  * Makes one API client per cluster. Unreadable credentials must not hold up the other clusters, so that client fails as if the
@@ -23,16 +13,10 @@ interface ConnectOptions {
  */
 export async function connect(
   inventory: Inventory,
-  invocation: Invocation,
-  { lenient, folder }: ConnectOptions,
+  { runtime }: Invocation,
+  { lenient }: { readonly lenient: boolean },
 ): Promise<Map<string, PveApi>> {
   const { createPveClient } = await import('../pve/client.ts');
-  const vouched =
-    folder === null || BUILD === null ? undefined : openVouched(join(folder, 'certificates.json'), BUILD);
-  const runtime: Runtime = {
-    ...invocation.runtime,
-    dispatcher: (endpoint, tls) => invocation.runtime.dispatcher(endpoint, tls, vouched),
-  };
   const apis = new Map<string, PveApi>();
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
   for (const cluster of Object.values(inventory.clusters)) {

@@ -189,10 +189,7 @@ export async function openSession(
     },
     end: () => screen.end(),
   };
-  const apis = await connect(inventory, invocation, {
-    lenient: options.lenient ?? false,
-    folder: args.dryRun === true ? null : state.local,
-  });
+  const apis = await connect(inventory, invocation, { lenient: options.lenient ?? false });
   const silences = createSilences(runtime.clock, signal);
   for (const text of inventory.warnings) teller.tell({ kind: 'note', level: 'warn', container: null, text });
   return {

@@ -22,9 +22,9 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     clock: systemClock,
     env,
     randomHex: (bytes) => Buffer.from(crypto.getRandomValues(new Uint8Array(bytes))).toString('hex'),
-    dispatcher: async (endpoint, tls, vouched) => {
+    dispatcher: async (endpoint, tls) => {
       const { endpointDispatcher } = await import('../system/dispatcher.ts');
-      return endpointDispatcher(endpoint, tls, vouched);
+      return endpointDispatcher(endpoint, tls);
     },
     httpDispatcher: async () => {
       const { plainDispatcher } = await import('../system/dispatcher.ts');

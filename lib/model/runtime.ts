@@ -1,4 +1,3 @@
-import type { TLSSocket } from 'node:tls';
 import type { Dispatcher } from 'undici';
 import type { Clock } from '../clock.ts';
 import type { ProbeResult } from './observation.ts';
@@ -14,25 +13,14 @@ export interface Slots {
   readonly execs: number;
 }
 
-/** The certificates that an authority has vouched for. */
-export interface Vouched {
-  /** The fingerprint of the endpoint's certificate; undefined: the authority (PEM) has to be asked. */
-  sha256(endpoint: string, ca: string): string | undefined;
-  /** Notes the certificate of a connection, which was checked in full. */
-  note(endpoint: string, ca: string, socket: TLSSocket): void;
-}
-
 /** Everything outside the program that the commands touch, so that scenarios can put the lab in its place. */
 export interface Runtime {
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** `bytes` random bytes as hexadecimal digits. */
   randomHex(bytes: number): string;
-  /**
-   * A dispatcher for one HTTPS API endpoint. `tls` is enforced here: on a mismatch nothing is sent. `vouched`: the certificates
-   * that need no second check by the authority that is named.
-   */
-  dispatcher(endpoint: string, tls: Tls, vouched?: Vouched): Promise<Dispatcher>;
+  /** A dispatcher for one HTTPS API endpoint. `tls` is enforced here: on a mismatch nothing is sent. */
+  dispatcher(endpoint: string, tls: Tls): Promise<Dispatcher>;
   /** A dispatcher for plain HTTP(S) calls that are not to a PVE API (smart plugs). */
   httpDispatcher(): Promise<Dispatcher>;
   /**

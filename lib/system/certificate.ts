@@ -10,17 +10,14 @@ const CA_BYTES_MAX = 1024 ** 2;
 
 /**
  * The options for node:tls. With a fingerprint, TLS accepts any certificate, so `strangeness` has to return null before
- * anything is sent. `isKnown`: whether this CA (PEM) was usable before. Throws InputError when the CA file can't be used.
+ * anything is sent. Throws InputError when the CA file can't be used.
  */
-export function certificateOptions(
-  tls: Tls,
-  isKnown?: (ca: string) => boolean,
-): Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> {
+export function certificateOptions(tls: Tls): Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> {
   switch (tls.kind) {
     case 'system':
       return { rejectUnauthorized: true };
     case 'ca':
-      return { rejectUnauthorized: true, ca: readCa(tls.path, isKnown) };
+      return { rejectUnauthorized: true, ca: readCa(tls.path) };
     case 'fingerprint':
     case 'insecure':
       // No authority is asked, so Node need not read the 150 that it comes with, which takes it some 20 ms.
@@ -50,7 +47,7 @@ function fingerprintOf(socket: unknown): string | undefined {
   return certificate.fingerprint256;
 }
 
-function readCa(path: string, isKnown?: (ca: string) => boolean): string {
+function readCa(path: string): string {
   let pem: string;
   try {
     pem = readRegularFile(path, { most: CA_BYTES_MAX }).bytes.toString('utf8');
@@ -59,7 +56,7 @@ function readCa(path: string, isKnown?: (ca: string) => boolean): string {
   }
   try {
     // OpenSSL ignores a part that it does not understand, and then the server would look untrusted.
-    if (isKnown?.(pem) !== true) void new X509Certificate(pem);
+    void new X509Certificate(pem);
     return pem;
   } catch (error) {
     throw new InputError(`The CA file ${path} holds no certificate in PEM form.`, {

@@ -4,11 +4,10 @@
  */
 import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { createSecureContext, TLSSocket } from 'node:tls';
+import { createSecureContext } from 'node:tls';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
-import { InputError, PveError, FingerprintError } from '../errors.ts';
+import { FingerprintError, InputError } from '../errors.ts';
 import type { Tls } from '../model/references.ts';
-import type { Vouched } from '../model/runtime.ts';
 import { once } from '../once.ts';
 import { beginWait } from '../waits.ts';
 import { certificateOptions, strangeness } from './certificate.ts';
@@ -29,17 +28,16 @@ const CONNECT = {
 const POOL = { connections: 8, pipelining: 1 } as const;
 
 /**
- * A dispatcher for one HTTPS endpoint. `system` means the roots that Node comes with, plus $NODE_EXTRA_CA_CERTS. `vouched`: the
- * certificates that need no second check by their authority. Throws InputError when the endpoint isn't https or the CA file
- * cannot be used.
+ * A dispatcher for one HTTPS endpoint. `system` means the roots that Node comes with, plus $NODE_EXTRA_CA_CERTS. Throws
+ * InputError when the endpoint isn't https or the CA file cannot be used.
  */
-export async function endpointDispatcher(endpoint: string, tls: Tls, vouched?: Vouched): Promise<Dispatcher> {
+export async function endpointDispatcher(endpoint: string, tls: Tls): Promise<Dispatcher> {
   const url = new URL(endpoint);
   if (url.protocol !== 'https:')
     throw new InputError(
       `${url.origin} is not https: there is no certificate to check, and what is secret would be readable on the way.`,
     );
-  return fewConnections(new Pool(url.origin, { ...POOL, connect: connector(url.origin, tls, vouched) }));
+  return fewConnections(new Pool(url.origin, { ...POOL, connect: connector(url.origin, tls) }));
 }
 
 /** A dispatcher for any HTTP(S) address; certificates are checked against the roots that Node comes with. */
@@ -47,29 +45,11 @@ export function plainDispatcher(): Dispatcher {
   return new Agent({ ...POOL, connect: CONNECT });
 }
 
-function connector(origin: string, tls: Tls, vouched?: Vouched): buildConnector.connector {
+function connector(origin: string, tls: Tls): buildConnector.connector {
   if (tls.kind === 'fingerprint') return pinned(origin, tls);
-  const checked = certificateOptions(tls, (pem) => vouched?.sha256(origin, pem) !== undefined);
-  const { ca } = checked;
+  const options = certificateOptions(tls);
   // Otherwise Node would read the authorities again for each connection.
-  const inFull = once(() =>
-    buildConnector({ ...CONNECT, ...checked, secureContext: createSecureContext(checked) }),
-  );
-  if (typeof ca !== 'string' || vouched === undefined) return inFull();
-  return (options, callback) => {
-    const ask = (): void =>
-      inFull()(options, (...args) => {
-        const [, socket] = args;
-        if (socket instanceof TLSSocket) vouched.note(origin, ca, socket);
-        callback(...args);
-      });
-    const sha256 = vouched.sha256(origin, ca);
-    if (sha256 === undefined) return ask();
-    return pinned(origin, { kind: 'fingerprint', sha256: [sha256] })(options, (...args) =>
-      // It has another certificate by now.
-      args[0] instanceof PveError ? ask() : callback(...args),
-    );
-  };
+  return buildConnector({ ...CONNECT, ...options, secureContext: createSecureContext(options) });
 }
 
 /** What connections have in common that ask no authority. */

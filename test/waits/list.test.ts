@@ -168,7 +168,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/install/marked.ts': regular,
   'lib/install/places.ts': ofRoot,
   'lib/inventory/files.ts': regular,
-  'lib/remember.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts', 'vouched.test.ts'] },
+  'lib/remember.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts'] },
   'lib/inventory/program-digests.ts': {
     limit: 'programs that were found to be regular files',
     stop: 'over at once',
