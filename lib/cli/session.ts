@@ -11,7 +11,6 @@ import { Turns } from '../act/operation/wake-up.ts';
 import { withGuests } from '../observe/ask-guests.ts';
 import { createSilences } from '../observe/silences.ts';
 import { openOperations } from '../state/operations.ts';
-import { BUILD } from '../state/seal.ts';
 import { placeOf } from '../state/folder/place.ts';
 import { openState } from '../state/store.ts';
 import { isTransition, type Event, type Teller } from '../model/events.ts';
@@ -85,6 +84,10 @@ export async function openWhatGoesOn(args: CommonArgs, invocation: Invocation): 
 export function foldersOf(args: CommonArgs, invocation: Invocation): Folders {
   return { inventory: inventoryDir(args, invocation), state: stateDir(args, invocation) };
 }
+
+/** The bundler fills this in. Sources that Node runs directly have none, and use no inventory cache. */
+declare const PROXWARDEN_BUILD: string | undefined;
+const BUILD = typeof PROXWARDEN_BUILD === 'string' ? PROXWARDEN_BUILD : null;
 
 function openKept(args: CommonArgs, invocation: Invocation): Promise<Opened> {
   return openRemembered(inventoryDir(args, invocation), {

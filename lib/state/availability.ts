@@ -64,7 +64,7 @@ function firstOf(days: number, now: number): string {
   return dateOf(now - (days - 1) * DAY_MS);
 }
 
-function fileOf<T>(dir: string, date: string, schema: () => z.ZodType<T>): DurableJson<T> {
+function fileOf<T>(dir: string, date: string, schema: z.ZodType<T>): DurableJson<T> {
   return new DurableJson(join(dir, 'days', `${date}.json`), {
     schema,
     version: 1,
@@ -80,7 +80,7 @@ function fileOf<T>(dir: string, date: string, schema: () => z.ZodType<T>): Durab
  */
 export function updateDay(dir: string, at: number, change: (day: Day) => void): void {
   const date = dateOf(at);
-  const file = fileOf(dir, date, () => Day);
+  const file = fileOf(dir, date, Day);
   const known = file.read();
   if (known === null) prepare(dir, at);
   const day = known ?? { version: 1, date, containers: {} };
@@ -122,10 +122,10 @@ export function readDays(dir: string, now: number): ReadDays {
       if (date < oldest || date > newest) continue;
       try {
         if (date < whole) {
-          const day = fileOf(dir, date, () => OldDay).read();
+          const day = fileOf(dir, date, OldDay).read();
           if (day !== null) older.push(day);
         } else {
-          const day = fileOf(dir, date, () => Day).read();
+          const day = fileOf(dir, date, Day).read();
           if (day !== null) days.push(day);
         }
       } catch (error) {

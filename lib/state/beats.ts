@@ -18,7 +18,7 @@ export type Told = Omit<z.infer<typeof Told>, 'version'>;
 
 function fileIn(dir: string): DurableJson<z.infer<typeof Told>> {
   return new DurableJson(join(dir, 'heartbeat.json'), {
-    schema: () => Told,
+    schema: Told,
     version: 1,
     what: 'record of heartbeats',
     advice: 'move it away: nothing is lost with it',

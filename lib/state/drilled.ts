@@ -10,15 +10,13 @@ import { DurableJson } from './durable.ts';
 import { placeOf } from './folder/place.ts';
 import { withLockSync } from './lock/lock.ts';
 
-// Created only when the file is checked, which is rare: `status` doesn't check files that its own build has written.
-const Kept = () =>
-  z.object({
-    version: z.literal(1),
-    containers: z.record(z.string(), z.object({ last: DrillResult, passed: DrillResult.nullable() })),
-    /** Containers that could not be tested at the last try. */
-    untested: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
-  });
-type Kept = z.infer<ReturnType<typeof Kept>>;
+const Kept = z.object({
+  version: z.literal(1),
+  containers: z.record(z.string(), z.object({ last: DrillResult, passed: DrillResult.nullable() })),
+  /** Containers that could not be tested at the last try. */
+  untested: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
+});
+type Kept = z.infer<typeof Kept>;
 export type Untested = Kept['untested'][string];
 
 function fileIn(dir: string): DurableJson<Kept> {

@@ -15,7 +15,6 @@ import { replaceFile } from '../write.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './folder/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 import { fits, inOrder } from './fits.ts';
-import { opened, sealed } from './seal.ts';
 
 /** File system errors in words that people understand, and the next step. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {
@@ -146,8 +145,7 @@ const HEAD_BYTES = 64;
 const READABLE_LENGTH = 500_000;
 
 export interface JsonFile<T> {
-  /** Returns the schema for checking data. It is created only then, since data that this build has written needs no check (seal.ts). */
-  readonly schema: () => z.ZodType<T>;
+  readonly schema: z.ZodType<T>;
   /** The newest format this program knows: the value of the field `version`. */
   readonly version: number;
   /** The oldest format that this program reads. Default: the newest. */
@@ -207,10 +205,10 @@ export class DurableJson<T> implements SyncAdapter<T> {
     const checked = this.#check(data);
     if (!checked.success)
       throw new Error(`bug: what should be written to the ${what} is wrong at ${firstIssue(checked.error)}`);
-    const ordered = inOrder(this.#file.schema(), checked.data);
+    const ordered = inOrder(this.#file.schema, checked.data);
     const short = JSON.stringify(ordered);
     const asItIs = packed || indent === 0 || short.length > READABLE_LENGTH;
-    const plain = sealed(asItIs ? short : JSON.stringify(ordered, null, indent), what);
+    const plain = Buffer.from(`${asItIs ? short : JSON.stringify(ordered, null, indent)}\n`);
     if (plain.length > MAX_BYTES)
       throw new StateError(
         `cannot write ${this.path}: it would be larger than 64 MiB — nothing was changed; use several state folders, each for a part of the guests`,
@@ -230,14 +228,13 @@ export class DurableJson<T> implements SyncAdapter<T> {
 
   #parse(bytes: Buffer): T {
     const { version, oldest = version, what } = this.#file;
-    const { json, isOurs } = opened(bytes, what);
+    const json = bytes.toString('utf8');
     let parsed: unknown;
     try {
       parsed = JSON.parse(json);
     } catch (error) {
       throw this.#corrupt(describeBadJson(json), error);
     }
-    if (this.#isChecked(parsed, isOurs)) return parsed;
     const found = versionOf(parsed);
     if (found !== null) {
       this.#refuseNewer(found);
@@ -251,13 +248,8 @@ export class DurableJson<T> implements SyncAdapter<T> {
     return checked.data;
   }
 
-  /** Whether this build has already checked and written the data. The schema would return the same again. */
-  #isChecked(_parsed: unknown, isOurs: boolean): _parsed is T {
-    return isOurs;
-  }
-
   #check(data: unknown): z.ZodSafeParseResult<T> {
-    const schema = this.#file.schema();
+    const schema = this.#file.schema;
     return fits(schema, data) ? { success: true, data } : schema.safeParse(data, { jitless: true });
   }
 

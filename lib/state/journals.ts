@@ -9,7 +9,7 @@ import { makeSubfolder } from '../folder.ts';
 
 export function journal(path: string): DurableJson<Operation> {
   return new DurableJson(path, {
-    schema: () => Operation,
+    schema: Operation,
     version: 2,
     oldest: 1,
     what: 'operation journal',

@@ -9,13 +9,12 @@ import { GuestKind } from '../model/guest-kind.ts';
 import type { State } from '../model/state.ts';
 import { DurableJson } from './durable.ts';
 
-const Kinds = () =>
-  z.object({
-    version: z.literal(1),
-    /** By the container's name: its current copy. */
-    guests: z.record(z.string(), z.object({ cluster: z.string(), vmid: z.number().int(), type: GuestKind })),
-  });
-type Guests = z.infer<ReturnType<typeof Kinds>>['guests'];
+const Kinds = z.object({
+  version: z.literal(1),
+  /** By the container's name: its current copy. */
+  guests: z.record(z.string(), z.object({ cluster: z.string(), vmid: z.number().int(), type: GuestKind })),
+});
+type Guests = z.infer<typeof Kinds>['guests'];
 
 export interface KindsFile {
   /** Returns the state with the missing kinds filled in. Throws StateError. */
@@ -24,7 +23,7 @@ export interface KindsFile {
   keep(state: State, assertHeld: () => void): void;
 }
 
-function fileIn(folder: string): DurableJson<z.infer<ReturnType<typeof Kinds>>> {
+function fileIn(folder: string): DurableJson<z.infer<typeof Kinds>> {
   return new DurableJson(join(folder, 'kinds.json'), {
     schema: Kinds,
     version: 1,

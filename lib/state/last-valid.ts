@@ -25,7 +25,7 @@ const HEAD_BYTES = 96;
 /** `local`: the folder for files that other runners don't need (folder/place.ts). */
 function fileIn(local: string): DurableJson<z.infer<typeof Kept>> {
   return new DurableJson(join(local, 'last-valid.json'), {
-    schema: () => Kept,
+    schema: Kept,
     version: 1,
     what: 'last valid inventory',
     advice: 'move it away: the next run with a valid inventory writes it anew',

@@ -14,7 +14,7 @@ const AHEAD_MS = 5_000;
 
 function observationFile(dir: string): DurableJson<Observation> {
   return new DurableJson(join(dir, 'observation.json'), {
-    schema: () => Observation,
+    schema: Observation,
     version: 2,
     what: 'observation',
     advice: LOOK,

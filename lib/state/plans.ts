@@ -17,7 +17,7 @@ const AHEAD_MS = 5_000;
 
 function planFile(dir: string, id: string): DurableJson<Plan> {
   return new DurableJson(join(dir, 'plans', `${id}.json`), {
-    schema: () => Plan,
+    schema: Plan,
     version: 1,
     what: 'plan',
     advice: 'delete it and run `decide` again',

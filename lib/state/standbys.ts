@@ -10,34 +10,30 @@ import { DurableJson } from './durable.ts';
 import { placeOf } from './folder/place.ts';
 import { withLockSync } from './lock/lock.ts';
 
-// Created only when a file is checked, which is rare: `status` doesn't check files that its own build has written.
-const Known = () =>
-  Standby.extend({
-    /** Bytes that the standby's disks may take; null: not said. */
-    bytes: z.number().nullable(),
-    /** Why only a person may delete the standby; null: it is as it was made. */
-    kept: z.string().nullable(),
-  });
-export type KnownStandby = z.infer<ReturnType<typeof Known>>;
+const Known = Standby.extend({
+  /** Bytes that the standby's disks may take; null: not said. */
+  bytes: z.number().nullable(),
+  /** Why only a person may delete the standby; null: it is as it was made. */
+  kept: z.string().nullable(),
+});
+export type KnownStandby = z.infer<typeof Known>;
 
-const Refreshed = () =>
-  z.object({
-    /** When the standby was last refreshed or checked. */
-    at: z.number(),
-    /** The newest backup at that time; null: none. */
-    newest: z.string().nullable(),
-    /** Why there is no standby of that backup; null: there is one. */
-    problem: z.string().nullable(),
-  });
-const Kept = () =>
-  z.object({
-    version: z.literal(1),
-    /** When newer backups were last looked for. */
-    lookedAt: z.number().nullable(),
-    containers: z.record(z.string(), Refreshed()),
-    standbys: z.array(Known()),
-  });
-type Kept = z.infer<ReturnType<typeof Kept>>;
+const Refreshed = z.object({
+  /** When the standby was last refreshed or checked. */
+  at: z.number(),
+  /** The newest backup at that time; null: none. */
+  newest: z.string().nullable(),
+  /** Why there is no standby of that backup; null: there is one. */
+  problem: z.string().nullable(),
+});
+const Kept = z.object({
+  version: z.literal(1),
+  /** When newer backups were last looked for. */
+  lookedAt: z.number().nullable(),
+  containers: z.record(z.string(), Refreshed),
+  standbys: z.array(Known),
+});
+type Kept = z.infer<typeof Kept>;
 export type StandbyRecord = Omit<Kept, 'version'>;
 
 function fileIn(dir: string): DurableJson<Kept> {

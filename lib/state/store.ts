@@ -115,7 +115,7 @@ function stateFile(folder: string): DurableJson<State> {
       `there is a state.json in ${folder}, where it is kept packed: run gzip ${join(folder, 'state.json')}, or move it away`,
     );
   return new DurableJson(join(folder, packed ? 'state.json.gz' : 'state.json'), {
-    schema: () => State,
+    schema: State,
     version: 1,
     packed,
     what: 'state file',

@@ -34,7 +34,7 @@ const TOGETHER = {
 const MODULES = readdirSync('lib', { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.ts'))
   .map((path) => `lib/${path}`);
-/** They make schemas when they run. They lie in schemas.js, which `status` reads only if another build has written the state. */
+/** They make schemas when they run. They lie in schemas.js, so that `--version` need not compile them. */
 const SCHEMAS = MODULES.filter((path) => /^(export )?const \w+ = z\b/m.test(readFileSync(path, 'utf8')));
 /** Each has a chunk of its own, so that a run makes only the schemas by which it checks something. */
 const ALONE = MODULES.filter((path) => SCHEMAS.includes(path) || path.startsWith('lib/model/'));

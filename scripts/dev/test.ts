@@ -104,7 +104,8 @@ function bundleTests(): Promise<unknown> {
     format: 'esm',
     sourcemap: 'inline',
     sourcesContent: false,
-    define: { PROXWARDEN_VERSION: '"test"' },
+    // With a build ID, commands use the inventory cache, as they do in production.
+    define: { PROXWARDEN_VERSION: '"test"', PROXWARDEN_BUILD: '"test"' },
   });
 }
 

@@ -43,7 +43,7 @@ export const stateWrite: Bench = async ({ quick }) => {
   try {
     const state = stateOf(count);
     const ours = new DurableJson(join(folder, 'state.json'), {
-      schema: () => State,
+      schema: State,
       version: 1,
       what: 'state file',
       advice: '',

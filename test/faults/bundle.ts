@@ -23,6 +23,7 @@ export async function makeBundle(folder: string): Promise<Bundle> {
     logLevel: 'warning',
     define: {
       PROXWARDEN_VERSION: '"test"',
+      PROXWARDEN_BUILD: '"test"',
       'import.meta.url': '"file:///"',
       'import.meta.dirname': '""',
     },

@@ -255,7 +255,7 @@ test('a second install changes nothing; uninstall removes what install has writt
   assert.deepEqual([second.code, second.stdout.includes('nothing to change')], [0, true]);
   assert.equal(statSync(file).mtimeMs, mtimeMs);
   assert.equal((await uninstall()).code, 0);
-  assert.deepEqual([readdirSync(dir), readdirSync(state)], [['other'], ['state.json']]);
+  assert.deepEqual([readdirSync(dir), readdirSync(state)], [['other'], ['inventory.json', 'state.json']]);
   const again = await uninstall();
   assert.deepEqual([again.code, again.stdout.startsWith('nothing of it is installed')], [0, true]);
 });

@@ -29,7 +29,7 @@ function fileWith(text: string): DurableJson<z.infer<typeof Counter>> {
   const path = join(newDir(), 'counter.json');
   writeFileSync(path, text);
   return new DurableJson(path, {
-    schema: () => Counter,
+    schema: Counter,
     version: 1,
     what: 'counter file',
     advice: 'move it away',
@@ -80,7 +80,7 @@ describe('writeDurable', () => {
 describe('DurableJson', () => {
   test('reads back what it wrote; no file is null', () => {
     const file = new DurableJson(join(newDir(), 'c.json'), {
-      schema: () => Counter,
+      schema: Counter,
       version: 1,
       what: 'file',
       advice: '',
@@ -93,7 +93,7 @@ describe('DurableJson', () => {
   test('begins with its format, in whichever order the data come: a newer one is known by that', () => {
     const path = join(newDir(), 'c.json');
     const file = (version: number) =>
-      new DurableJson(path, { schema: () => Counter, version, what: 'file', advice: '' });
+      new DurableJson(path, { schema: Counter, version, what: 'file', advice: '' });
     file(1).write({ count: { now: 3 }, version: 1 });
     assert.throws(() => file(0).write({ version: 1, count: { now: 4 } }), /written by a newer ProxWarden/);
   });
@@ -135,7 +135,7 @@ describe('DurableJson', () => {
     assert.ok(process.resourceUsage().maxRSS - before < 300 * 1024);
     const large = join(newDir(), 'large.json');
     const schema = z.object({ version: z.literal(1), text: z.string() });
-    const other = new DurableJson(large, { schema: () => schema, version: 1, what: 'file', advice: '' });
+    const other = new DurableJson(large, { schema, version: 1, what: 'file', advice: '' });
     assert.throws(() => other.write({ version: 1, text: 'x'.repeat(64 * 1024 ** 2) }), {
       name: 'StateError',
       message: /it would be larger than 64 MiB — nothing was changed/,

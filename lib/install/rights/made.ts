@@ -27,7 +27,7 @@ type Kept = z.infer<typeof Kept>;
 
 function fileIn(dir: string): DurableJson<Kept> {
   return new DurableJson(join(dir, 'made.json'), {
-    schema: () => Kept,
+    schema: Kept,
     version: 1,
     what: 'record of what init has made in clusters',
     advice: 'move it away: `uninstall --cluster` then removes nothing, all else goes on',

@@ -20,28 +20,24 @@ const EXPIRY_MS = 3 * 86_400_000;
 const MOST = 100;
 const MOST_KEYS = 400;
 
-// The schemas are created only when the file is checked, which is rare: a quiet run doesn't check a file that its own build has
-// written.
-const Entry = () =>
-  z.object({
-    target: z.string(),
-    notice: Notice,
-    attempts: z.number().int(),
-    /** The earliest time for the next try. While the message is being sent: when another run may try. */
-    notBefore: z.number(),
-    /** Why the last try failed; null: there was none. */
-    failure: z.string().nullable(),
-  });
-type OutboxEntry = z.infer<ReturnType<typeof Entry>>;
+const Entry = z.object({
+  target: z.string(),
+  notice: Notice,
+  attempts: z.number().int(),
+  /** The earliest time for the next try. While the message is being sent: when another run may try. */
+  notBefore: z.number(),
+  /** Why the last try failed; null: there was none. */
+  failure: z.string().nullable(),
+});
+type OutboxEntry = z.infer<typeof Entry>;
 
-const Outbox = () =>
-  z.object({
-    version: z.literal(1),
-    waiting: z.array(Entry()),
-    /** Keys of the notices that were added, newest last. */
-    known: z.array(z.string()),
-  });
-type Outbox = z.infer<ReturnType<typeof Outbox>>;
+const Outbox = z.object({
+  version: z.literal(1),
+  waiting: z.array(Entry),
+  /** Keys of the notices that were added, newest last. */
+  known: z.array(z.string()),
+});
+type Outbox = z.infer<typeof Outbox>;
 
 export interface OutboxStore {
   /** False until the first notice is added. */

@@ -145,9 +145,6 @@ function* storedFiles(dir: string): Generator<[source: string, json: string]> {
     const source =
       /^(plans)\/.+\.json$/.exec(file)?.[1] ?? /^(?!state\.|inventory\.)([\w-]+)\.json$/.exec(file)?.[1];
     if (source === undefined) continue;
-    const { checked: _, ...data } = z
-      .looseObject({})
-      .parse(JSON.parse(readFileSync(join(dir, file), 'utf8')));
-    yield [`(stored-${source})`, JSON.stringify(data)];
+    yield [`(stored-${source})`, readFileSync(join(dir, file), 'utf8')];
   }
 }

@@ -1,59 +1,14 @@
-/** Tests the last line of stored files: only a file that this very build has written, and that is unchanged, needs no check. */
+/** Tests how the built command reads its state folder: after an edit, after an earlier release, and during an upgrade. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import * as z from 'zod';
-import { opened, sealed } from '../../lib/state/seal.ts';
 import { assertRefused, COMMAND, proxwarden } from '../e2e/stage.ts';
 import { tokenSecret } from '../secrets.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();
-const WHAT = 'state file';
-
-for (const indent of [0, 2])
-  test(`with an indentation of ${indent} it is JSON for everybody, and ours for the build and the kind that wrote it`, () => {
-    const data = { version: 1, text: 'Grüße }', inner: { a: [] } };
-    const file = sealed(JSON.stringify(data, null, indent), WHAT, 'build 1');
-    const { checked, ...rest } = z
-      .looseObject({ checked: z.string() })
-      .parse(JSON.parse(file.toString('utf8')));
-    assert.match(checked, /^[0-9a-f]{64}$/);
-    assert.deepEqual(rest, data);
-    const { json, isOurs } = opened(file, WHAT, 'build 1');
-    assert.ok(isOurs);
-    assert.deepEqual(JSON.parse(json), data);
-    for (const [what, build] of [
-      [WHAT, 'build 2'],
-      [WHAT, null],
-      ['plan', 'build 1'],
-    ] as const)
-      assert.deepEqual(opened(file, what, build), { json: file.toString('utf8'), isOurs: false });
-  });
-
-test('a file that is torn, or changed anywhere, is not ours', () => {
-  const file = sealed(JSON.stringify({ version: 1, count: 3 }, null, 2), WHAT, 'build 1');
-  for (let at = 0; at < file.length; at += 1) {
-    assert.ok(!opened(file.subarray(0, at), WHAT, 'build 1').isOurs, `cut at ${at}`);
-    const changed = Buffer.from(file);
-    changed[at] = (changed[at] ?? 0) ^ 1;
-    assert.ok(!opened(changed, WHAT, 'build 1').isOurs, `changed at ${at}`);
-  }
-});
-
-/** The files of the bundle that a command reads. */
-function filesRead(words: readonly string[]): string[] {
-  const script = `const { load, scripts } = require(${JSON.stringify(COMMAND)});
-    process.argv = [process.argv[0], 'proxwarden', ...${JSON.stringify(words)}];
-    process.on('exit', () => console.log([...scripts.keys()].join('\\n')));
-    load('./main.js');`;
-  const ran = spawnSync(process.execPath, ['-e', script], { encoding: 'utf8' });
-  const files = ran.stdout.split('\n').filter((line) => line.startsWith(dirname(COMMAND)));
-  assert.ok(files.length > 0, ran.stdout + ran.stderr);
-  return files.map((path) => basename(path));
-}
 
 /** The exit codes of a command in a process that goes on while its schemas and the state are replaced. */
 function codesOverUpgrade(words: readonly string[], state: string): unknown {
@@ -90,13 +45,18 @@ containers: { web: { vmid: 101, nodes: [pve2], checks: [tcp: '127.0.0.1:1'] } }
   assert.equal(paused.code, 0, paused.stderr);
   // The first run also reads the inventory, and caches it.
   assert.match((await run('status')).stdout, /web/);
-  assert.ok(!filesRead(['status', '--inventory', inventory, '--state', state]).includes('schemas.js'));
   const file = join(state, 'state.json');
-  const text = readFileSync(file, 'utf8');
-  assert.match(text, /\n {2}"checked": "[0-9a-f]{64}"\n\}\n$/);
+  // Earlier releases ended each file with a digest, and cached certificates.
+  const text = readFileSync(file, 'utf8').replace(/\n\}\n$/, `,\n  "checked": "${'0'.repeat(64)}"\n}\n`);
+  assert.match(text, /"checked"/);
+  writeFileSync(file, text);
+  writeFileSync(join(state, 'certificates.json'), 'left over');
   assert.deepEqual(codesOverUpgrade(['status', '--inventory', inventory, '--state', state], file), [0, 0]);
   writeFileSync(file, text.replace('new disks', 'old disks'));
   assert.match((await run('status', '--json')).stdout, /"reason": "old disks"/);
   writeFileSync(file, text.replace('"reason": "new disks"', '"reason": 5'));
   assertRefused(await run('status'), 1, /state file .*state\.json is corrupt \(paused\.reason: /);
+  writeFileSync(file, text);
+  assert.equal((await run('unpause')).code, 0);
+  assert.doesNotMatch(readFileSync(file, 'utf8'), /"checked"/);
 });
