@@ -14,7 +14,6 @@ import { plainText } from '../text.ts';
 import { replaceFile } from '../write.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './folder/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
-import { fits, inOrder } from './fits.ts';
 
 /** File system errors in words that people understand, and the next step. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {
@@ -205,10 +204,10 @@ export class DurableJson<T> implements SyncAdapter<T> {
     const checked = this.#check(data);
     if (!checked.success)
       throw new Error(`bug: what should be written to the ${what} is wrong at ${firstIssue(checked.error)}`);
-    const ordered = inOrder(this.#file.schema, checked.data);
-    const short = JSON.stringify(ordered);
+    // The keys are now in the schema's order, so `version` comes first.
+    const short = JSON.stringify(checked.data);
     const asItIs = packed || indent === 0 || short.length > READABLE_LENGTH;
-    const plain = Buffer.from(`${asItIs ? short : JSON.stringify(ordered, null, indent)}\n`);
+    const plain = Buffer.from(`${asItIs ? short : JSON.stringify(checked.data, null, indent)}\n`);
     if (plain.length > MAX_BYTES)
       throw new StateError(
         `cannot write ${this.path}: it would be larger than 64 MiB — nothing was changed; use several state folders, each for a part of the guests`,
@@ -249,8 +248,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   #check(data: unknown): z.ZodSafeParseResult<T> {
-    const schema = this.#file.schema;
-    return fits(schema, data) ? { success: true, data } : schema.safeParse(data, { jitless: true });
+    return this.#file.schema.safeParse(data, { jitless: true });
   }
 
   #refuseNewer(found: number): void {

@@ -9,7 +9,7 @@ import { inTurn } from './child.ts';
 import { median, ms, type Bench } from './measure.ts';
 
 const LIMIT =
-  'a fifth of it is a check before anything is written: a state that the next run can’t read would end all protection';
+  'the schema checks the state before it is written: a state that the next run can’t read would end all protection';
 
 function stateOf(containers: number): State {
   const state = emptyState();
