@@ -13,7 +13,7 @@ const outdir = `.build/bench-${process.pid}`;
 async function bundle(): Promise<void> {
   await build({
     // main.ts starts some of these as processes of their own.
-    entryPoints: ['main', 'ask-exporter', 'bare', 'failing', 'labs', 'raw-failover', 'targets'].map(
+    entryPoints: ['main', 'ask-exporter', 'failing', 'labs', 'raw-failover', 'targets'].map(
       (name) => `test/bench/${name}.ts`,
     ),
     outdir,

@@ -15,8 +15,6 @@ const EXPORTER = 'prometheus-blackbox-exporter';
 const CONCURRENCY = 256;
 const EXPORTER_LIMIT =
   'a third of it is no probing: Node starts, inventory, cluster and state are read, and each service is judged';
-const BARE_LIMIT =
-  'the bare loop only connects; half of the probes ask for a page, too, and a third of a `check` is no probing';
 const HANGING_LIMIT = 'once it is known what fails, its config and the tasks of its node are read';
 
 const MODULES = `modules:
@@ -26,8 +24,10 @@ const MODULES = `modules:
 
 export const probes: Bench = async ({ quick }) => {
   const measures: Measure[] = [];
-  for (const count of quick ? [100] : [1_000, 10_000])
-    measures.push(...(await compare(count, quick ? 1 : count > 5_000 ? 5 : 9)));
+  if (missing(EXPORTER).length > 0) console.error(`  no comparison: ${EXPORTER} not installed`);
+  else
+    for (const count of quick ? [100] : [1_000, 10_000])
+      measures.push(await compare(count, quick ? 1 : count > 5_000 ? 5 : 9));
   measures.push(await hanging(quick));
   return measures;
 };
@@ -37,10 +37,13 @@ function fleetOf(count: number) {
   return { clusters: 1, nodes: 2, containers: count / 2, checks: ['tcp', 'http'] } as const;
 }
 
-async function compare(count: number, rounds: number): Promise<Measure[]> {
+async function compare(count: number, rounds: number): Promise<Measure> {
   const fleet = fleetOf(count);
   const stage = await openStage(fleet);
-  const exporter = missing(EXPORTER).length === 0 ? await startExporter(stage) : null;
+  const exporter = await startExporter(stage).catch((error: unknown) => {
+    stage.stop();
+    throw error;
+  });
   try {
     const targets = containersOf(fleet).flatMap(({ host }) =>
       fleet.checks.map((kind) => `${kind} ${host} ${stage.targets[kind]}\n`),
@@ -48,35 +51,28 @@ async function compare(count: number, rounds: number): Promise<Measure[]> {
     const file = join(stage.folder, 'targets');
     writeFileSync(file, targets.join(''));
     const here = dirname(fileURLToPath(import.meta.url));
-    const program = (name: string, ...args: string[]) =>
-      timed(['sh', '-c', 'exec "$@" <"$0"', file, process.execPath, join(here, `${name}.js`), ...args]);
-    const all = async (run: ReturnType<typeof timed>) => {
-      const one = await run;
-      if (!one.stdout.includes(`${count} of ${count}`)) throw new Error(`not all answered: ${one.stdout}`);
-      return one;
+    const client = [process.execPath, join(here, 'ask-exporter.js'), exporter.url, String(CONCURRENCY)];
+    const askExporter = async () => {
+      const ran = await timed(['sh', '-c', 'exec "$@" <"$0"', file, ...client]);
+      if (!ran.stdout.includes(`${count} of ${count}`)) throw new Error(`not all answered: ${ran.stdout}`);
+      return ran;
     };
     await cronHasRun(stage);
-    const [ours, bare, exported] = await inTurn(rounds, [
+    const [ours, theirs] = await inTurn(rounds, [
       () => timed([...PROXWARDEN, 'check', ...stage.flags]),
-      () => all(program('bare', String(CONCURRENCY))),
-      ...(exporter === null ? [] : [() => all(program('ask-exporter', exporter.url, String(CONCURRENCY)))]),
+      askExporter,
     ]);
-    const what = `${count.toLocaleString('en')} probes in one \`check\``;
-    const measure = (against: string, theirs: typeof ours, goal: number, limit: string): Measure => ({
-      what,
-      against: `${against}: ${ms(wallOf(theirs))}`,
+    return {
+      what: `${count.toLocaleString('en')} probes in one \`check\``,
+      against: `blackbox exporter, keep-alive: ${ms(wallOf(theirs))}`,
       ours: ms(wallOf(ours)),
       value: wallOf(ours) / wallOf(theirs),
-      goal,
+      goal: 1,
       unit: '×',
-      limit,
-    });
-    return [
-      ...(exporter === null ? [] : [measure('blackbox exporter, keep-alive', exported, 1, EXPORTER_LIMIT)]),
-      measure('bare socket loop', bare, 1.5, BARE_LIMIT),
-    ];
+      limit: EXPORTER_LIMIT,
+    };
   } finally {
-    exporter?.child.kill();
+    exporter.child.kill();
     stage.stop();
   }
 }

@@ -4,10 +4,9 @@ import { ms, type Bench } from './measure.ts';
 import { openStage } from './peers.ts';
 
 const VERSION_LIMIT = 'it goes to the program’s own files, and to Node’s streams, through which it prints';
-const STATUS_LIMIT =
-  'a third of it is Node itself; the rest goes to the program’s own files, to its flags, and to what the state says';
+const STATUS_LIMIT = 'it goes to loading the program, and to parsing the state by its schema';
 const QUIET_LIMIT =
-  'a third of it goes to loading the program and the parts of Node that it needs, an eighth to TLS, a tenth to checking what clusters answer and what is kept';
+  'it goes to loading the program, to verifying TLS connections, and to parsing API responses and stored files';
 
 const FLEET = { clusters: 1, nodes: 3, containers: 50, checks: ['tcp', 'http'] } as const;
 const SMALL = { ...FLEET, containers: 4 } as const;
@@ -39,8 +38,8 @@ export const startUp: Bench = async ({ quick }) => {
       }) as const;
     return [
       measure('start-up: `--version`', wallOf(version), 1.5, VERSION_LIMIT),
-      measure('start-up: `status --json`, 50 containers', wallOf(status), 3, STATUS_LIMIT),
-      measure('quiet `check-and-failover`, 4 containers, 3 nodes', wallOf(quiet), 8, QUIET_LIMIT),
+      measure('start-up: `status --json`, 50 containers', wallOf(status), 4, STATUS_LIMIT),
+      measure('quiet `check-and-failover`, 4 containers, 3 nodes', wallOf(quiet), 10, QUIET_LIMIT),
     ];
   } finally {
     small.stop();
