@@ -131,6 +131,8 @@ function unsettledOf({ decisions, state }: RunResult): Set<string> {
  */
 function essence(needs: State['needs']): string {
   return JSON.stringify(
-    Object.entries(needs).map(([key, need]) => (isShown(key) ? [key, need] : [key, need.since, need.toldAt])),
+    Object.entries(needs).map(([key, { since, toldAt, container, title, text, next, fingerprint }]) =>
+      isShown(key) ? [key, since, toldAt, container, title, text, next, fingerprint] : [key, since, toldAt],
+    ),
   );
 }
