@@ -11,8 +11,8 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
     listener();
     return () => undefined;
   }
-  let all = listeners.get(signal);
-  if (all === undefined) {
+  let registered = listeners.get(signal);
+  if (registered === undefined) {
     const waiting = new Set<() => void>();
     const callAll = (): void => {
       listeners.delete(signal);
@@ -20,11 +20,11 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
     };
     signal.addEventListener('abort', callAll, { once: true });
     listeners.set(signal, waiting);
-    all = waiting;
+    registered = waiting;
   }
   // A new function each time, so that a listener that is added twice is called twice, and removed one at a time.
   const one = (): void => listener();
-  all.add(one);
-  const set = all;
+  registered.add(one);
+  const set = registered;
   return () => void set.delete(one);
 }

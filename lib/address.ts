@@ -1,7 +1,7 @@
 /** Tells which addresses are on the internet, and which belong to this very machine. */
 import { BlockList, isIP } from 'node:net';
 
-const inside = new BlockList();
+const privateRanges = new BlockList();
 for (const [net, prefix] of [
   ['0.0.0.0', 8],
   ['10.0.0.0', 8],
@@ -13,33 +13,33 @@ for (const [net, prefix] of [
   ['192.168.0.0', 16],
   ['224.0.0.0', 3],
 ] as const)
-  inside.addSubnet(net, prefix, 'ipv4');
+  privateRanges.addSubnet(net, prefix, 'ipv4');
 for (const [net, prefix] of [
   ['::', 127],
   ['fc00::', 7],
   ['fe80::', 10],
   ['ff00::', 8],
 ] as const)
-  inside.addSubnet(net, prefix, 'ipv6');
+  privateRanges.addSubnet(net, prefix, 'ipv6');
 
 /** Whether an address lies beyond one's own router. False for names, since their addresses are not known here. */
 export function isPublic(address: string): boolean {
   const version = isIP(address);
-  return version !== 0 && !inside.check(address, version === 4 ? 'ipv4' : 'ipv6');
+  return version !== 0 && !privateRanges.check(address, version === 4 ? 'ipv4' : 'ipv6');
 }
 
-const own = new BlockList();
-own.addSubnet('127.0.0.0', 8, 'ipv4');
-own.addAddress('::1', 'ipv6');
+const loopbackRanges = new BlockList();
+loopbackRanges.addSubnet('127.0.0.0', 8, 'ipv4');
+loopbackRanges.addAddress('::1', 'ipv6');
 // Connecting to "any address" reaches the machine itself.
-own.addAddress('0.0.0.0', 'ipv4');
-own.addAddress('::', 'ipv6');
+loopbackRanges.addAddress('0.0.0.0', 'ipv4');
+loopbackRanges.addAddress('::', 'ipv6');
 
 /** Whether a host is this machine by its loopback interface: 127.0.0.0/8 (also in IPv6 dress), ::1, localhost. */
 export function isLoopback(host: string): boolean {
   const address = host.replace(/^\[|\]$/g, '').toLowerCase();
   const version = isIP(address);
-  if (version === 4) return own.check(address, 'ipv4');
-  if (version === 6) return own.check(address, 'ipv6');
+  if (version === 4) return loopbackRanges.check(address, 'ipv4');
+  if (version === 6) return loopbackRanges.check(address, 'ipv6');
   return address === 'localhost' || address.endsWith('.localhost');
 }

@@ -37,13 +37,13 @@ export class DeadlineError extends Error {
 }
 
 /** A timer is only this late when the whole process has stood still: during a write that was held up, or while the machine slept. */
-const STOOD_STILL_MS = 500;
+const STALL_THRESHOLD_MS = 500;
 
 /**
  * The reason with which a deadline's timer is cancelled: one object for all, since abort() without a reason makes an exception
  * each time.
  */
-const IN_TIME = new Error('it was in time');
+const TIMER_CANCELLED = new Error('it was in time');
 
 /** The reason a signal was aborted with, as an Error. */
 export function abortReason(signal: AbortSignal | undefined): Error {
@@ -65,29 +65,30 @@ export async function withDeadline<T>(
   const controller = new AbortController();
   const timer = new AbortController();
   let giveUp = (_reason: Error): void => undefined;
-  const given = new Promise<never>((_, reject) => {
+  const abortPromise = new Promise<never>((_, reject) => {
     giveUp = (reason) => {
       // Rejects first, since the error that `work` makes of its signal says less.
       reject(reason);
       controller.abort(reason);
     };
   });
-  given.catch(() => undefined);
-  const unheard = signal === undefined ? undefined : onAbort(signal, () => giveUp(abortReason(signal)));
-  const timeIsUp = async (): Promise<void> => {
+  abortPromise.catch(() => undefined);
+  const removeListener =
+    signal === undefined ? undefined : onAbort(signal, () => giveUp(abortReason(signal)));
+  const waitForDeadline = async (): Promise<void> => {
     const due = clock.now() + ms;
     await clock.sleep(ms, timer.signal);
     const lateMs = clock.now() - due;
-    if (lateMs > STOOD_STILL_MS) await clock.sleep(Math.min(lateMs, ms), timer.signal);
+    if (lateMs > STALL_THRESHOLD_MS) await clock.sleep(Math.min(lateMs, ms), timer.signal);
   };
-  timeIsUp().then(
+  waitForDeadline().then(
     () => giveUp(new DeadlineError(ms)),
     () => undefined,
   );
   try {
-    return await Promise.race([work(controller.signal), given]);
+    return await Promise.race([work(controller.signal), abortPromise]);
   } finally {
-    timer.abort(IN_TIME);
-    unheard?.();
+    timer.abort(TIMER_CANCELLED);
+    removeListener?.();
   }
 }

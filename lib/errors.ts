@@ -22,7 +22,7 @@ export class ProxwardenError extends Error {
   readonly hint: string | undefined;
   /** The message without its subject, for readers who already know the subject. */
   readonly reason: string;
-  constructor(message: string, options: Extra & { exitCode: ExitCode }) {
+  constructor(message: string, options: ErrorDetails & { exitCode: ExitCode }) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = new.target.name;
     this.exitCode = options.exitCode;
@@ -31,16 +31,20 @@ export class ProxwardenError extends Error {
   }
 }
 
-type Extra = { hint?: string | undefined; cause?: unknown; reason?: string };
+type ErrorDetails = { hint?: string | undefined; cause?: unknown; reason?: string };
 
 /** The arguments of an error whose message is `SUBJECT: REASON`. */
-export function withSubject(subject: string, reason: string, extra: Extra = {}): [string, Extra] {
+export function withSubject(
+  subject: string,
+  reason: string,
+  extra: ErrorDetails = {},
+): [string, ErrorDetails] {
   return [`${subject}: ${reason}`, { ...extra, reason }];
 }
 
 /** A requested action could not be done. Exit 1. */
 export class FailedError extends ProxwardenError {
-  constructor(message: string, extra: Extra = {}) {
+  constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.failed, ...extra });
   }
 }
@@ -56,14 +60,14 @@ export class InterruptedError extends FailedError {}
 
 /** Wrong flags, an invalid inventory, an unknown container. Nothing was changed. Exit 2. */
 export class InputError extends ProxwardenError {
-  constructor(message: string, extra: Extra = {}) {
+  constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.usage, ...extra });
   }
 }
 
 /** Acting would be unsafe, or a plan is stale: a person is needed. Exit 4. */
 export class BlockedError extends ProxwardenError {
-  constructor(message: string, extra: Extra = {}) {
+  constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.blocked, ...extra });
   }
 }
@@ -72,18 +76,18 @@ export class BlockedError extends ProxwardenError {
  * Thrown when an operation can neither go on nor be undone now. It stays open, and each of the next runs tries again until the
  * operation is too old to be resumed.
  */
-export class NotYet extends BlockedError {}
+export class DeferredError extends BlockedError {}
 
 /** ProxWarden could not see enough of the clusters to say anything. Exit 5. */
 export class InconclusiveError extends ProxwardenError {
-  constructor(message: string, extra: Extra = {}) {
+  constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.inconclusive, ...extra });
   }
 }
 
 /** Another run holds the lock or the operation's lease. Normal under cron. Exit 75. */
 export class LockedError extends ProxwardenError {
-  constructor(message: string, extra: Extra = {}, exitCode: ExitCode = EXIT.locked) {
+  constructor(message: string, extra: ErrorDetails = {}, exitCode: ExitCode = EXIT.locked) {
     super(message, { exitCode, ...extra });
   }
 }
@@ -93,7 +97,7 @@ export class LockedError extends ProxwardenError {
  * stays in the journal, for the runner that goes on with it. Exit 5.
  */
 export class StandbyError extends LockedError {
-  constructor(message: string, extra: Extra = {}) {
+  constructor(message: string, extra: ErrorDetails = {}) {
     super(message, extra, EXIT.inconclusive);
   }
 }
@@ -132,7 +136,7 @@ export function messageOf(error: unknown): string {
  * another one has the lease or the lock, the journal can't be written, or the operation can't be undone yet. Then the operation
  * is neither failed nor undone: it stays in the journal as it is, and the next run goes on.
  */
-export function staysInHand(
+export function isResumable(
   error: unknown,
   { signal }: { readonly signal: AbortSignal | undefined },
 ): boolean {
@@ -140,7 +144,7 @@ export function staysInHand(
     signal?.aborted === true ||
     error instanceof LockedError ||
     error instanceof StateError ||
-    error instanceof NotYet
+    error instanceof DeferredError
   );
 }
 
@@ -171,7 +175,7 @@ export function rethrowUnlessStepFailed(
   signal: AbortSignal | undefined,
 ): asserts error is ProxwardenError {
   rethrowUnlessExpected(error, signal);
-  if (staysInHand(error, { signal })) throw error;
+  if (isResumable(error, { signal })) throw error;
 }
 
 /**

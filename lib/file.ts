@@ -4,7 +4,7 @@ import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 const CHUNK_BYTES = 65_536;
 
 /** The path is a pipe, a device or a folder. Reading it may wait for ever, or never end. */
-export class NotAFile extends Error {
+export class NotAFileError extends Error {
   readonly code = 'ENOTAFILE';
   constructor() {
     super('it is not a regular file');
@@ -13,7 +13,7 @@ export class NotAFile extends Error {
 
 /**
  * Reads a regular file: its mode, and its bytes up to one more than `most`. It does not wait for a pipe. Throws the system's
- * error, or NotAFile. `follow` false: a symbolic link is refused (ELOOP).
+ * error, or NotAFileError. `follow` false: a symbolic link is refused (ELOOP).
  */
 export function readRegularFile(
   path: string,
@@ -25,14 +25,14 @@ export function readRegularFile(
   );
   try {
     const status = fstatSync(file);
-    if (!status.isFile()) throw new NotAFile();
+    if (!status.isFile()) throw new NotAFileError();
     const parts: Buffer[] = [];
-    for (let left = most + 1; left > 0;) {
-      const part = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, left));
-      const got = readSync(file, part, 0, part.length, null);
-      if (got === 0) break;
-      parts.push(part.subarray(0, got));
-      left -= got;
+    for (let remaining = most + 1; remaining > 0;) {
+      const part = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, remaining));
+      const bytesRead = readSync(file, part, 0, part.length, null);
+      if (bytesRead === 0) break;
+      parts.push(part.subarray(0, bytesRead));
+      remaining -= bytesRead;
     }
     return { bytes: Buffer.concat(parts), mode: status.mode };
   } finally {

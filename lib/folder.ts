@@ -7,19 +7,19 @@ import { dirname } from 'node:path';
  * Node's own `recursive` is not used: below /proc, where mkdir says ENOENT although the parent is there, it never ends (Node 20
  * to 24).
  */
-export function makeFolder(folder: string, mode = 0o777): void {
-  if (make(folder, mode)) return;
-  makeFolder(dirname(folder), mode);
-  if (!make(folder, mode)) throw noFolderHere(folder);
+export function createDirectory(folder: string, mode = 0o777): void {
+  if (tryCreate(folder, mode)) return;
+  createDirectory(dirname(folder), mode);
+  if (!tryCreate(folder, mode)) throw cannotCreateError(folder);
 }
 
 /** Makes a folder in another one that must be there. The new folder survives a power loss. Throws the system's error. */
-export function makeSubfolder(folder: string, mode: number): void {
-  if (!make(folder, mode)) throw noFolderHere(folder);
+export function createSubdirectory(folder: string, mode: number): void {
+  if (!tryCreate(folder, mode)) throw cannotCreateError(folder);
 }
 
 /** Makes added, removed and changed names in a folder survive a power loss. Throws the system's error. */
-export function syncFolder(folder: string): void {
+export function syncDirectory(folder: string): void {
   const handle = openSync(folder, 'r');
   try {
     fsyncSync(handle);
@@ -32,7 +32,7 @@ export function syncFolder(folder: string): void {
 }
 
 /** false: its parent is missing. */
-function make(folder: string, mode: number): boolean {
+function tryCreate(folder: string, mode: number): boolean {
   try {
     mkdirSync(folder, { mode });
   } catch (error) {
@@ -42,7 +42,7 @@ function make(folder: string, mode: number): boolean {
     return false;
   }
   // Without this, a journal that is synced in the folder could be lost together with it.
-  syncFolder(dirname(folder));
+  syncDirectory(dirname(folder));
   return true;
 }
 
@@ -50,6 +50,6 @@ function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined;
 }
 
-function noFolderHere(folder: string): Error {
+function cannotCreateError(folder: string): Error {
   return Object.assign(new Error(`no folder can be made here: ${folder}`), { code: 'ENOENT' });
 }

@@ -1,23 +1,23 @@
 /** Helpers to look things up, and to group them by a key. */
 
 /** Looks up a name that anybody may have typed. Names that every object has (`constructor`) are not found. */
-export function own<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
+export function getOwn<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
 /** Adds one to the list that belongs to the key. */
-export function addTo<K, T>(lists: Map<K, T[]>, key: K, one: T): void {
+export function addTo<K, T>(lists: Map<K, T[]>, key: K, nullable: T): void {
   const list = lists.get(key);
-  if (list === undefined) lists.set(key, [one]);
-  else list.push(one);
+  if (list === undefined) lists.set(key, [nullable]);
+  else list.push(nullable);
 }
 
 /**
  * Groups elements by their key, in the order given; keys are in the order in which they first come. Like `Map.groupBy`, which
  * Node 20 lacks.
  */
-export function groupBy<K, T>(all: Iterable<T>, keyOf: (one: T) => K): Map<K, T[]> {
+export function groupBy<K, T>(all: Iterable<T>, keyOf: (nullable: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
-  for (const one of all) addTo(groups, keyOf(one), one);
+  for (const nullable of all) addTo(groups, keyOf(nullable), nullable);
   return groups;
 }

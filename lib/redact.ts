@@ -5,20 +5,22 @@
 
 const MASK = '***';
 /** Shorter values would mask ordinary words. readSecret accepts them, but they are not searched for. */
-const SHORTEST = 4;
+const MIN_SECRET_LENGTH = 4;
 const forms = new Set<string>();
 let ordered: readonly string[] = [];
 
 /** Remembers a secret's value for the rest of the process, with its URL-encoded and base64 forms. */
 export function registerSecret(value: string): void {
-  if (value.length < SHORTEST) return;
+  if (value.length < MIN_SECRET_LENGTH) return;
   forms.add(value);
   forms.add(encodeURIComponent(Buffer.from(value, 'utf8').toString('utf8')));
   forms.add(new URLSearchParams({ v: value }).toString().slice('v='.length));
   forms.add(JSON.stringify(value).slice(1, -1));
   for (const form of base64Forms(Buffer.from(value, 'utf8'))) forms.add(form);
   // Longest first: a form that contains another one must be replaced as a whole.
-  ordered = [...forms].filter((form) => form.length >= SHORTEST).toSorted((a, b) => b.length - a.length);
+  ordered = [...forms]
+    .filter((form) => form.length >= MIN_SECRET_LENGTH)
+    .toSorted((a, b) => b.length - a.length);
 }
 
 /**

@@ -8,13 +8,13 @@ import { dirname } from 'node:path';
 import { readRegularFile } from './file.ts';
 
 /** What the file remembers; null: nothing that can be used. The first line is the digest of the rest. */
-export function recall(file: string): unknown {
+export function readCacheFile(file: string): unknown {
   try {
-    if (!isOurs(dirname(file))) return null;
+    if (!isTrustedDirectory(dirname(file))) return null;
     const text = readRegularFile(file).bytes.toString('utf8');
     const end = text.indexOf('\n');
     const json = text.slice(end + 1);
-    if (end === -1 || text.slice(0, end) !== digestOf(json)) return null;
+    if (end === -1 || text.slice(0, end) !== sha256Hex(json)) return null;
     const value: unknown = JSON.parse(json);
     return value;
   } catch {
@@ -24,19 +24,19 @@ export function recall(file: string): unknown {
 }
 
 /** Whether only root or this user can write into the folder (store.ts refuses any other folder later on). */
-function isOurs(folder: string): boolean {
+function isTrustedDirectory(folder: string): boolean {
   const { uid, mode } = lstatSync(folder);
   return (uid === 0 || uid === process.geteuid?.()) && (mode & 0o022) === 0;
 }
 
 /** Leaves the value in the file, if this user has a state folder. */
-export function remember(file: string, value: object): void {
+export function writeCacheFile(file: string, value: object): void {
   const json = JSON.stringify(value);
   const temp = `${file}.${process.pid}.tmp`;
   try {
     // When root looks at another user's state, it leaves nothing there.
     if (lstatSync(dirname(file)).uid !== process.geteuid?.()) return;
-    writeFileSync(temp, `${digestOf(json)}\n${json}`, { mode: 0o600, flag: 'wx' });
+    writeFileSync(temp, `${sha256Hex(json)}\n${json}`, { mode: 0o600, flag: 'wx' });
     // Not synced: a file that a power loss has torn is not used.
     renameSync(temp, file);
   } catch {
@@ -45,6 +45,6 @@ export function remember(file: string, value: object): void {
   }
 }
 
-export function digestOf(text: string): string {
+export function sha256Hex(text: string): string {
   return createHash('sha256').update(text).digest('hex');
 }

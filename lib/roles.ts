@@ -11,7 +11,7 @@ export function leavePoolCommand(vmid: number): string {
  * By role: each privilege and its purpose, in words that fit into a line of a terminal. To use a new privilege, add a line
  * here. Roles whose names begin with PVE come with Proxmox VE.
  */
-export const RIGHTS = {
+export const ROLE_PRIVILEGES = {
   ProxWardenSee: {
     'Sys.Audit': 'see nodes, tasks and votes',
   },
@@ -46,17 +46,17 @@ export const RIGHTS = {
     'VM.GuestAgent.Unrestricted': 'ask test copies of VMs their checks',
   },
 } as const satisfies Record<string, Readonly<Record<string, string>>>;
-export type Role = keyof typeof RIGHTS;
+export type Role = keyof typeof ROLE_PRIVILEGES;
 
 /**
  * The privileges of a role, each with its purpose. `before9`: with the names of Proxmox VE 8. There, a single privilege allows
  * everything that a guest agent can do, including any command as root, so only test copies may be asked.
  */
-export function rightsOf(role: Role, before9 = false): Readonly<Record<string, string>> {
-  const rights = Object.entries(RIGHTS[role]);
-  if (!before9) return RIGHTS[role];
+export function privilegePurposes(role: Role, before9 = false): Readonly<Record<string, string>> {
+  const entries = Object.entries(ROLE_PRIVILEGES[role]);
+  if (!before9) return ROLE_PRIVILEGES[role];
   return Object.fromEntries(
-    rights.flatMap(([name, purpose]) =>
+    entries.flatMap(([name, purpose]) =>
       name === 'VM.GuestAgent.Unrestricted'
         ? [['VM.Monitor', purpose]]
         : name.startsWith('VM.GuestAgent.')
@@ -67,7 +67,7 @@ export function rightsOf(role: Role, before9 = false): Readonly<Record<string, s
 }
 
 export function privilegesOf(role: Role, before9 = false): readonly string[] {
-  return Object.keys(rightsOf(role, before9));
+  return Object.keys(privilegePurposes(role, before9));
 }
 
 export interface Grant {
@@ -94,7 +94,7 @@ export function grantsFor(storages: readonly string[]): Grant[] {
 }
 
 /** The command that gives a role at a path to a user and to its token, since a token has only the rights that both have. */
-export function aclLine(path: string, role: string, who: string): string {
+export function aclCommand(path: string, role: string, who: string): string {
   const [user = who] = who.split('!');
   const token = who === user ? '' : ` --tokens '${who}'`;
   // Without propagation this role only allows HA entries, and gives nobody a shell.
@@ -106,18 +106,18 @@ export function aclLine(path: string, role: string, who: string): string {
  * The command that gives a missing privilege at a path to a user. The role is given where `init` gives it, since an entry
  * further down would replace the inherited ones. `anyOf`: one of them is enough.
  */
-export function grantLine(path: string, anyOf: readonly string[], who: string): string {
-  const ours = Object.entries(RIGHTS).flatMap(([role, held]) => {
+export function grantCommand(path: string, anyOf: readonly string[], who: string): string {
+  const ownRole = Object.entries(ROLE_PRIVILEGES).flatMap(([role, held]) => {
     // The drill role is only for its pool.
     const privilege = role === 'ProxWardenDrill' ? undefined : anyOf.find((name) => name in held);
     return privilege === undefined ? [] : [{ role, privilege }];
   })[0];
-  const privilege = ours?.privilege ?? anyOf[0] ?? '';
-  const role = ours?.role ?? BUILT_IN.find(([prefix]) => privilege.startsWith(prefix))?.[1];
+  const privilege = ownRole?.privilege ?? anyOf[0] ?? '';
+  const role = ownRole?.role ?? BUILT_IN.find(([prefix]) => privilege.startsWith(prefix))?.[1];
   // None of Proxmox's own small roles has privileges on the machine itself, or on the programs in a guest.
   const made = role === undefined ? `pveum role add ProxWardenMore --privs ${privilege} && ` : '';
   const where = role?.startsWith('ProxWarden') === true ? ' (its privileges: `proxwarden init --print`)' : '';
-  return `${made}${aclLine(grantAt(path, privilege), role ?? 'ProxWardenMore', who)}${where}`;
+  return `${made}${aclCommand(grantAt(path, privilege), role ?? 'ProxWardenMore', who)}${where}`;
 }
 
 /** The smallest of Proxmox's own roles with the privileges that ProxWarden does not need by default. */
@@ -133,5 +133,7 @@ function grantAt(path: string, privilege: string): string {
   if (privilege.startsWith('SDN.')) return path.split('/').slice(0, 4).join('/');
   if (privilege.startsWith('Mapping.')) return '/mapping';
   if (privilege.startsWith('VM.') && path.startsWith('/vms')) return '/vms';
-  return privilege in RIGHTS.ProxWardenSee || privilege in RIGHTS.ProxWardenGuard ? '/' : path;
+  return privilege in ROLE_PRIVILEGES.ProxWardenSee || privilege in ROLE_PRIVILEGES.ProxWardenGuard
+    ? '/'
+    : path;
 }

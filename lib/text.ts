@@ -67,7 +67,7 @@ export function counted(number: number, what: string): string {
 }
 
 /** `guest` → `Guest`, `BACK ON` → `Back on`. */
-export function capital(text: string): string {
+export function capitalize(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1).toLowerCase();
 }
 

@@ -21,7 +21,7 @@ type Kind = keyof typeof waits;
 
 /** Shorter waits are not shown. */
 const SHORT_MS = 1000;
-const LOOK_EVERY_MS = 200;
+const REFRESH_MS = 200;
 
 /** Costs less than `performance`, for which Node would load a module. */
 const uptimeMs = (): number => process.uptime() * 1000;
@@ -62,7 +62,7 @@ let drawing = 0;
 /** Shows the longest wait again and again, until the returned function is called. Only one caller at a time. */
 export function watchWaits(by: Show): () => void {
   show = by;
-  const timer = setInterval(lookAtWaits, LOOK_EVERY_MS).unref();
+  const timer = setInterval(refreshWaitLine, REFRESH_MS).unref();
   return () => {
     clearInterval(timer);
     by(null);
@@ -71,12 +71,12 @@ export function watchWaits(by: Show): () => void {
 }
 
 /** Shows the wait now, for code that blocks the whole process, timers included. */
-export function lookAtWaits(): void {
+export function refreshWaitLine(): void {
   if (drawing === 0) show?.(waitText());
 }
 
 /** Reserves the terminal for the caller, until the returned function is called. */
-export function drawAlone(): () => void {
+export function reserveTerminal(): () => void {
   show?.(null);
   drawing += 1;
   return () => void (drawing -= 1);

@@ -13,13 +13,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { NotAFile } from './file.ts';
-import { syncFolder } from './folder.ts';
+import { NotAFileError } from './file.ts';
+import { syncDirectory } from './folder.ts';
 
 /**
  * Puts a new file in the place of an existing one, or of a link, which is not followed. `mode`: less the umask. `beforeReplace`
  * gets the path of the new file when that is whole and on the disk; if it throws, the old file stays. The new name survives a
- * power loss once the folder has been synced, too (syncFolder). When this throws, nothing has changed.
+ * power loss once the folder has been synced, too (syncDirectory). When this throws, nothing has changed.
  */
 export function replaceFile(
   path: string,
@@ -35,34 +35,34 @@ export function replaceFile(
     beforeReplace?.(temp);
     renameSync(temp, path);
   } catch (error) {
-    removeAfter(temp);
+    removeQuietly(temp);
     throw error;
   }
 }
 
 /**
  * Writes a file that people have named, as replaceFile does. It keeps its owner, group and mode, unless it was put there by
- * somebody who is neither us nor the folder's owner; a new file gets its mode by the umask. Throws NotAFile for a device or a
+ * somebody who is neither us nor the folder's owner; a new file gets its mode by the umask. Throws NotAFileError for a device or a
  * pipe (`/dev/stdout`), and leaves that alone.
  */
 export function rewriteFile(path: string, text: string): void {
   // Follows links: /dev/stdout is one.
-  const there = statSync(path, { throwIfNoEntry: false });
-  if (there !== undefined && !there.isFile() && !there.isDirectory()) throw new NotAFile();
+  const existing = statSync(path, { throwIfNoEntry: false });
+  if (existing !== undefined && !existing.isFile() && !existing.isDirectory()) throw new NotAFileError();
   const old = lstatSync(path, { throwIfNoEntry: false });
   const us = process.geteuid?.();
-  const kept =
+  const preserveOwner =
     old?.isFile() === true && (old.uid === us || (us === 0 && old.uid === statSync(dirname(path)).uid));
   replaceFile(path, text, {
     mode: 0o666,
     beforeReplace(temp) {
-      if (!kept) return;
+      if (!preserveOwner) return;
       const { uid, gid } = statSync(temp);
       if (uid !== old.uid || gid !== old.gid) chownSync(temp, old.uid, old.gid);
       chmodSync(temp, old.mode & 0o777);
     },
   });
-  syncFolder(dirname(path));
+  syncDirectory(dirname(path));
 }
 
 /**
@@ -75,7 +75,7 @@ export function createFile(path: string, text: string, mode: number): void {
     const { uid, gid } = statSync(dirname(path));
     chownSync(path, uid, gid);
   }
-  syncFolder(dirname(path));
+  syncDirectory(dirname(path));
 }
 
 function writeNew(path: string, text: string | Buffer, mode: number): void {
@@ -84,7 +84,7 @@ function writeNew(path: string, text: string | Buffer, mode: number): void {
     writeFileSync(file, text);
     fsyncSync(file);
   } catch (error) {
-    removeAfter(path);
+    removeQuietly(path);
     throw error;
   } finally {
     closeSync(file);
@@ -95,10 +95,10 @@ function writeNew(path: string, text: string | Buffer, mode: number): void {
  * Removes the temporary file after a failure. Its own errors don't matter, since people need the first one: on a disk that has
  * become read-only, not even this works.
  */
-function removeAfter(path: string): void {
+function removeQuietly(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // The code that owns the folder removes such leftovers later (sweepTemps).
+    // The code that owns the folder removes such leftovers later (removeStaleTempFiles).
   }
 }

@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, narrowFlags } from '../lib/cli/options.ts';
+import { commonFlags, guestFilterFlags } from '../lib/cli/options.ts';
 import { runAudit } from '../lib/features/doctor/cli/audit.ts';
 
 export const audit = defineCommand({
   flags: (y) =>
-    narrowFlags(commonFlags(y))
+    guestFilterFlags(commonFlags(y))
       .option('markdown', {
         type: 'boolean',
         default: false,

@@ -1,11 +1,11 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, dryRunFlag, narrowFlags } from '../lib/cli/options.ts';
+import { commonFlags, dryRunFlag, guestFilterFlags } from '../lib/cli/options.ts';
 import { runCheckAndFailover } from '../lib/cli/commands/check-and-failover.ts';
 import { RUN_FEATURES } from '../lib/features/each-run.ts';
 
 export const checkAndFailover = defineCommand({
   flags: (y) =>
-    dryRunFlag(narrowFlags(commonFlags(y)))
+    dryRunFlag(guestFilterFlags(commonFlags(y)))
       .option('detach', {
         type: 'boolean',
         default: false,

@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, narrowFlags } from '../lib/cli/options.ts';
+import { commonFlags, guestFilterFlags } from '../lib/cli/options.ts';
 import { runDecide } from '../lib/cli/commands/decide.ts';
 
 export const decideCommand = defineCommand({
   flags: (y) =>
-    narrowFlags(commonFlags(y))
+    guestFilterFlags(commonFlags(y))
       .option('explain', {
         type: 'boolean',
         default: false,

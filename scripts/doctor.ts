@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, narrowFlags } from '../lib/cli/options.ts';
+import { commonFlags, guestFilterFlags } from '../lib/cli/options.ts';
 import { runDoctor } from '../lib/features/doctor/cli/doctor.ts';
 
 export const doctor = defineCommand({
   flags: (y) =>
-    narrowFlags(commonFlags(y))
+    guestFilterFlags(commonFlags(y))
       .example('$0 doctor', 'what is wrong, how to mend it, and what would happen if a node died')
       .example('$0 doctor dns --json', 'one guest, for a program; every finding has a stable id')
       .epilogue('exit code: 0 nothing to mend, 3 warnings or failures, 1 no cluster could be reached'),

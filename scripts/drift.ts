@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, narrowFlags } from '../lib/cli/options.ts';
+import { commonFlags, guestFilterFlags } from '../lib/cli/options.ts';
 import { runDrift } from '../lib/cli/commands/drift.ts';
 
 export const drift = defineCommand({
   flags: (y) =>
-    narrowFlags(commonFlags(y))
+    guestFilterFlags(commonFlags(y))
       .option('write', {
         type: 'boolean',
         default: false,

@@ -1,10 +1,10 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, narrowFlags } from '../lib/cli/options.ts';
+import { commonFlags, guestFilterFlags } from '../lib/cli/options.ts';
 import { SHOWN, runHistory } from '../lib/cli/commands/history.ts';
 
 export const history = defineCommand({
   flags: (y) =>
-    narrowFlags(commonFlags(y))
+    guestFilterFlags(commonFlags(y))
       .option('operation', {
         type: 'string',
         requiresArg: true,

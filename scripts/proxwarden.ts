@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
-import { paint, takesColour } from '../lib/cli/paint.ts';
+import { colorize, supportsColor } from '../lib/cli/paint.ts';
 import { EXIT, messageOf, type ExitCode } from '../lib/errors.ts';
 import { redact } from '../lib/redact.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';
@@ -47,7 +47,7 @@ for (const stream of [process.stdout, process.stderr]) stream.on('error', noteFa
 /** Prepares text for a stream. A terminal gets colours, and ASCII when it doesn't know UTF-8; a file or a pipe gets the text as it is. */
 function written(stream: NodeJS.WriteStream, text: string): string {
   const known = stream.isTTY && !isUtf8(process.env) ? toAscii(text) : text;
-  return takesColour(stream, process.env) ? paint(known) : known;
+  return supportsColor(stream, process.env) ? colorize(known) : known;
 }
 
 const tty = process.stdout.isTTY && process.stderr.isTTY;

@@ -1,4 +1,4 @@
-import { clearDrills } from '../lib/act/drill/clear.ts';
+import { cleanUpInterruptedDrills } from '../lib/act/drill/clear.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/options.ts';
 import { runReconcile } from '../lib/cli/commands/reconcile.ts';
@@ -12,5 +12,5 @@ export const reconcileCommand = defineCommand({
         describe: 'list the disks that originals and earlier copies have left (nothing deletes them)',
       })
       .example('$0 reconcile --dry-run', 'say what is out of place'),
-  run: (args, invocation) => runReconcile(args, invocation, clearDrills),
+  run: (args, invocation) => runReconcile(args, invocation, cleanUpInterruptedDrills),
 });

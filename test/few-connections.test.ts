@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { Pool } from 'undici';
-import { fewConnections } from '../lib/system/few-connections.ts';
+import { limitConnections } from '../lib/system/few-connections.ts';
 import { listen } from './observe/probe-helpers.ts';
 
 interface Api {
@@ -22,7 +22,7 @@ async function api(t: TestContext, patienceMs?: number): Promise<Api> {
   });
   server.on('connection', () => (connections += 1));
   const origin = `http://127.0.0.1:${await listen(t, server)}`;
-  const dispatcher = fewConnections(new Pool(origin, { connections: 8 }), patienceMs);
+  const dispatcher = limitConnections(new Pool(origin, { connections: 8 }), patienceMs);
   t.after(() => dispatcher.destroy());
   const get = async (path: string): Promise<string> =>
     (await dispatcher.request({ origin, path, method: 'GET' })).body.text();

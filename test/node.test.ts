@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isNodeAt, nodeAt } from '../lib/model/node.ts';
+import { isEndpointOfNode, parseNodeKey } from '../lib/model/node.ts';
 
 test('an endpoint is known as its node by address and by name, IPv6 included', () => {
   const node = { name: 'pve1', ip: 'fd00::11' };
@@ -11,11 +11,11 @@ test('an endpoint is known as its node by address and by name, IPv6 included', (
     ['https://[fd00::12]:8006', false],
     ['https://pve10:8006', false],
   ] as const)
-    assert.equal(isNodeAt(node, endpoint), is, endpoint);
-  assert.equal(isNodeAt({ name: 'pve2', ip: '10.0.0.12' }, 'https://10.0.0.12:8006'), true);
-  assert.equal(isNodeAt({ name: 'pve2', ip: null }, 'https://10.0.0.12:8006'), false);
+    assert.equal(isEndpointOfNode(node, endpoint), is, endpoint);
+  assert.equal(isEndpointOfNode({ name: 'pve2', ip: '10.0.0.12' }, 'https://10.0.0.12:8006'), true);
+  assert.equal(isEndpointOfNode({ name: 'pve2', ip: null }, 'https://10.0.0.12:8006'), false);
 });
 
 test('a node is named CLUSTER/NODE', () => {
-  assert.deepEqual(nodeAt('home/pve1'), { cluster: 'home', node: 'pve1' });
+  assert.deepEqual(parseNodeKey('home/pve1'), { cluster: 'home', node: 'pve1' });
 });

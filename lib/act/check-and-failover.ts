@@ -1,31 +1,37 @@
 /** Makes a run of check-and-failover: resume → reconcile → check → decide → failover. Cron starts one every minute. */
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/brakes.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
-import { withoutAlone } from '../decide/nodes/left-alone.ts';
+import { withoutSurvivorGuests } from '../decide/nodes/left-alone.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
-import { LockedError, messageOf, NotYet, rethrowUnlessExpected, type ProxwardenError } from '../errors.ts';
+import {
+  LockedError,
+  messageOf,
+  DeferredError,
+  rethrowUnlessExpected,
+  type ProxwardenError,
+} from '../errors.ts';
 import { observe } from '../observe/observe.ts';
 import { writeObservation } from '../state/observation.ts';
 import type { State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
-import { actOn, tellOthers } from './run/batch.ts';
-import { busyContainers } from './operation/running.ts';
+import { executeDecisions, reportOtherOutcomes } from './run/batch.ts';
+import { busyGuests } from './operation/running.ts';
 import type { ActContext } from './operation/context.ts';
-import { checkCoverage } from './backup/jobs.ts';
-import { keepBackups } from './backup/keep.ts';
-import { foldObservation } from './run/update-state.ts';
-import { goOnAlone, noteOtherNode } from './fence/alone-again.ts';
-import { noteHandOver } from './operation/hand-over.ts';
-import { noteDay } from './run/availability.ts';
-import { carryOut, takeOver } from './failover/operate.ts';
-import type { Outcome } from './operation/outcome.ts';
-import { NoQuorum } from './operation/steps.ts';
-import { removeSpare } from './original/spare.ts';
-import { findings, reconcile } from './run/reconcile.ts';
-import type { Finding } from './original/finding.ts';
+import { checkJobCoverage } from './backup/jobs.ts';
+import { protectPreOutageBackups } from './backup/keep.ts';
+import { applyObservation } from './run/update-state.ts';
+import { regainQuorum, recordPeerPower } from './fence/alone-again.ts';
+import { recordHandOver } from './operation/hand-over.ts';
+import { recordAvailability } from './run/availability.ts';
+import { executeOperation, takeOverOperation } from './failover/operate.ts';
+import type { OperationOutcome } from './operation/outcome.ts';
+import { NoQuorumError } from './operation/steps.ts';
+import { removeRedundantCopies } from './original/spare.ts';
+import { reconcileFindings, reconcile } from './run/reconcile.ts';
+import type { ReconcileFinding } from './original/finding.ts';
 import { watchPlugs } from './fence/watch-plugs.ts';
-import { fault, sightProblems, type Problem } from '../decide/view-problems.ts';
+import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
 import { outdatedGate } from '../decide/copies/outdated.ts';
 import { saveConfigs } from './run/save-configs.ts';
 
@@ -58,23 +64,23 @@ export interface RunResult {
     readonly operation: string;
     readonly kind: Operation['kind'];
     readonly container: string;
-    readonly outcome: Outcome;
+    readonly outcome: OperationOutcome;
   }[];
   /** Findings that need a person. */
-  readonly findings: readonly Finding[];
-  readonly problems: readonly Problem[];
+  readonly findings: readonly ReconcileFinding[];
+  readonly problems: readonly PollProblem[];
 }
 
 /** Makes one run. Rejects only if the run can't say anything at all. */
 export async function runOnce(context: ActContext, options: RunOptions): Promise<RunResult> {
   const outcomes: RunResult['outcomes'][number][] = [];
-  const failures: Problem[] = [];
-  const carry: Carry = (op) => {
-    if (options.handOver !== undefined && noteHandOver(context, op)) {
+  const failures: PollProblem[] = [];
+  const execute: Executor = (op) => {
+    if (options.handOver !== undefined && recordHandOver(context, op)) {
       options.handOver(op);
       return undefined;
     }
-    return carryOut(context, op).then(
+    return executeOperation(context, op).then(
       (outcome) => void outcomes.push({ operation: op.id, kind: op.kind, container: op.container, outcome }),
       (error: unknown) => {
         rethrowUnlessExpected(error, context.signal);
@@ -85,13 +91,13 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
 
   // Checked before anything is looked at: without quorum, the state could not be written, and others have to act.
   if (!options.dryRun) context.state.assertWritable();
-  const { cut, problems, ...hands } = busyContainers(context);
+  const { cut, problems, ...hands } = busyGuests(context);
   // Resumed operations must not delay the checks of other containers, so their ends are awaited at the end of the run.
-  const resumed = Promise.allSettled(options.dryRun ? [] : cut.map((op) => resume(context, op, carry)));
-  const looked = lookAndAct(context, options, { ...hands, count: true }, carry);
-  const [seen] = await Promise.allSettled([looked]);
+  const resumed = Promise.allSettled(options.dryRun ? [] : cut.map((op) => resume(context, op, execute)));
+  const poll = pollAndAct(context, options, { ...hands, count: true }, execute);
+  const [seen] = await Promise.allSettled([poll]);
   const rejected = (await resumed).filter((r) => r.status === 'rejected');
-  tellOthers(
+  reportOtherOutcomes(
     context,
     rejected.map(({ reason }): unknown => reason),
   );
@@ -101,56 +107,56 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   if (seen.status === 'rejected') throw seen.reason;
   // Some containers had to wait for an operation that this run has resumed. The run looks once more, since the next one may be
   // long in coming.
-  const waited = outcomes.length > 0 && seen.value.decisions.some(waitsForTurn);
+  const waited = outcomes.length > 0 && seen.value.decisions.some(isQueued);
   const last = waited
-    ? await lookAndAct(context, options, { ...busyContainers(context), count: false }, carry)
+    ? await pollAndAct(context, options, { ...busyGuests(context), count: false }, execute)
     : seen.value;
   const { clusters } = last.observation;
-  const inSight = Object.values(clusters).flatMap((view) => (view.via === null ? [] : [view.cluster]));
+  const visible = Object.values(clusters).flatMap((view) => (view.via === null ? [] : [view.cluster]));
   if (!options.dryRun) {
     await saveConfigs(context, last.observation);
-    await checkCoverage(context, new Set(inSight));
+    await checkJobCoverage(context, new Set(visible));
     // Uses the first look: a second one, if there was one, was made after the actions.
-    const later = busyContainers(context);
+    const later = busyGuests(context);
     const { observation } = last;
-    const isHeld = (name: string): boolean => brakeOf(context, observation, name) !== null;
+    const isHeld = (name: string): boolean => suspensionOf(context, observation, name) !== null;
     // While a substitute stands in for a broken inventory, nothing is deleted.
     const mayDelete = context.inventory.standIn === undefined;
     if (mayDelete && options.only === undefined)
-      await removeSpare(context, (name) => later.busy.has(name) || isHeld(name));
+      await removeRedundantCopies(context, (name) => later.busy.has(name) || isHeld(name));
     await options.cleanUp(context, { observation, isHeld, mayDelete });
     await watchPlugs(context, observation);
-    noteDay(context, seen.value.observation, seen.value.decisions, options.answeredAt ?? null);
+    recordAvailability(context, seen.value.observation, seen.value.decisions, options.answeredAt ?? null);
   }
   const state = context.state.read();
   const known = { inventory: context.inventory, observation: last.observation, state };
-  const found = [...problems.map(fault), ...failures, ...sightProblems(known, last.decisions)];
+  const found = [...problems.map(internalProblem), ...failures, ...visibilityProblems(known, last.decisions)];
   return { ...last, state, outcomes, problems: found };
 }
 
-function problemOf({ container }: Operation, error: ProxwardenError): Problem {
+function problemOf({ container }: Operation, error: ProxwardenError): PollProblem {
   const { hint } = error;
   // Lost quorum has one alert for the whole cluster.
-  if (error instanceof NotYet && !(error.cause instanceof NoQuorum) && hint !== undefined)
-    return { ...fault(messageOf(error)), container, next: hint };
-  return fault(hint === undefined ? messageOf(error) : `${messageOf(error)} → ${hint}`);
+  if (error instanceof DeferredError && !(error.cause instanceof NoQuorumError) && hint !== undefined)
+    return { ...internalProblem(messageOf(error)), container, next: hint };
+  return internalProblem(hint === undefined ? messageOf(error) : `${messageOf(error)} → ${hint}`);
 }
 
-function waitsForTurn({ kind, gates }: Decision): boolean {
+function isQueued({ kind, gates }: Decision): boolean {
   return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
 }
 
 /** Carries an operation out, or hands it over. Then there is nothing to wait for. */
-type Carry = (op: Operation) => Promise<void> | undefined;
+type Executor = (op: Operation) => Promise<void> | undefined;
 
 /** The operations that are under way, and whether this look counts. */
-type Hands = Pick<ReturnType<typeof busyContainers>, 'busy' | 'underWay'> & { readonly count: boolean };
+type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'underWay'> & { readonly count: boolean };
 
-async function lookAndAct(
+async function pollAndAct(
   context: ActContext,
   options: RunOptions,
-  { busy, underWay, count }: Hands,
-  carry: Carry,
+  { busy, underWay, count }: PollContext,
+  execute: Executor,
 ): Promise<Pick<RunResult, 'observation' | 'decisions' | 'findings'>> {
   const { inventory, apis, runtime, signal, silences, state } = context;
   const before = state.read();
@@ -162,36 +168,41 @@ async function lookAndAct(
     signal,
     silences,
     only: options.only,
-    spareResting: true,
+    useCachedCopies: true,
   });
-  const folded = options.dryRun
+  const updatedState = options.dryRun
     ? state.read()
-    : await foldObservation(context, observation, { count, everyMs: options.everyMs });
+    : await applyObservation(context, observation, { count, everyMs: options.everyMs });
   if (!options.dryRun && options.only === undefined) {
     writeObservation(state.local, observation);
-    if (count) await noteOtherNode(context, observation, before);
-    await goOnAlone(context, observation);
+    if (count) await recordPeerPower(context, observation, before);
+    await regainQuorum(context, observation);
   }
 
   const assess = sharedAssess();
-  const found = findings(context, withoutAlone(observation), busy, assess);
+  const found = reconcileFindings(context, withoutSurvivorGuests(observation), busy, assess);
   const left = options.dryRun
     ? found
-    : await reconcile(context, found, (name) => brakeOf(context, observation, name));
+    : await reconcile(context, found, (name) => suspensionOf(context, observation, name));
   const now = runtime.clock.now();
-  const kept = options.dryRun ? folded : await keepBackups(context, observation, busy, assess);
-  const all = decide({ inventory, observation, state: kept, now, busy, underWay }, assess);
+  const finalState = options.dryRun
+    ? updatedState
+    : await protectPreOutageBackups(context, observation, busy, assess);
+  const all = decide(
+    { inventory, observation, state: finalState, now, busy, pendingCopies: underWay },
+    assess,
+  );
   const decisions = all.filter((d) => options.only?.has(d.container) ?? true);
-  await tellDecisions(context, decisions, options);
+  await reportDecisions(context, decisions, options);
   if (!options.dryRun) {
     await latchFlapping(context, decisions);
-    await actOn(context, decisions, carry);
+    await executeDecisions(context, decisions, execute);
   }
   return { observation, decisions, findings: left };
 }
 
 /** The brake that keeps a run from cleaning up after a container. */
-function brakeOf(
+function suspensionOf(
   { inventory, state, runtime }: ActContext,
   observation: Observation,
   container: string,
@@ -229,31 +240,31 @@ async function latchFlapping({ state, runtime }: ActContext, decisions: readonly
 }
 
 /** Tells people the decisions in every run, but stores them as events only when they change. */
-async function tellDecisions(
+async function reportDecisions(
   context: ActContext,
   decisions: readonly Decision[],
   { dryRun }: RunOptions,
 ): Promise<void> {
-  const { state, teller } = context;
+  const { state, reporter } = context;
   const before = state.read().told;
   const changed: Record<string, string> = {};
   for (const decision of decisions) {
     const key = `decision ${decision.container}`;
-    const essence = [decision.kind, ...decision.gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ');
+    const signature = [decision.kind, ...decision.gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ');
     if (decision.kind !== 'none')
-      teller.tell({ kind: 'decision', decision, repeated: before[key] === essence });
-    if (before[key] !== essence) changed[key] = essence;
+      reporter.report({ kind: 'decision', decision, repeated: before[key] === signature });
+    if (before[key] !== signature) changed[key] = signature;
   }
   if (!dryRun && Object.keys(changed).length > 0)
     await state.update((s) => void Object.assign(s.told, changed));
 }
 
-async function resume(context: ActContext, op: Operation, carry: Carry): Promise<void> {
+async function resume(context: ActContext, op: Operation, execute: Executor): Promise<void> {
   try {
-    await takeOver(context, op);
+    await takeOverOperation(context, op);
   } catch (error) {
     if (error instanceof LockedError) return;
     throw error;
   }
-  await carry(op);
+  await execute(op);
 }

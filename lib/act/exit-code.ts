@@ -1,8 +1,8 @@
 /** Chooses the exit code of a run of check-and-failover. Pure. */
-import { isForgotten } from '../decide/brakes.ts';
+import { isStalePause } from '../decide/brakes.ts';
 import { EXIT, type ExitCode } from '../errors.ts';
 import type { Decision } from '../model/decision.ts';
-import { ITSELF, type State } from '../model/state.ts';
+import { SYSTEM_AUTHOR, type State } from '../model/state.ts';
 import type { RunResult } from './check-and-failover.ts';
 
 /** The exit code of a run: the worst of its results. */
@@ -13,11 +13,11 @@ export function exitCodeOf(result: RunResult): ExitCode {
   const kinds = result.decisions.map((d) => d.kind);
   // A restart in place that did not help needs no person yet, since failures are counted on.
   const stopped = result.outcomes.some((o) => o.kind === 'failover' && o.outcome.status === 'cancelled');
-  const held =
-    handsOff(result.state, result.decisions).length > 0 ||
-    result.state.paused?.by === ITSELF ||
-    isForgotten(result.state.paused, result.observation.at);
-  if (kinds.includes('blocked') || stopped || held || result.findings.length > 0) return EXIT.blocked;
+  const needsAction =
+    guestsInErrorState(result.state, result.decisions).length > 0 ||
+    result.state.paused?.by === SYSTEM_AUTHOR ||
+    isStalePause(result.state.paused, result.observation.at);
+  if (kinds.includes('blocked') || stopped || needsAction || result.findings.length > 0) return EXIT.blocked;
   const code = verdictExitCode(
     result.decisions.filter(
       (d) => !result.outcomes.some((o) => o.container === d.container && o.outcome.status === 'done'),
@@ -28,7 +28,7 @@ export function exitCodeOf(result: RunResult): ExitCode {
 }
 
 /** Containers that an earlier failure leaves unprotected until somebody types `ack`, however healthy they are. */
-export function handsOff(state: State, decisions: readonly Decision[]): string[] {
+export function guestsInErrorState(state: State, decisions: readonly Decision[]): string[] {
   return decisions.map((d) => d.container).filter((name) => state.containers[name]?.error != null);
 }
 

@@ -3,9 +3,9 @@ import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { FailedError, InterruptedError } from '../errors.ts';
 import { plainText } from '../text.ts';
-import { drawAlone } from '../waits.ts';
+import { reserveTerminal } from '../waits.ts';
 
-export interface Asker {
+export interface Prompter {
   /** Returns the answer without blanks around it, or `fallback`, which is shown, when it is empty. */
   ask(question: string, fallback?: string): Promise<string>;
   /** Asks for a secret, which is neither echoed, nor remembered, nor shown afterwards. */
@@ -15,7 +15,7 @@ export interface Asker {
 }
 
 /** Whether the person says yes; Enter means `fallback`. For harmless actions, or those that can be undone. */
-export async function agreed(asker: Asker, question: string, fallback: boolean): Promise<boolean> {
+export async function askYesNo(asker: Prompter, question: string, fallback: boolean): Promise<boolean> {
   for (let text = question; ; text = 'Please type yes or no:') {
     const answer = (await asker.ask(text, fallback ? 'yes' : 'no')).toLowerCase();
     if (/^(?:y|yes)$/.test(answer)) return true;
@@ -29,35 +29,35 @@ export const INTERRUPTED = 'interrupted: nothing was changed';
  * Asks on a terminal. Each question opens and closes it, so that Ctrl-C works as usual in between. `interrupted`: the message
  * when a question is interrupted.
  */
-export function terminalAsker(
+export function terminalPrompter(
   input: NodeJS.ReadableStream,
   output: NodeJS.WritableStream,
   signal: AbortSignal,
   interrupted = INTERRUPTED,
-): Asker {
+): Prompter {
   async function question(text: string, echo: boolean): Promise<string> {
     let muted = false;
-    const screen = new Writable({
+    const mutableOutput = new Writable({
       write(chunk: Buffer, _encoding, done) {
         if (!muted) output.write(chunk);
         done();
       },
     });
     // `terminal`: the input is read key by key, so that the terminal itself echoes nothing.
-    const over = drawAlone();
-    const lines = createInterface({ input, output: screen, terminal: true, historySize: 0 });
+    const releaseTerminal = reserveTerminal();
+    const readline = createInterface({ input, output: mutableOutput, terminal: true, historySize: 0 });
     try {
-      const answer = ended(lines, signal, interrupted);
-      const given = lines.question(`${text} `, { signal });
+      const answer = rejectOnClose(readline, signal, interrupted);
+      const pendingAnswer = readline.question(`${text} `, { signal });
       // The question is on the screen, and the answer follows.
       muted = !echo;
-      return (await Promise.race([given, answer])).trim();
+      return (await Promise.race([pendingAnswer, answer])).trim();
     } catch (error) {
       throw signal.aborted ? new InterruptedError(interrupted, { cause: error }) : error;
     } finally {
       muted = false;
-      lines.close();
-      over();
+      readline.close();
+      releaseTerminal();
       if (!echo) output.write('\n');
     }
   }
@@ -78,23 +78,23 @@ export function terminalAsker(
 }
 
 /** Asks through the invocation's own asker, or else at this process's terminal; null: there is neither. */
-export function askerAt(
+export function prompterFor(
   {
     signal,
     asker,
-  }: { readonly signal: AbortSignal; readonly asker?: ((signal: AbortSignal) => Asker) | undefined },
+  }: { readonly signal: AbortSignal; readonly asker?: ((signal: AbortSignal) => Prompter) | undefined },
   interrupted?: string,
-): Asker | null {
+): Prompter | null {
   if (asker !== undefined) return asker(signal);
   const { stdin, stderr } = process;
-  return stdin.isTTY && stderr.isTTY ? terminalAsker(stdin, stderr, signal, interrupted) : null;
+  return stdin.isTTY && stderr.isTTY ? terminalPrompter(stdin, stderr, signal, interrupted) : null;
 }
 
 /** Rejects when nobody can answer any more. */
-function ended(lines: Interface, signal: AbortSignal, interrupted: string): Promise<never> {
+function rejectOnClose(readline: Interface, signal: AbortSignal, interrupted: string): Promise<never> {
   return new Promise((_, reject) => {
-    lines.once('SIGINT', () => reject(new InterruptedError(interrupted)));
-    lines.once('close', () => {
+    readline.once('SIGINT', () => reject(new InterruptedError(interrupted)));
+    readline.once('close', () => {
       if (!signal.aborted)
         reject(new FailedError(`the input ended before all questions were answered; ${interrupted}`));
     });

@@ -7,7 +7,7 @@ import { listed, plainText } from '../text.ts';
 import { hostIn } from '../url.ts';
 import type { Invocation } from './command.ts';
 
-export interface HoldChange {
+export interface BootHoldResult {
   /** Nodes on which the root shell has made the change. */
   readonly done: readonly string[];
   /** Nodes on which an operator has to run `command`. `why` null: the inventory names no root shell. */
@@ -16,12 +16,12 @@ export interface HoldChange {
 }
 
 /** Changes every node of the cluster. A stand-alone node needs no hold, and gets none. Throws PveError. */
-export async function changeHold(
+export async function changeBootHold(
   kind: 'install-hold' | 'remove-hold',
   { name, shell }: Cluster,
   api: Pick<PveReads, 'endpoints' | 'endpointView'>,
   { runtime, signal }: Invocation,
-): Promise<HoldChange> {
+): Promise<BootHoldResult> {
   const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
   const view = views.find(({ ok }) => ok);
   if (view === undefined)
@@ -47,7 +47,7 @@ export async function changeHold(
 }
 
 /** Explains the command that is left to an operator. The caller prints the command itself, on one unbroken line. */
-export function leftLines({ left }: HoldChange, purpose: string): string[] {
+export function manualStepLines({ left }: BootHoldResult, purpose: string): string[] {
   return [
     ...left.flatMap(({ node, why }) => (why === null ? [] : [`The root shell on ${node} failed: ${why}`])),
     `${purpose}, run this as root on ${listed(left.map(({ node }) => node))}:`,

@@ -2,7 +2,7 @@
 import type { ArgumentsCamelCase, Argv } from 'yargs';
 import type { ExitCode } from '../errors.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { Asker } from './ask.ts';
+import type { Prompter } from './ask.ts';
 
 /** Where results and progress go. It is injected, so that scenarios can run commands in one process. */
 export interface Io {
@@ -28,7 +28,7 @@ export interface Invocation {
   readonly signal: AbortSignal;
   readonly cwd: string;
   /** Answers questions in place of a terminal, until the signal aborts. Scenarios use it. */
-  readonly asker?: ((signal: AbortSignal) => Asker) | undefined;
+  readonly asker?: ((signal: AbortSignal) => Prompter) | undefined;
 }
 
 export interface Command<T> {
@@ -37,14 +37,14 @@ export interface Command<T> {
 }
 
 /** The parts of a command that are known before it is loaded. */
-export interface CommandWords {
+export interface CommandHelp {
   /** The usage in yargs' form: `failover <name>`. */
   readonly usage: string;
   readonly describe: string;
 }
 
 /** Loosens the argument type for the table of commands; yargs has checked the flags against the builder by then. */
-export function defineCommand<T>(command: Command<T>): Registered {
+export function defineCommand<T>(command: Command<T>): RegisteredCommand {
   return {
     register(yargs, { usage, describe }, invocation, done) {
       return yargs.command<T>(
@@ -59,10 +59,10 @@ export function defineCommand<T>(command: Command<T>): Registered {
   };
 }
 
-export interface Registered {
+export interface RegisteredCommand {
   readonly register: (
     yargs: Argv,
-    words: CommandWords,
+    help: CommandHelp,
     invocation: Invocation,
     done: (code: ExitCode) => void,
   ) => Argv;

@@ -2,7 +2,7 @@
  * Completes a command line that a person is typing. The shell asks with `proxwarden completion words -- WORDS`
  * (commands/completion.ts).
  */
-import { flagsOf } from './usage.ts';
+import { flagsInHelp } from './usage.ts';
 
 interface CompleteInput {
   /** The words after `proxwarden`; the last one is being typed, and may be empty. */
@@ -15,7 +15,7 @@ interface CompleteInput {
 }
 
 /** Flags that take a node. */
-const OF_NODES = ['--node', '--to', '--on'];
+const NODE_FLAGS = ['--node', '--to', '--on'];
 
 /** Every matching word, in the order of the help. */
 export async function completions({
@@ -27,15 +27,15 @@ export async function completions({
 }: CompleteInput): Promise<readonly string[]> {
   const typed = words.at(-1) ?? '';
   const command = words.slice(0, -1).find((word) => Object.hasOwn(commands, word));
-  const fitting = (list: readonly string[]): string[] => list.filter((word) => word.startsWith(typed));
-  if (command === undefined) return fitting(['help', ...Object.keys(commands)]);
-  if (OF_NODES.includes(words.at(-2) ?? '')) return fitting([...(await nodes())]);
+  const matching = (list: readonly string[]): string[] => list.filter((word) => word.startsWith(typed));
+  if (command === undefined) return matching(['help', ...Object.keys(commands)]);
+  if (NODE_FLAGS.includes(words.at(-2) ?? '')) return matching([...(await nodes())]);
   const help = await helpOf(command);
-  if (typed.startsWith('-')) return fitting(flagsOf(help));
+  if (typed.startsWith('-')) return matching(flagsInHelp(help));
   const usage = commands[command]?.usage ?? '';
-  const place = words.slice(words.indexOf(command) + 1).filter((word) => !word.startsWith('-')).length;
-  const choices = place === 1 ? choicesOf(help) : [];
-  return fitting([...choices, ...(/[<[]names?\b/.test(usage) ? await containers() : [])]);
+  const position = words.slice(words.indexOf(command) + 1).filter((word) => !word.startsWith('-')).length;
+  const choices = position === 1 ? choicesOf(help) : [];
+  return matching([...choices, ...(/[<[]names?\b/.test(usage) ? await containers() : [])]);
 }
 
 /** The choices for the first word after a command, if it has only a few. */

@@ -11,7 +11,7 @@ import type { Invocation } from './command.ts';
  * Makes one API client per cluster. Unreadable credentials must not hold up the other clusters, so that client fails as if the
  * cluster had refused them. Throws InputError when there is no other cluster, unless `lenient`.
  */
-export async function connect(
+export async function connectClusters(
   inventory: Inventory,
   { runtime }: Invocation,
   { lenient }: { readonly lenient: boolean },
@@ -21,7 +21,7 @@ export async function connect(
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
   for (const cluster of Object.values(inventory.clusters)) {
     try {
-      apis.set(cluster.name, (await connectTo(cluster, { runtime })).api);
+      apis.set(cluster.name, (await connectCluster(cluster, { runtime })).api);
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
       unreadable.push({ cluster, why: error });
@@ -40,7 +40,7 @@ export async function connect(
  * Makes a client with the cluster's own credentials, which are read now and redacted everywhere. `tokenId`: the token
  * `proxwarden@pve!cli`, or the user if there is no token. Throws InputError.
  */
-export async function connectTo(
+export async function connectCluster(
   cluster: Cluster,
   { runtime }: Pick<Invocation, 'runtime'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {

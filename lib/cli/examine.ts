@@ -1,19 +1,19 @@
 /** Looks at everything that a failover needs, for `doctor` and `report`. Reads only. */
 import { diagnose, type Diagnosis } from '../decide/doctor/diagnose.ts';
-import type { Facts } from '../decide/doctor/facts.ts';
+import type { DoctorFacts } from '../decide/doctor/facts.ts';
 import { messageOf, ProxwardenError } from '../errors.ts';
 import type { Cluster, Inventory } from '../model/inventory.ts';
-import { examine, type Access } from '../observe/doctor/examine.ts';
+import { collectFacts, type ClusterAccess } from '../observe/doctor/examine.ts';
 import { runnerFacts } from '../observe/doctor/runner-facts.ts';
 import { emptyState } from '../model/state.ts';
 import { openOperations } from '../state/operations.ts';
-import { readDrilled } from '../state/drilled.ts';
+import { readDrillResults } from '../state/drilled.ts';
 import { readStandbys } from '../state/standbys.ts';
 import { openState } from '../state/store.ts';
 import type { Invocation } from './command.ts';
-import { connectTo } from './connect.ts';
+import { connectCluster } from './connect.ts';
 
-export interface LookInput {
+export interface DiagnosisInput {
   readonly inventory: Inventory;
   /** The state folder. An unreadable state is a finding, and counts as empty. */
   readonly stateDir: string;
@@ -24,32 +24,32 @@ export interface LookInput {
 }
 
 /** Returns the facts and the findings about them. A cluster without usable credentials is a finding. */
-export async function lookClosely(
-  { inventory, stateDir, cluster, only }: LookInput,
+export async function runDiagnosis(
+  { inventory, stateDir, cluster, only }: DiagnosisInput,
   invocation: Invocation,
-): Promise<{ readonly facts: Facts; readonly diagnosis: Diagnosis }> {
+): Promise<{ readonly facts: DoctorFacts; readonly diagnosis: Diagnosis }> {
   const { runtime, signal } = invocation;
   const wanted = new Set(
     only === undefined
       ? Object.keys(inventory.clusters)
       : [
           ...(cluster === undefined ? [] : [cluster]),
-          ...[...only].flatMap((name) => inventory.containers[name]?.cluster ?? []),
+          ...[...only].flatMap((name) => inventory.guests[name]?.cluster ?? []),
         ],
   );
-  const access = new Map<string, Access>();
+  const access = new Map<string, ClusterAccess>();
   for (const one of Object.values(inventory.clusters))
-    if (wanted.has(one.name)) access.set(one.name, await open(one, invocation));
+    if (wanted.has(one.name)) access.set(one.name, await openAccess(one, invocation));
   let runner = runnerFacts(stateDir);
   let state = emptyState();
-  let drilled: Facts['drilled'];
-  let drilling: Facts['drilling'];
-  let journals: Facts['journals'];
-  let standbys: Facts['standbys'];
+  let drilled: DoctorFacts['drilled'];
+  let drilling: DoctorFacts['drilling'];
+  let journals: DoctorFacts['journals'];
+  let standbys: DoctorFacts['standbys'];
   try {
     const store = openState(stateDir, { clock: runtime.clock });
     state = store.read();
-    drilled = readDrilled(stateDir);
+    drilled = readDrillResults(stateDir);
     standbys = readStandbys(stateDir);
     const [operations = [], refreshes = [], drills = [], rehearsals = []] = (
       ['operations', 'standbys', 'drills', 'rehearsals'] as const
@@ -64,7 +64,7 @@ export async function lookClosely(
     runner = { ...runner, stateProblem: messageOf(error) };
   }
   try {
-    const facts = await examine({
+    const facts = await collectFacts({
       inventory,
       state,
       drilled,
@@ -79,13 +79,17 @@ export async function lookClosely(
     });
     return { facts, diagnosis: diagnose(inventory, facts, only) };
   } finally {
-    await Promise.all([...access.values()].flatMap((one) => ('api' in one ? [one.api.close()] : [])));
+    await Promise.all(
+      [...access.values()].flatMap((clusterAccess) =>
+        'api' in clusterAccess ? [clusterAccess.api.close()] : [],
+      ),
+    );
   }
 }
 
-async function open(cluster: Cluster, invocation: Invocation): Promise<Access> {
+async function openAccess(cluster: Cluster, invocation: Invocation): Promise<ClusterAccess> {
   try {
-    return await connectTo(cluster, invocation);
+    return await connectCluster(cluster, invocation);
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
     return { problem: { text: messageOf(error), fix: error.hint ?? null } };

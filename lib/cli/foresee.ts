@@ -1,33 +1,33 @@
 /** Predicts, like `doctor`, whether a rehearsal can end well, before any guest is shut down for it. */
-import type { Place } from '../act/fence/word.ts';
+import type { NodeRef } from '../act/fence/word.ts';
 import type { ActContext } from '../act/operation/context.ts';
-import { aloneWithout } from '../decide/doctor/alone.ts';
-import { consequences } from '../decide/doctor/consequences.ts';
+import { survivorWithout } from '../decide/doctor/alone.ts';
+import { predictConsequences } from '../decide/doctor/consequences.ts';
 import { quorateWithout } from '../decide/nodes/quorum-without.ts';
-import { printOf } from '../decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../decide/nodes/takes-down.ts';
 import { BlockedError } from '../errors.ts';
-import type { Container } from '../model/inventory.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
 import type { Invocation } from './command.ts';
-import { lookClosely } from './examine.ts';
+import { runDiagnosis } from './examine.ts';
 
 /** Throws BlockedError when the other nodes would have no quorum without this one. This is checked before a person is asked. */
-export async function refuseWithoutQuorum(
+export async function assertQuorumWithoutNode(
   { inventory, state }: ActContext,
-  { cluster, node }: Place,
+  { cluster, node }: NodeRef,
   invocation: Invocation,
 ): Promise<void> {
   const only = new Set<string>();
-  const { facts } = await lookClosely({ inventory, stateDir: state.dir, cluster, only }, invocation);
+  const { facts } = await runDiagnosis({ inventory, stateDir: state.dir, cluster, only }, invocation);
   const nodes = facts.observation.clusters[cluster]?.nodes ?? [];
   if (quorateWithout(nodes, node, facts.clusters[cluster])) return;
-  const alone = aloneWithout(inventory, facts, cluster, node);
-  const shell = facts.clusters[cluster]?.shells?.find((one) => one.node === alone?.node);
-  if (alone !== null && shell?.why != null)
+  const survivor = survivorWithout(inventory, facts, cluster, node);
+  const shell = facts.clusters[cluster]?.shells?.find((candidate) => candidate.node === survivor?.node);
+  if (survivor !== null && shell?.why != null)
     throw new BlockedError(
-      `${node} keeps its power: without it ${alone.node} has no quorum, and the root shell that would lower its votes can't be had: ${shell.why}`,
+      `${node} keeps its power: without it ${survivor.node} has no quorum, and the root shell that would lower its votes can't be had: ${shell.why}`,
       { hint: shell.hint ?? '`proxwarden doctor` says what is missing' },
     );
-  if (alone !== null) return;
+  if (survivor !== null) return;
   throw new BlockedError(
     `${node} keeps its power: without it the rest has no quorum, and nothing could come back there`,
     { hint: 'two nodes need a third vote, or `lowerVotes: after-fence`: .github/SETUP.md, “Two nodes”' },
@@ -35,13 +35,13 @@ export async function refuseWithoutQuorum(
 }
 
 /** Names the obstacle in a sentence; null: there is none. The node's fences count as tried, since they are about to be. */
-export async function foresee(
+export async function predictRehearsalObstacle(
   { inventory, state, runtime }: ActContext,
-  { name, cluster }: Container,
+  { name, cluster }: ProtectedGuest,
   invocation: Invocation,
 ): Promise<string | null> {
   const only = new Set([name]);
-  const { facts } = await lookClosely(
+  const { facts } = await runDiagnosis(
     { inventory, stateDir: state.dir, cluster, only },
     { ...invocation, runtime },
   );
@@ -49,11 +49,11 @@ export async function foresee(
   const tried = Object.fromEntries(
     nodes.map(([node, { fence }]) => [
       `${cluster}/${node}`,
-      Object.fromEntries(fence.map((one) => [printOf(one), facts.at])),
+      Object.fromEntries(fence.map((config) => [fenceFingerprint(config), facts.at])),
     ]),
   );
-  const known = { ...facts, state: { ...facts.state, takesDown: tried } };
-  const found = consequences(inventory, known, only).find(({ event }) => event === 'node-dies');
+  const assumedFacts = { ...facts, state: { ...facts.state, takesDown: tried } };
+  const found = predictConsequences(inventory, assumedFacts, only).find(({ event }) => event === 'node-dies');
   if (found?.outcome === 'automatic') return null;
   const { stuck = null, decision } = found ?? {};
   return stuck === null ? (decision?.why ?? 'it is not seen') : `${stuck.gate}: ${stuck.evidence}`;

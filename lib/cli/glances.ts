@@ -3,25 +3,26 @@
  * services. A whole run comes once a minute, and as soon as a service does not answer.
  */
 import type { RunResult } from '../act/check-and-failover.ts';
-import { quietOnes } from '../decide/health/quiet.ts';
-import type { Container, Inventory } from '../model/inventory.ts';
+import { guestsIfAllHealthy } from '../decide/health/quiet.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { allAnswer } from '../observe/glance.ts';
-import { GLANCES_MS, noteGlance } from '../state/glanced.ts';
-import type { Pace, Repeated } from './repeat.ts';
+import { allChecksPassQuickly } from '../observe/glance.ts';
+import { QUICK_POLL_WINDOW_MS, recordQuickPoll } from '../state/glanced.ts';
+import type { RepeatSchedule, IterationResult } from './repeat.ts';
 
-export class Glances {
-  readonly #pace: Pace;
+export class QuickPoller {
+  readonly #pace: RepeatSchedule;
   readonly #runtime: Runtime;
   readonly #signal: AbortSignal;
   readonly #folder: string;
-  #last: { readonly at: number; readonly run: Repeated; readonly containers: Container[] } | null = null;
+  #last: { readonly at: number; readonly run: IterationResult; readonly guests: ProtectedGuest[] } | null =
+    null;
   /** When everything last answered in a quick look, epoch ms; null: there was none since the last run. */
-  answeredAt: number | null = null;
+  lastHealthyAt: number | null = null;
 
   /** `folder`: the one with files that only this machine's runs use. */
   constructor(
-    pace: Pace,
+    pace: RepeatSchedule,
     { runtime, signal, folder }: { runtime: Runtime; signal: AbortSignal; folder: string },
   ) {
     this.#pace = pace;
@@ -31,21 +32,22 @@ export class Glances {
   }
 
   /** The result of the last run, if it still holds; null: another run is needed. */
-  async stillWell(): Promise<Repeated | null> {
+  async pollIfHealthy(): Promise<IterationResult | null> {
     const { clock } = this.#runtime;
-    const begun = clock.now();
-    if (this.#last === null || begun + this.#pace.everyMs > this.#last.at + GLANCES_MS) return null;
-    if (!(await allAnswer(this.#last.containers, this.#runtime, this.#signal))) return null;
-    this.answeredAt = begun;
-    noteGlance(this.#folder, begun);
+    const startedAt = clock.now();
+    if (this.#last === null || startedAt + this.#pace.everyMs > this.#last.at + QUICK_POLL_WINDOW_MS)
+      return null;
+    if (!(await allChecksPassQuickly(this.#last.guests, this.#runtime, this.#signal))) return null;
+    this.lastHealthyAt = startedAt;
+    recordQuickPoll(this.#folder, startedAt);
     return this.#last.run;
   }
 
   /** Notes a whole run that began at `at`. */
-  note(at: number, run: Repeated, inventory: Inventory, result: RunResult): void {
-    this.answeredAt = null;
-    const calm = result.outcomes.length + result.findings.length + result.problems.length === 0;
-    const containers = calm ? quietOnes(inventory, result) : null;
-    this.#last = containers === null ? null : { at, run, containers };
+  recordFullRun(at: number, run: IterationResult, inventory: Inventory, result: RunResult): void {
+    this.lastHealthyAt = null;
+    const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;
+    const guests = isQuiet ? guestsIfAllHealthy(inventory, result) : null;
+    this.#last = guests === null ? null : { at, run, guests };
   }
 }

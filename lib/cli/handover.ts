@@ -1,10 +1,10 @@
 /** Passes an operation from one process to another: `--detach` starts the second while the first still owns it. */
-import { takeOver } from '../act/failover/operate.ts';
+import { takeOverOperation } from '../act/failover/operate.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { LockedError, messageOf } from '../errors.ts';
 import type { Operation } from '../model/operation.ts';
 import type { Invocation } from './command.ts';
-import { type CommonArgs, folderFlags } from './folders.ts';
+import { type CommonArgs, directoryFlags } from './folders.ts';
 
 /** Set for a process that has to take over an operation from its parent. */
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
@@ -24,9 +24,9 @@ export async function handOver(
 ): Promise<string[]> {
   const problems: string[] = [];
   for (const { id, container } of operations) {
-    const words = ['failover', container, '--resume', id, ...folderFlags(args, invocation)];
+    const argv = ['failover', container, '--resume', id, ...directoryFlags(args, invocation)];
     try {
-      await invocation.runtime.detach(words, { [HANDOVER_VARIABLE]: '1' });
+      await invocation.runtime.detach(argv, { [HANDOVER_VARIABLE]: '1' });
     } catch (error) {
       problems.push(
         `${id} (${container}) could not be handed over to a process of its own: ${messageOf(error)}; the next run goes on with it`,
@@ -42,7 +42,7 @@ export async function takeOverWhenFree(context: ActContext, op: Operation): Prom
   const waitMs = runtime.env[HANDOVER_VARIABLE] === undefined ? 0 : WAIT_MS;
   for (let waited = 0; ; waited += POLL_MS) {
     try {
-      await takeOver(context, op);
+      await takeOverOperation(context, op);
       return;
     } catch (error) {
       if (!(error instanceof LockedError) || waited >= waitMs) throw error;

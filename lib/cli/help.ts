@@ -1,16 +1,16 @@
 /** Wraps help texts between words, since yargs' own wrapping cuts through them. Pure. */
-import { fill } from '../tell/wrap.ts';
+import { wrapText } from '../tell/wrap.ts';
 
 /** Two or more blanks separate the columns of yargs' unwrapped output. */
-const COLUMNS = /^(\s*\S.*?)(\s{2,})(\S.*)$/;
+const COLUMN_SPLIT = /^(\s*\S.*?)(\s{2,})(\S.*)$/;
 /** The least room for a description. If there is less, it goes below its flag. */
-const ROOM = 28;
+const MIN_DESCRIPTION_WIDTH = 28;
 
 /** The group of the flags that every command has. */
 export const COMMON_FLAGS = 'Flags of all commands:';
 
 /** Additions of yargs to a description that say nothing. */
-const NOISE = / +\[(?:boolean|string|number|array)\](?: \[default: (?:false|\[\]|"")\])?/;
+const YARGS_TYPE_HINTS = / +\[(?:boolean|string|number|array)\](?: \[default: (?:false|\[\]|"")\])?/;
 
 /**
  * Wraps the text to lines of `columns`, if its words allow it; descriptions keep their column. A command's own flags come
@@ -25,18 +25,18 @@ export function formatHelp(text: string, columns: number): string {
   return others
     .join('\n\n')
     .split('\n')
-    .flatMap((line) => wrapLine(line.replace(NOISE, '').trimEnd(), Math.max(columns, 20)))
+    .flatMap((line) => wrapLine(line.replace(YARGS_TYPE_HINTS, '').trimEnd(), Math.max(columns, 20)))
     .join('\n');
 }
 
 function wrapLine(line: string, columns: number): string[] {
   if (line.length <= columns) return [line];
-  const [, left = '', gap = '', right = ''] = COLUMNS.exec(line) ?? [];
+  const [, left = '', gap = '', right = ''] = COLUMN_SPLIT.exec(line) ?? [];
   const indent = left.length + gap.length;
-  if (left === '' || left.trimStart() === left) return fill(line, columns, /^\s*/.exec(line)?.[0] ?? '');
-  if (columns - indent >= ROOM && left.length < columns) {
-    const [first = '', ...rest] = fill(right, columns, ' '.repeat(indent));
+  if (left === '' || left.trimStart() === left) return wrapText(line, columns, /^\s*/.exec(line)?.[0] ?? '');
+  if (columns - indent >= MIN_DESCRIPTION_WIDTH && left.length < columns) {
+    const [first = '', ...rest] = wrapText(right, columns, ' '.repeat(indent));
     return [left + gap + first.trimStart(), ...rest];
   }
-  return [...fill(left.trimStart(), columns, '  '), ...fill(right, columns, ' '.repeat(6))];
+  return [...wrapText(left.trimStart(), columns, '  '), ...wrapText(right, columns, ' '.repeat(6))];
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** `dir`: the inventory folder. Returns null if that isn't a lab's. */
-export function labFolderIn(dir: string): string | null {
+export function findLabDir(dir: string): string | null {
   const lab = join(dir, '.lab');
   return existsSync(lab) ? lab : null;
 }

@@ -2,18 +2,18 @@
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { messageOf, StateError } from '../errors.ts';
-import { readFolder } from '../inventory/files.ts';
-import type { Opened } from '../inventory/memo.ts';
-import { programsOf } from '../inventory/program-digests.ts';
+import { readInventoryDirectory } from '../inventory/files.ts';
+import type { OpenedInventory } from '../inventory/memo.ts';
+import { inventoryPrograms } from '../inventory/program-digests.ts';
 import type { Inventory } from '../model/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state.ts';
 import { errnoOf } from '../state/durable.ts';
-import { placeOf } from '../state/folder/place.ts';
-import { isKept, keepInventory, keptInventory } from '../state/last-valid.ts';
+import { stateLocation } from '../state/folder/place.ts';
+import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
 import { openState } from '../state/store.ts';
 
-export interface Folders {
+export interface RunDirs {
   /** The folders of the inventory and the state, absolute, as they were named. */
   readonly inventory: string;
   readonly state: string;
@@ -24,17 +24,17 @@ export interface Folders {
  * that was impossible. Only check-and-failover does this, since an inventory that somebody validates, or a draft beside it, is
  * not in force.
  */
-export function noteWhenActedOn(opened: Opened, folders: Folders): () => Promise<string[]> {
-  const { local } = placeOf(folders.state);
-  const stamp = stampOf(opened, folders);
+export function lastValidSaver(opened: OpenedInventory, folders: RunDirs): () => Promise<string[]> {
+  const { local } = stateLocation(folders.state);
+  const stamp = inventoryStamp(opened, folders);
   return async () => {
     try {
-      if (isKept(local, stamp)) return [];
-      const { rememberedOf } = await import('../inventory/stand-in.ts');
-      const { files, programs } = rememberedOf(opened.folder, opened.inventory);
+      if (isInventoryStored(local, stamp)) return [];
+      const { lastValidSnapshot } = await import('../inventory/stand-in.ts');
+      const { files, programs } = lastValidSnapshot(opened.folder, opened.inventory);
       // Programs have changed meanwhile, so they are not those of this run. The next run notes them.
-      if (stampOf(opened, folders) !== stamp) return [];
-      keepInventory(local, { stamp, dir: folders.inventory, files: [...files], programs: { ...programs } });
+      if (inventoryStamp(opened, folders) !== stamp) return [];
+      storeInventory(local, { stamp, dir: folders.inventory, files: [...files], programs: { ...programs } });
       return [];
     } catch (error) {
       if (error instanceof StateError) return [messageOf(error)];
@@ -46,39 +46,39 @@ export function noteWhenActedOn(opened: Opened, folders: Folders): () => Promise
 }
 
 /** Identifies the files and programs. It doesn't read the programs, since every run needs this. */
-function stampOf({ texts, inventory }: Opened, folders: Folders): string {
-  const programs = programsOf(inventory)
+function inventoryStamp({ sourceDigest, inventory }: OpenedInventory, folders: RunDirs): string {
+  const programs = inventoryPrograms(inventory)
     .toSorted()
     .map((path) => {
       const { size, mtimeMs, ino } = statSync(path, { throwIfNoEntry: false }) ?? {};
       return [path, size, mtimeMs, ino];
     });
   return createHash('sha256')
-    .update(JSON.stringify([folders.inventory, texts, programs]))
+    .update(JSON.stringify([folders.inventory, sourceDigest, programs]))
     .digest('hex');
 }
 
 /** The inventory to use while the files in this folder are broken; null: they were withdrawn, or never valid here. Throws StateError. */
-export async function lastValid(
-  folders: Folders,
+export async function loadFallbackInventory(
+  folders: RunDirs,
   runtime: Runtime,
 ): Promise<{ readonly inventory: Inventory; readonly withdrawn: boolean } | null> {
-  const before = keptInventory(placeOf(folders.state).local, folders.inventory);
+  const before = readStoredInventory(stateLocation(folders.state).local, folders.inventory);
   if (before === null) return null;
-  const { standIn } = await import('../inventory/stand-in.ts');
-  const folder = readFolder(folders.inventory);
+  const { buildFallbackInventory } = await import('../inventory/stand-in.ts');
+  const folder = readInventoryDirectory(folders.inventory);
   const { containers } = openState(folders.state, runtime).read();
-  const inventory = standIn({
+  const inventory = buildFallbackInventory({
     folder,
     before,
     env: runtime.env,
-    placesOf: (name) => placesIn(containers[name]),
+    placesOf: (name) => copyLocations(containers[name]),
   });
   return { inventory, withdrawn: folder.withdrawn === true };
 }
 
 /** The places of copies that the state knows; null: it knows no current one. */
-function placesIn(record: State['containers'][string] | undefined) {
+function copyLocations(record: State['containers'][string] | undefined) {
   if (record?.current == null) return null;
   const keys = [record.resting, record.running, record.onbootOff].flatMap((one) => Object.keys(one));
   return [

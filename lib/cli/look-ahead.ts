@@ -1,36 +1,36 @@
 /** Looks as closely as `doctor` once a day during check-and-failover, so that people hear of lost protection before they need it. */
 import type { RunResult } from '../act/check-and-failover.ts';
 import { releaseBackups } from '../act/backup/release.ts';
-import { aheadOf } from '../decide/doctor/ahead.ts';
-import { withoutBrakes } from '../decide/doctor/consequences.ts';
-import { lookAt } from '../decide/doctor/look.ts';
+import { earlyWarnings } from '../decide/doctor/ahead.ts';
+import { withoutSuspensions } from '../decide/doctor/consequences.ts';
+import { buildDoctorContext } from '../decide/doctor/look.ts';
 import { messageOf, rethrowUnlessExpected } from '../errors.ts';
-import { lookClosely } from './examine.ts';
+import { runDiagnosis } from './examine.ts';
 import type { Session } from './session.ts';
-import { tellTrial } from './trial.ts';
+import { reportTrialWeek } from './trial.ts';
 
 const DAY_MS = 86_400_000;
 /** After this time, an impossible look is tried again. */
-const AGAIN_MS = 3_600_000;
+const RETRY_MS = 3_600_000;
 
 /**
  * Returns the state, with new findings if a look was due. The first look comes a day after the first run, which spreads those
  * of many installations. While failures are being counted or an operation runs, the cluster gets no other questions.
  */
-export async function lookAhead(session: Session, result: RunResult): Promise<RunResult['state']> {
-  const { inventory, state, runtime, invocation, teller } = session;
+export async function runDailyCheck(session: Session, result: RunResult): Promise<RunResult['state']> {
+  const { inventory, state, runtime, invocation, reporter } = session;
   const { ahead } = result.state;
   const now = runtime.clock.now();
   const isDue = ahead !== null && Math.abs(now - ahead.at) >= DAY_MS;
   // People have been told of a broken inventory already, and it is no reason to release a backup.
-  if (!isDue || inventory.standIn !== undefined || !isCalm(result)) return result.state;
+  if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
-    const { facts, diagnosis } = await lookClosely(input, invocation);
-    const found = aheadOf(inventory, result.state, {
+    const { facts, diagnosis } = await runDiagnosis(input, invocation);
+    const found = earlyWarnings(inventory, result.state, {
       findings: diagnosis.findings,
       // People are told of brakes in another way, and everything else goes on meanwhile.
-      consequences: withoutBrakes(inventory, facts, diagnosis.consequences),
+      consequences: withoutSuspensions(inventory, facts, diagnosis.consequences),
     });
     // Nobody can predict the fate of a container that is down, so earlier findings stay meanwhile.
     if (result.decisions.some(({ verdict }) => verdict.kind === 'unhealthy'))
@@ -38,7 +38,7 @@ export async function lookAhead(session: Session, result: RunResult): Promise<Ru
     const known = new Set(ahead.found.map(({ key }) => key));
     for (const { key, title, text } of found)
       if (!known.has(key))
-        teller.tell({
+        reporter.report({
           kind: 'note',
           level: 'warn',
           container: null,
@@ -50,25 +50,25 @@ export async function lookAhead(session: Session, result: RunResult): Promise<Ru
         .map(({ container, outcome }) => [container, outcome]),
     );
     const after = await state.update((s) => void (s.ahead = { at: now, found, ifNodeDies }));
-    const { clusters } = lookAt(inventory, facts);
+    const { clusters } = buildDoctorContext(inventory, facts);
     await releaseBackups(
       session,
       clusters.flatMap(({ containers }) => containers),
     );
-    return await tellTrial(session, after);
+    return await reportTrialWeek(session, after);
   } catch (error) {
     rethrowUnlessExpected(error, invocation.signal);
-    teller.tell({
+    reporter.report({
       kind: 'note',
       level: 'warn',
       container: null,
       text: `whether a failover would work can't be looked at: ${messageOf(error)}`,
     });
-    return state.update((s) => void (s.ahead = { ...ahead, at: now - DAY_MS + AGAIN_MS }));
+    return state.update((s) => void (s.ahead = { ...ahead, at: now - DAY_MS + RETRY_MS }));
   }
 }
 
-function isCalm({ decisions, outcomes, observation }: RunResult): boolean {
+function isQuietRun({ decisions, outcomes, observation }: RunResult): boolean {
   return (
     outcomes.length === 0 &&
     decisions.every(({ kind }) => kind === 'none' || kind === 'blocked') &&

@@ -3,15 +3,15 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { EXIT, messageOf, ProxwardenError, PveError, type ExitCode } from '../errors.ts';
 import { redact } from '../redact.ts';
-import { annotated, annotatedProblems, withoutCommands } from '../tell/actions.ts';
+import { annotationCommand, problemAnnotations, escapeWorkflowCommands } from '../tell/actions.ts';
 import { oneLine, printable } from '../text.ts';
-import type { CommandWords, Invocation, Io, Registered } from './command.ts';
+import type { CommandHelp, Invocation, Io, RegisteredCommand } from './command.ts';
 import { formatHelp } from './help.ts';
 import { completions } from './complete.ts';
-import { firstHelp, overview, type CommandGroup } from './overview.ts';
-import { failureOf, say, sayFailure } from './print.ts';
-import { meantFlag, rephrase, UnknownFlag, UsageError } from './usage.ts';
-import { closest, InventoryError } from '../inventory/problems.ts';
+import { shortHelp, fullHelp, type CommandGroup } from './overview.ts';
+import { toCommandFailure, printErr, printFailure } from './print.ts';
+import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './usage.ts';
+import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory.ts';
 import { plainText } from '../text.ts';
 
@@ -20,11 +20,11 @@ declare const PROXWARDEN_VERSION: string | undefined;
 const VERSION = typeof PROXWARDEN_VERSION === 'string' ? PROXWARDEN_VERSION : 'from source';
 
 /** An entry in the list of commands. The command is loaded when it runs. */
-export interface CommandEntry extends CommandWords {
+export interface CommandEntry extends CommandHelp {
   readonly group: CommandGroup;
   /** The command needs root's password, so a stray argument may be that password. */
   readonly takesPassword?: true;
-  readonly load: () => Promise<Registered>;
+  readonly load: () => Promise<RegisteredCommand>;
 }
 
 /** All commands by name. */
@@ -36,49 +36,56 @@ export async function main(
   commands: Commands,
   outer: Invocation,
 ): Promise<ExitCode> {
-  const io = harmless(outer.io, outer.runtime.env, argv);
+  const io = sanitizedIo(outer.io, outer.runtime.env, argv);
   const invocation = { ...outer, io };
-  const [verb, ...about] = argv;
-  const words = (verb === 'help' ? [...about, '--help'] : argv).map((word) => SHORT.get(word) ?? word);
-  const wanted = words.find((word) => Object.hasOwn(commands, word));
+  const [verb, ...restArgs] = argv;
+  const words = (verb === 'help' ? [...restArgs, '--help'] : argv).map(
+    (word) => SHORT_FLAGS.get(word) ?? word,
+  );
+  const commandName = words.find((word) => Object.hasOwn(commands, word));
   try {
     if (words.length === 1 && words[0] === '--version') {
       io.out(VERSION);
       return EXIT.ok;
     }
     const first = words.find((word) => !word.startsWith('-'));
-    if (wanted === undefined && first !== undefined)
-      throw new UsageError(`there is no command ${first}`, closest(first, Object.keys(commands)));
+    if (commandName === undefined && first !== undefined)
+      throw new UsageError(`there is no command ${first}`, closestMatch(first, Object.keys(commands)));
     // A person who types only the name at a terminal wants to see the commands.
-    if (wanted === undefined && (words.includes('--help') || (words.length === 0 && io.tty))) {
-      io.out((words.includes('--all') ? overview : firstHelp)(commands, widthOf(io)));
+    if (commandName === undefined && (words.includes('--help') || (words.length === 0 && io.tty))) {
+      io.out((words.includes('--all') ? fullHelp : shortHelp)(commands, widthOf(io)));
       return words.length === 0 ? EXIT.usage : EXIT.ok;
     }
-    if (verb === 'completion' && about[0] === 'words') {
-      const fitting = await completions({
-        words: about.slice(about.indexOf('--') + 1),
+    if (verb === 'completion' && restArgs[0] === 'words') {
+      const matches = await completions({
+        words: restArgs.slice(restArgs.indexOf('--') + 1),
         commands,
-        helpOf: async (name) => (await parse([name, '--help'], name, commands, invocation)).printed,
-        containers: async () => Object.keys((await inventoryOf(invocation)).containers),
+        helpOf: async (name) => (await parseAndRun([name, '--help'], name, commands, invocation)).printed,
+        containers: async () => Object.keys((await inventoryOf(invocation)).guests),
         nodes: async () => {
-          const { clusters, containers } = await inventoryOf(invocation);
+          const { clusters, guests } = await inventoryOf(invocation);
           const listed = Object.values(clusters).flatMap((cluster) => Object.keys(cluster.nodes));
-          const targets = Object.values(containers).flatMap((one) => one.nodes.map(({ node }) => node));
+          const targets = Object.values(guests).flatMap((guest) => guest.nodes.map(({ node }) => node));
           return [...new Set([...listed, ...targets])];
         },
       });
-      io.out(fitting.join('\n'));
+      io.out(matches.join('\n'));
       return EXIT.ok;
     }
-    const { code, printed } = await parse(words, wanted, commands, invocation);
+    const { code, printed } = await parseAndRun(words, commandName, commands, invocation);
     if (printed !== '') io.out(formatHelp(printed, widthOf(io)));
     return code;
   } catch (error) {
-    if (error instanceof UnknownFlag && wanted !== undefined) {
-      const { printed } = await parse([wanted, '--help'], wanted, commands, invocation);
-      return report(new UsageError(error.message, meantFlag(error, printed)), words, invocation, wanted);
+    if (error instanceof UnknownFlagError && commandName !== undefined) {
+      const { printed } = await parseAndRun([commandName, '--help'], commandName, commands, invocation);
+      return reportError(
+        new UsageError(error.message, suggestFlag(error, printed)),
+        words,
+        invocation,
+        commandName,
+      );
     }
-    return report(error, words, invocation, wanted);
+    return reportError(error, words, invocation, commandName);
   }
 }
 
@@ -88,7 +95,7 @@ async function inventoryOf(invocation: Invocation): Promise<Inventory> {
 }
 
 /** These are no aliases of yargs, which would indent all other flags for them. */
-const SHORT: ReadonlyMap<string, string> = new Map([
+const SHORT_FLAGS: ReadonlyMap<string, string> = new Map([
   ['-h', '--help'],
   ['-v', '--version'],
 ]);
@@ -99,14 +106,14 @@ function widthOf(io: Io): number {
 }
 
 /** Runs the command, or returns only yargs' own output: a help text, the version. */
-async function parse(
+async function parseAndRun(
   words: readonly string[],
-  wanted: string | undefined,
+  commandName: string | undefined,
   commands: Commands,
   invocation: Invocation,
 ): Promise<{ readonly code: ExitCode; readonly printed: string }> {
   let code: ExitCode = EXIT.ok;
-  const { usage = '<command>', takesPassword = false } = commands[wanted ?? ''] ?? {};
+  const { usage = '<command>', takesPassword = false } = commands[commandName ?? ''] ?? {};
   // Commands without flags don't need yargs, so it is loaded late.
   const { default: yargs } = await import('yargs');
   let cli = yargs([...words])
@@ -121,19 +128,19 @@ async function parse(
       'boolean-negation': false,
       'dot-notation': false,
     })
-    .middleware(lastOnly, true)
+    .middleware(keepLastValue, true)
     .demandCommand(1, 'a command is needed')
     .fail((message, error) => {
       // A YError is yargs' own, about a flag; any other error comes from the command.
       if (error instanceof Error && error.name !== 'YError') throw error;
-      throw rephrase(message, words, { usage, takesPassword });
+      throw toUsageError(message, words, { usage, takesPassword });
     });
   for (const [name, entry] of Object.entries(commands)) {
-    if (name === wanted) cli = (await entry.load()).register(cli, entry, invocation, (c) => (code = c));
+    if (name === commandName) cli = (await entry.load()).register(cli, entry, invocation, (c) => (code = c));
     // Adding the others would slow every start, and they are never used.
     else if (words.includes(name))
       cli = cli.command(entry.usage, entry.describe, {}, () => {
-        throw new UsageError(`${wanted ?? ''} and ${name}: one command at a time, and before its flags`);
+        throw new UsageError(`${commandName ?? ''} and ${name}: one command at a time, and before its flags`);
       });
   }
   let printed = '';
@@ -147,14 +154,15 @@ async function parse(
  * Makes all output harmless. It may contain text from outside (of a server, a guest, a plugin, a file's name), which must not
  * move the cursor, overwrite a line or reverse it. Secrets are never printed, whoever has repeated them.
  */
-function harmless(io: Io, env: Readonly<Record<string, string | undefined>>, argv: readonly string[]): Io {
+function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, argv: readonly string[]): Io {
   const inActions = env['GITHUB_ACTIONS'] === 'true';
   // JSON is for programs, so it stays as it is, and none of its lines begins with a command.
-  const theirs = (text: string): string => (inActions && !/^[{[]/.test(text) ? withoutCommands(text) : text);
+  const escapeCommands = (text: string): string =>
+    inActions && !/^[{[]/.test(text) ? escapeWorkflowCommands(text) : text;
   const clean = (text: string): string => printable(redact(text), '\n\t');
   return {
-    out: (text) => io.out(theirs(clean(text))),
-    err: (text) => io.err(theirs(clean(text))),
+    out: (text) => io.out(escapeCommands(clean(text))),
+    err: (text) => io.err(escapeCommands(clean(text))),
     workflow: inActions ? (line) => io.err(clean(line)) : undefined,
     tty: io.tty,
     ascii: io.ascii,
@@ -166,22 +174,23 @@ function harmless(io: Io, env: Readonly<Record<string, string | undefined>>, arg
 }
 
 /** The message repeats a mistyped word, cut to this many characters. */
-const USAGE_MAX = 400;
+const MAX_USAGE_MESSAGE_LENGTH = 400;
 
 /** Arguments that may come several times, as in `check dns web`; `COMMAND ARGUMENT`: only for that command. */
-const LISTS = new Set(['_', '--', 'names', 'endpoint', 'cleanup vmid']);
+const REPEATABLE_ARGS = new Set(['_', '--', 'names', 'endpoint', 'cleanup vmid']);
 
 /**
  * If a flag is given twice, the last one counts. (yargs' own setting for that, duplicate-arguments-array, would also keep only
  * the last of several names.)
  */
-function lastOnly(args: Record<string, unknown>): void {
+function keepLastValue(args: Record<string, unknown>): void {
   const command = Array.isArray(args['_']) ? String(args['_'][0]) : '';
   for (const [key, value] of Object.entries(args))
-    if (Array.isArray(value) && !LISTS.has(key) && !LISTS.has(`${command} ${key}`)) args[key] = value.at(-1);
+    if (Array.isArray(value) && !REPEATABLE_ARGS.has(key) && !REPEATABLE_ARGS.has(`${command} ${key}`))
+      args[key] = value.at(-1);
 }
 
-function report(
+function reportError(
   error: unknown,
   argv: readonly string[],
   { io, runtime, signal }: Invocation,
@@ -193,33 +202,36 @@ function report(
     ) || runtime.env['PROXWARDEN_DEBUG'] !== undefined;
   // The error of an aborted request explains nothing, so it is not shown; an operation itself reports how far it came.
   const interrupted = signal.aborted && (error instanceof PveError || !(error instanceof ProxwardenError));
-  const tell = (message: string, exitCode: ExitCode): ExitCode => {
-    sayFailure(io, { message, exitCode });
+  const fail = (message: string, exitCode: ExitCode): ExitCode => {
+    printFailure(io, { message, exitCode });
     return exitCode;
   };
   if (error instanceof UsageError) {
-    const meant = error.meant === undefined ? '' : `: did you mean ${error.meant}?`;
+    const suggestion = error.meant === undefined ? '' : `: did you mean ${error.meant}?`;
     const help = `proxwarden ${command === undefined ? '' : `${command} `}--help`;
-    return tell(`${plainText(error.message, USAGE_MAX)}${meant} (see \`${help}\`)`, EXIT.usage);
+    return fail(
+      `${plainText(error.message, MAX_USAGE_MESSAGE_LENGTH)}${suggestion} (see \`${help}\`)`,
+      EXIT.usage,
+    );
   }
   if (error instanceof ProxwardenError && !interrupted) {
-    sayFailure(io, failureOf(error));
+    printFailure(io, toCommandFailure(error));
     const title = `proxwarden ${command ?? ''}`.trim();
     const annotations =
       error instanceof InventoryError
-        ? annotatedProblems(title, error.problems, repositoryOf)
-        : [annotated('error', title, oneLine(error.message))];
+        ? problemAnnotations(title, error.problems, repositoryOf)
+        : [annotationCommand('error', title, oneLine(error.message))];
     for (const annotation of annotations) io.workflow?.(annotation);
     if (debug && error.cause !== undefined)
-      say(
+      printErr(
         io,
         error.cause instanceof Error ? (error.cause.stack ?? error.cause.message) : messageOf(error.cause),
       );
     return error.exitCode;
   }
-  if (interrupted) return tell('interrupted; nothing was begun that is not in the journal', EXIT.failed);
-  tell(`unexpected: ${oneLine(messageOf(error))} (a bug; --log-level debug shows where)`, EXIT.failed);
-  if (debug && error instanceof Error) say(io, error.stack ?? '');
+  if (interrupted) return fail('interrupted; nothing was begun that is not in the journal', EXIT.failed);
+  fail(`unexpected: ${oneLine(messageOf(error))} (a bug; --log-level debug shows where)`, EXIT.failed);
+  if (debug && error instanceof Error) printErr(io, error.stack ?? '');
   return EXIT.failed;
 }
 

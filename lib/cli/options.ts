@@ -34,7 +34,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
 }
 
 /** Adds container names and --cluster, to select containers. */
-export function narrowFlags<T>(yargs: Argv<T>) {
+export function guestFilterFlags<T>(yargs: Argv<T>) {
   return yargs
     .positional('names', {
       type: 'string',

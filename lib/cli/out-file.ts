@@ -15,7 +15,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Replaces the file in one step (write.ts). Throws FailedError with the next step for a person, and leaves the old file. */
-export function writeOut(file: string, text: string, advice: string): void {
+export function writeOutputFile(file: string, text: string, advice: string): void {
   try {
     rewriteFile(file, text);
   } catch (error) {

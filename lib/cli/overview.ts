@@ -12,9 +12,9 @@ const GROUPS = {
 } satisfies Record<CommandGroup, string>;
 
 /** The commands in the order in which people need them. */
-const FIRST = ['demo', 'init', 'doctor', 'install', 'status', 'failover', 'failback', 'pause'];
+const MAIN_COMMANDS = ['demo', 'init', 'doctor', 'install', 'status', 'failover', 'failback', 'pause'];
 
-const END = `Flags
+const HELP_FOOTER = `Flags
   -h, --help     help of a command: proxwarden help failover
   -v, --version  print the version
 
@@ -29,21 +29,21 @@ Exit codes (treat others as failure)
 
 Try it without Proxmox: proxwarden demo, or proxwarden lab up`;
 
-type Listed = Readonly<Record<string, { readonly group: CommandGroup; readonly describe: string }>>;
+type CommandSummaries = Readonly<Record<string, { readonly group: CommandGroup; readonly describe: string }>>;
 
 const TITLE =
   'proxwarden <command> [flags]\n\nSafe automatic failover of Proxmox VE guests by backup and restore.';
 
 /** The commands for a newcomer, in lines of `columns` if the words allow it. */
-export function firstHelp(commands: Listed, columns: number): string {
-  const width = Math.max(...FIRST.map((name) => name.length));
-  const lines = FIRST.map((name) => `  ${name.padEnd(width)}  ${commands[name]?.describe ?? ''}`);
-  const more = `  proxwarden help COMMAND  its flags\n  proxwarden help --all    the other ${Object.keys(commands).length - FIRST.length} commands, and the exit codes`;
+export function shortHelp(commands: CommandSummaries, columns: number): string {
+  const width = Math.max(...MAIN_COMMANDS.map((name) => name.length));
+  const lines = MAIN_COMMANDS.map((name) => `  ${name.padEnd(width)}  ${commands[name]?.describe ?? ''}`);
+  const more = `  proxwarden help COMMAND  its flags\n  proxwarden help --all    the other ${Object.keys(commands).length - MAIN_COMMANDS.length} commands, and the exit codes`;
   return formatHelp([TITLE, lines.join('\n'), more].join('\n\n'), columns);
 }
 
-/** All commands, in the same form as `firstHelp`. */
-export function overview(commands: Listed, columns: number): string {
+/** All commands, in the same form as `shortHelp`. */
+export function fullHelp(commands: CommandSummaries, columns: number): string {
   const all = Object.entries(commands);
   const width = Math.max(...all.map(([name]) => name.length));
   const groups = Object.entries(GROUPS).map(([group, title]) => {
@@ -52,6 +52,6 @@ export function overview(commands: Listed, columns: number): string {
       .map(([name, { describe }]) => `  ${name.padEnd(width)}  ${describe}`);
     return [title, ...lines].join('\n');
   });
-  const text = [TITLE, ...groups, END];
+  const text = [TITLE, ...groups, HELP_FOOTER];
   return formatHelp(text.join('\n\n'), columns);
 }

@@ -5,7 +5,7 @@ const RED =
 const YELLOW = /\b(?:WARN|inconclusive|unknown)\b|\bwarning:|(?<=^|\n)weaker: .*|\bLOOK:/g;
 
 /** Whether a terminal accepts colours (https://no-color.org). */
-export function takesColour(
+export function supportsColor(
   { isTTY }: { readonly isTTY?: boolean },
   env: Readonly<Record<string, string | undefined>>,
 ): boolean {
@@ -13,7 +13,7 @@ export function takesColour(
 }
 
 /** Returns the text with words about trouble in red and yellow: in tables, gates and messages alike. */
-export function paint(text: string): string {
+export function colorize(text: string): string {
   // People copy JSON from a terminal.
   if (/^[{[]/.test(text)) return text;
   return text

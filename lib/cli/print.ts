@@ -7,7 +7,7 @@ import { oneLine } from '../text.ts';
 import type { Io } from './command.ts';
 
 /** Prints a sentence for people on stderr: without secrets, and on a terminal broken between words. */
-export function say(io: Io, text: string): void {
+export function printErr(io: Io, text: string): void {
   const clean = redact(text);
   io.err(io.tty ? wrapLines(clean, io.columns, true) : clean);
 }
@@ -16,38 +16,38 @@ export function say(io: Io, text: string): void {
  * Prints a result in sentences on stdout; on a terminal it is broken between words, unless it is JSON. Tables go to `io.out`
  * directly.
  */
-export function show(io: Io, text: string): void {
+export function printOut(io: Io, text: string): void {
   io.out(io.tty && io.json !== true ? wrapLines(text, io.columns, true) : text);
 }
 
 /** Prints the result of an operation for pipes and programs. A terminal has just shown its end. */
-export function showOutcome(io: Io, text: string): void {
+export function printOutcome(io: Io, text: string): void {
   if (!io.tty || io.json === true) io.out(text);
 }
 
 /** Prints warnings about the whole run; as JSON they have the same form as those about a container. */
-export function warn(io: Io, texts: readonly string[]): void {
+export function printWarnings(io: Io, texts: readonly string[]): void {
   for (const text of texts.map(oneLine))
     if (io.json === true)
       io.err(JSON.stringify({ kind: 'note', level: 'warn', container: null, text } satisfies Event));
-    else say(io, `warning: ${text}`);
+    else printErr(io, `warning: ${text}`);
 }
 
-interface Failure {
+interface CommandFailure {
   readonly message: string;
   readonly hint?: string | undefined;
   readonly exitCode: ExitCode;
 }
 
 /** Prints why a command has failed, and what to do next: for people, or as one line of JSON. */
-export function sayFailure(io: Io, { message, hint, exitCode }: Failure): void {
+export function printFailure(io: Io, { message, hint, exitCode }: CommandFailure): void {
   if (io.json === true) return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint }));
-  say(io, `proxwarden: ${message}`);
-  if (hint !== undefined) say(io, `  → ${hint}`);
+  printErr(io, `proxwarden: ${message}`);
+  if (hint !== undefined) printErr(io, `  → ${hint}`);
 }
 
 /** The message on one line; an inventory with several problems gets a line for each. */
-export function failureOf(error: ProxwardenError): Failure {
+export function toCommandFailure(error: ProxwardenError): CommandFailure {
   return {
     message: error instanceof InventoryError ? error.message : oneLine(error.message),
     hint: error.hint === undefined ? undefined : oneLine(error.hint),

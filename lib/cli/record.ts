@@ -7,7 +7,7 @@ import { formatEvent } from '../tell/format.ts';
 import { oneLine } from '../text.ts';
 
 /** The record of an event that people were told at `at` (epoch ms). */
-export function recordOf(event: Event, at: number): EventRecord {
+export function toEventRecord(event: Event, at: number): EventRecord {
   const container = event.kind === 'decision' ? event.decision.container : event.container;
   const cause = event.kind === 'availability' && event.down ? { cause: oneLine(event.reason) } : {};
   const record = { at, kind: event.kind, container, text: formatEvent(event) ?? '', ...cause };

@@ -3,41 +3,47 @@ import type { Clock } from '../clock.ts';
 import { EXIT, InputError, rethrowUnlessExpected, type ExitCode, type ProxwardenError } from '../errors.ts';
 import type { Inventory } from '../model/inventory.ts';
 import { waitingFor } from '../waits.ts';
-import { durationOf } from './until.ts';
+import { parseDurationFlag } from './until.ts';
 
-const LONGEST_MS = 3_600_000;
+const MAX_DURATION_MS = 3_600_000;
 
-export interface Pace {
+export interface RepeatSchedule {
   readonly forMs: number;
   readonly everyMs: number;
 }
 
 /** The pace in the flags; null: a single run. Throws InputError for one flag without the other, and for senseless values. */
-export function paceOf(flags: {
+export function parseSchedule(flags: {
   readonly for?: string | undefined;
   readonly every?: string | undefined;
-}): Pace | null {
+}): RepeatSchedule | null {
   if (flags.for === undefined && flags.every === undefined) return null;
   if (flags.for === undefined || flags.every === undefined)
     throw new InputError('--every needs --for: --for 55s --every 10s');
-  const pace = { forMs: durationOf('--for', flags.for), everyMs: durationOf('--every', flags.every) };
-  if (pace.everyMs < 1000) throw new InputError(`--every ${flags.every} is less than a second`);
-  if (pace.everyMs > pace.forMs)
+  const schedule = {
+    forMs: parseDurationFlag('--for', flags.for),
+    everyMs: parseDurationFlag('--every', flags.every),
+  };
+  if (schedule.everyMs < 1000) throw new InputError(`--every ${flags.every} is less than a second`);
+  if (schedule.everyMs > schedule.forMs)
     throw new InputError(`--every ${flags.every} is longer than --for ${flags.for}`);
-  if (pace.forMs > LONGEST_MS)
+  if (schedule.forMs > MAX_DURATION_MS)
     throw new InputError(`--for ${flags.for} is longer than an hour; let cron or a timer call it again`);
-  return pace;
+  return schedule;
 }
 
 /** The pace for the container with the shortest interval, for this long (`55s`); null: one run is enough. Throws InputError. */
-export function paceWished(forFlag: string, { containers }: Pick<Inventory, 'containers'>): Pace | null {
-  const forMs = durationOf('--for', forFlag);
-  const watched = Object.values(containers).filter(({ mode }) => mode !== 'off');
+export function scheduleFromIntervals(
+  forFlag: string,
+  { guests }: Pick<Inventory, 'guests'>,
+): RepeatSchedule | null {
+  const forMs = parseDurationFlag('--for', forFlag);
+  const watched = Object.values(guests).filter(({ mode }) => mode !== 'off');
   const everyMs = Math.min(...watched.map(({ intervalMs }) => intervalMs));
-  return everyMs > forMs ? null : paceOf({ for: forFlag, every: `${everyMs}ms` });
+  return everyMs > forMs ? null : parseSchedule({ for: forFlag, every: `${everyMs}ms` });
 }
 
-export interface Repeated {
+export interface IterationResult {
   readonly code: ExitCode;
   /** No other run may follow. */
   readonly last: boolean;
@@ -50,12 +56,12 @@ export interface Repeated {
  * `failed`, and the next one is tried; wrong usage, a bad inventory and bugs end the series. So does the signal: between runs
  * with the code of the earlier ones, during a run with its error. Returns the most severe code of all.
  */
-export async function again(
-  { forMs, everyMs }: Pace,
+export async function repeatRuns(
+  { forMs, everyMs }: RepeatSchedule,
   { clock, signal, failed }: { clock: Clock; signal: AbortSignal; failed: (error: ProxwardenError) => void },
-  run: () => Promise<Repeated>,
+  run: () => Promise<IterationResult>,
 ): Promise<ExitCode> {
-  const begun = clock.now();
+  const startedAt = clock.now();
   const codes: ExitCode[] = [];
   let longest = 0;
   for (;;) {
@@ -64,7 +70,7 @@ export async function again(
       code,
       last,
       soonMs = Infinity,
-    } = await run().catch((error: unknown): Repeated => {
+    } = await run().catch((error: unknown): IterationResult => {
       rethrowUnlessExpected(error, signal);
       if (error.exitCode === EXIT.usage) throw error;
       failed(error);
@@ -75,10 +81,10 @@ export async function again(
     longest = Math.max(longest, now - at);
     // Runs begin at fixed intervals after the first. A run that takes longer than an interval skips the beats that it has
     // missed.
-    const beat = begun + (Math.floor((now - begun) / everyMs) + 1) * everyMs;
-    const next = soonMs < everyMs ? now + soonMs : beat;
+    const nextTick = startedAt + (Math.floor((now - startedAt) / everyMs) + 1) * everyMs;
+    const next = soonMs < everyMs ? now + soonMs : nextTick;
     // If the clock is set back, this must still end in time.
-    if (last || now < at || next + longest > begun + forMs) break;
+    if (last || now < at || next + longest > startedAt + forMs) break;
     try {
       await waitingFor('the next run', clock.sleep(next - now, signal));
     } catch (error) {
@@ -88,11 +94,11 @@ export async function again(
     // The clock was set back meanwhile.
     if (clock.now() < now) break;
   }
-  return mostTelling(codes);
+  return mostSevereCode(codes);
 }
 
 /** The most severe code comes first. The code for a lock that another run had comes last, since it says nothing about the containers. */
-const TELLING: readonly ExitCode[] = [
+const EXIT_CODE_PRIORITY: readonly ExitCode[] = [
   EXIT.failed,
   EXIT.usage,
   EXIT.blocked,
@@ -102,6 +108,6 @@ const TELLING: readonly ExitCode[] = [
   EXIT.locked,
 ];
 
-function mostTelling(codes: readonly ExitCode[]): ExitCode {
-  return TELLING.find((code) => codes.includes(code)) ?? EXIT.failed;
+function mostSevereCode(codes: readonly ExitCode[]): ExitCode {
+  return EXIT_CODE_PRIORITY.find((code) => codes.includes(code)) ?? EXIT.failed;
 }

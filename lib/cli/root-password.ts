@@ -4,14 +4,14 @@ import { resolve } from 'node:path';
 import { InputError } from '../errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import { registerSecret } from '../redact.ts';
-import type { Asker } from './ask.ts';
+import type { Prompter } from './ask.ts';
 import type { Invocation } from './command.ts';
 
-export const ROOT = 'root@pam';
-const MOST_CHARACTERS = 4096;
+export const ROOT_PAM = 'root@pam';
+const MAX_PASSWORD_LENGTH = 4096;
 
 /** `file`: a file of mode 0600, or `-` for stdin. Throws InputError when it has no readable password. */
-export async function passwordIn(file: string, { cwd, signal }: Invocation): Promise<string> {
+export async function readPasswordFile(file: string, { cwd, signal }: Invocation): Promise<string> {
   if (file !== '-') {
     const path = resolve(cwd, file);
     if (existsSync(path)) return readSecret({ kind: 'file', path }, {});
@@ -27,13 +27,13 @@ export async function passwordIn(file: string, { cwd, signal }: Invocation): Pro
   try {
     for await (const chunk of process.stdin.setEncoding('utf8')) {
       text += String(chunk);
-      if (text.length > MOST_CHARACTERS) break;
+      if (text.length > MAX_PASSWORD_LENGTH) break;
     }
   } finally {
     signal.removeEventListener('abort', stop);
   }
   const password = text.replace(/[\r\n]{1,8}$/, '');
-  if (text.length > MOST_CHARACTERS || password === '' || /\p{Cc}/u.test(password))
+  if (text.length > MAX_PASSWORD_LENGTH || password === '' || /\p{Cc}/u.test(password))
     throw new InputError('stdin does not hold a password: it has to be one line', {
       hint: 'for example: proxwarden init --password-file - < FILE',
     });
@@ -42,18 +42,18 @@ export async function passwordIn(file: string, { cwd, signal }: Invocation): Pro
 }
 
 /** Reads the password as the flag says, or asks for it. Throws InputError when there is nobody to ask. */
-export async function rootPassword(
+export async function obtainRootPassword(
   file: string | undefined,
-  asker: Asker | null,
+  asker: Prompter | null,
   invocation: Invocation,
 ): Promise<string> {
-  if (file !== undefined) return passwordIn(file, invocation);
+  if (file !== undefined) return readPasswordFile(file, invocation);
   if (asker === null)
     throw new InputError('there is no terminal to ask for the password of root at', {
       hint: '--password-file FILE (mode 600), or --password-file - for stdin',
     });
   for (;;) {
-    const password = await asker.secret(`Password of ${ROOT} (it is not shown):`);
+    const password = await asker.secret(`Password of ${ROOT_PAM} (it is not shown):`);
     if (password === '') continue;
     registerSecret(password);
     return password;

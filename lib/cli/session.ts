@@ -2,36 +2,36 @@
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { InputError, StateError } from '../errors.ts';
-import { openToAll } from '../inventory/files.ts';
-import { openRemembered, type Opened } from '../inventory/memo.ts';
-import { closest, InventoryError } from '../inventory/problems.ts';
-import type { Container, Inventory } from '../model/inventory.ts';
+import { findWorldWritable } from '../inventory/files.ts';
+import { openCachedInventory, type OpenedInventory } from '../inventory/memo.ts';
+import { closestMatch, InventoryError } from '../inventory/problems.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
 import type { ActContext } from '../act/operation/context.ts';
-import { Turns } from '../act/operation/wake-up.ts';
-import { withGuests } from '../observe/ask-guests.ts';
-import { createSilences } from '../observe/silences.ts';
+import { SlotSignal } from '../act/operation/wake-up.ts';
+import { withGuestProbes } from '../observe/ask-guests.ts';
+import { createTimeoutCache } from '../observe/silences.ts';
 import { openOperations } from '../state/operations.ts';
-import { placeOf } from '../state/folder/place.ts';
+import { stateLocation } from '../state/folder/place.ts';
 import { openState } from '../state/store.ts';
-import { isTransition, type Event, type Teller } from '../model/events.ts';
-import { createLate } from '../tell/notify/late.ts';
+import { isTransition, type Event, type Reporter } from '../model/events.ts';
+import { createDelayedNotices } from '../tell/notify/late.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
-import { createTeller } from '../tell/teller.ts';
+import { createReporter } from '../tell/teller.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
 import type { Invocation } from './command.ts';
 import { inventoryDir, stateDir, type CommonArgs } from './folders.ts';
-import { lastValid, noteWhenActedOn, type Folders } from './last-valid.ts';
-import { connect } from './connect.ts';
-import { recordEvents, recordOf } from './record.ts';
-import { warn } from './print.ts';
+import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
+import { connectClusters } from './connect.ts';
+import { recordEvents, toEventRecord } from './record.ts';
+import { printWarnings } from './print.ts';
 import { plainText } from '../text.ts';
-import { own } from '../lists.ts';
+import { getOwn } from '../lists.ts';
 
 /** Loads the inventory, or takes the one that the last command has remembered. Rejects with InventoryError. */
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
-  const { inventory, keep } = await openKept(args, invocation);
-  keep();
+  const { inventory, saveCache } = await openInventoryFromArgs(args, invocation);
+  saveCache();
   return inventory;
 }
 
@@ -39,49 +39,54 @@ export async function openInventory(args: CommonArgs, invocation: Invocation): P
  * Opens the inventory for people's brakes, which must work at once: while the files are broken, it uses the last valid ones,
  * with a warning. Rejects with InventoryError if there are none.
  */
-export async function openAnyInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
-  const { inventory, broken } = await openWhatGoesOn(args, invocation);
-  warnOfBroken(broken, invocation);
+export async function openInventoryOrFallback(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
+  const { inventory, broken } = await openEffectiveInventory(args, invocation);
+  warnIfBroken(broken, invocation);
   return inventory;
 }
 
-function warnOfBroken(broken: InventoryError | null, { io }: Invocation): void {
-  if (broken !== null) warn(io, [brokenText(broken)]);
+function warnIfBroken(broken: InventoryError | null, { io }: Invocation): void {
+  if (broken !== null) printWarnings(io, [brokenInventoryText(broken)]);
 }
 
 /** Describes the broken inventory in a sentence, with the place of the first problem. */
-export function brokenText({ problems: [first] }: InventoryError): string {
+export function brokenInventoryText({ problems: [first] }: InventoryError): string {
   const where = first === undefined || first.line === 0 ? (first?.file ?? '') : `${first.file}:${first.line}`;
   return `the inventory is broken (${where}): ProxWarden goes by the last valid one`;
 }
 
-type GoesOn = Pick<Opened, 'inventory' | 'keep'> & {
+type EffectiveInventory = Pick<OpenedInventory, 'inventory' | 'saveCache'> & {
   /** Null: the files are valid. */
   readonly broken: InventoryError | null;
-  readonly opened: Opened | null;
+  readonly opened: OpenedInventory | null;
 };
 
 /**
  * The inventory or, while its files are broken, the one that stands in for it. Rejects with InventoryError if there is no last
  * valid one.
  */
-export async function openWhatGoesOn(args: CommonArgs, invocation: Invocation): Promise<GoesOn> {
+export async function openEffectiveInventory(
+  args: CommonArgs,
+  invocation: Invocation,
+): Promise<EffectiveInventory> {
   try {
-    const opened = await openKept(args, invocation);
+    const opened = await openInventoryFromArgs(args, invocation);
     return { ...opened, broken: null, opened };
   } catch (error) {
     if (!(error instanceof InventoryError)) throw error;
-    const last = await lastValid(foldersOf(args, invocation), invocation.runtime).catch((why: unknown) => {
-      if (!(why instanceof StateError)) throw why;
-      warn(invocation.io, [`what was valid last can't be gone by: ${why.message}`]);
-      return null;
-    });
+    const last = await loadFallbackInventory(runDirsOf(args, invocation), invocation.runtime).catch(
+      (why: unknown) => {
+        if (!(why instanceof StateError)) throw why;
+        printWarnings(invocation.io, [`what was valid last can't be gone by: ${why.message}`]);
+        return null;
+      },
+    );
     if (last === null || last.withdrawn) throw error;
-    return { inventory: last.inventory, keep: () => undefined, broken: error, opened: null };
+    return { inventory: last.inventory, saveCache: () => undefined, broken: error, opened: null };
   }
 }
 
-export function foldersOf(args: CommonArgs, invocation: Invocation): Folders {
+export function runDirsOf(args: CommonArgs, invocation: Invocation): RunDirs {
   return { inventory: inventoryDir(args, invocation), state: stateDir(args, invocation) };
 }
 
@@ -89,23 +94,23 @@ export function foldersOf(args: CommonArgs, invocation: Invocation): Folders {
 declare const PROXWARDEN_BUILD: string | undefined;
 const BUILD = typeof PROXWARDEN_BUILD === 'string' ? PROXWARDEN_BUILD : null;
 
-function openKept(args: CommonArgs, invocation: Invocation): Promise<Opened> {
-  return openRemembered(inventoryDir(args, invocation), {
+function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promise<OpenedInventory> {
+  return openCachedInventory(inventoryDir(args, invocation), {
     env: invocation.runtime.env,
-    file: join(placeOf(stateDir(args, invocation)).local, 'inventory.json'),
+    file: join(stateLocation(stateDir(args, invocation)).local, 'inventory.json'),
     build: BUILD,
   });
 }
 
 /** Operations that begin within this time share one message. */
-const GATHER_MS = 1_000;
+const NOTIFY_BATCH_MS = 1_000;
 /** From this many containers on, saving memory is worth a little more time. */
 const LARGE_FLEET = 2_000;
 /**
  * By default V8 lets the heap grow to four times the memory in use before it collects garbage. Growing only by a third costs
  * hardly any time.
  */
-const SPARING = '--heap-growing-percent=30';
+const LOW_MEMORY_V8_FLAG = '--heap-growing-percent=30';
 
 export interface Session extends ActContext {
   readonly args: CommonArgs;
@@ -115,7 +120,7 @@ export interface Session extends ActContext {
   /** The problems with the inventory's files, if the last valid ones stand in for them; null: there are none. */
   readonly broken: InventoryError | null;
   /** Notes that a whole run has acted on this inventory; returns why that was impossible. */
-  noteActedOn(): Promise<string[]>;
+  saveLastValid(): Promise<string[]>;
   close(): Promise<void>;
 }
 
@@ -130,31 +135,31 @@ export async function openSession(
   options: { steps?: boolean; lenient?: boolean; despiteBroken?: boolean } = {},
 ): Promise<Session> {
   const { runtime, io, signal } = invocation;
-  const { inventory, keep, broken, opened } =
+  const { inventory, saveCache, broken, opened } =
     options.despiteBroken === true
-      ? await openWhatGoesOn(args, invocation)
-      : { ...(await openKept(args, invocation)), broken: null, opened: null };
+      ? await openEffectiveInventory(args, invocation)
+      : { ...(await openInventoryFromArgs(args, invocation)), broken: null, opened: null };
   // Runs report the whole problem at their end.
-  if (options.steps !== true) warnOfBroken(broken, invocation);
-  if (Object.keys(inventory.containers).length >= LARGE_FLEET) setFlagsFromString(SPARING);
+  if (options.steps !== true) warnIfBroken(broken, invocation);
+  if (Object.keys(inventory.guests).length >= LARGE_FLEET) setFlagsFromString(LOW_MEMORY_V8_FLAG);
   // This is not in openInventory, since a checkout that is only validated may belong to anybody.
-  const open = openToAll(inventory.dir);
-  if (open !== null)
+  const worldWritable = findWorldWritable(inventory.dir);
+  if (worldWritable !== null)
     throw new InputError(
-      `every user of this machine can write ${open.path}, and so say what is run here and where the token goes`,
-      { hint: open.fix },
+      `every user of this machine can write ${worldWritable.path}, and so say what is run here and where the token goes`,
+      { hint: worldWritable.fix },
     );
-  const noteActedOn =
+  const saveLastValid =
     opened === null || options.steps !== true || args.dryRun === true
       ? () => Promise.resolve([])
-      : noteWhenActedOn(opened, foldersOf(args, invocation));
+      : lastValidSaver(opened, runDirsOf(args, invocation));
   const dir = stateDir(args, invocation);
   const state = openState(dir, { clock: runtime.clock });
-  state.assertFit();
+  state.assertSupported();
   state.read();
-  if (args.dryRun !== true) keep();
+  if (args.dryRun !== true) saveCache();
   const operations = openOperations(dir, { clock: runtime.clock, ...runtime.runner });
-  const screen = createTeller({
+  const screen = createReporter({
     io,
     clock: runtime.clock,
     level: args.logLevel,
@@ -166,89 +171,89 @@ export async function openSession(
     outbox: openOutbox(state.dir, { clock: runtime.clock }),
     runtime,
   });
-  const late = createLate(runtime.clock, (notice) => {
+  const delayedNotices = createDelayedNotices(runtime.clock, (notice) => {
     notifier.add([notice]);
     void notifier.flush(signal);
   });
   let warned = false;
-  const unrecorded = (text: string): void => {
-    if (!warned) screen.tell({ kind: 'note', level: 'warn', container: null, text });
+  const warnUnrecorded = (text: string): void => {
+    if (!warned) screen.report({ kind: 'note', level: 'warn', container: null, text });
     warned = true;
   };
-  const teller: Teller = {
-    tell(event: Event) {
-      if (isTransition(event)) recordEvents(state.local, [recordOf(event, runtime.clock.now())], unrecorded);
-      screen.tell(event);
+  const reporter: Reporter = {
+    report(event: Event) {
+      if (isTransition(event))
+        recordEvents(state.local, [toEventRecord(event, runtime.clock.now())], warnUnrecorded);
+      screen.report(event);
       const notice = noticeOf(event, runtime.clock.now());
-      if (event.kind === 'operation-ended') late.over(event.operation);
-      if (notice !== null && event.kind === 'answers') late.hold(event.operation, notice);
+      if (event.kind === 'operation-ended') delayedNotices.cancel(event.operation);
+      if (notice !== null && event.kind === 'answers') delayedNotices.hold(event.operation, notice);
       else if (notice !== null) notifier.add([notice]);
       // The start of a failover and urgent alerts are sent at once, since a restore may take hours.
       if (event.kind === 'operation-started' || (event.kind === 'note' && event.urgent === true))
-        void runtime.clock.sleep(GATHER_MS, signal).then(
+        void runtime.clock.sleep(NOTIFY_BATCH_MS, signal).then(
           () => notifier.flush(signal),
           () => undefined,
         );
     },
     end: () => screen.end(),
   };
-  const apis = await connect(inventory, invocation, { lenient: options.lenient ?? false });
-  const silences = createSilences(runtime.clock, signal);
-  for (const text of inventory.warnings) teller.tell({ kind: 'note', level: 'warn', container: null, text });
+  const apis = await connectClusters(inventory, invocation, { lenient: options.lenient ?? false });
+  const silences = createTimeoutCache(runtime.clock, signal);
+  for (const text of inventory.warnings)
+    reporter.report({ kind: 'note', level: 'warn', container: null, text });
   return {
     args,
     invocation,
-    runtime: withGuests(runtime, { apis, containers: inventory.containers, state }),
+    runtime: withGuestProbes(runtime, { apis, guests: inventory.guests, state }),
     inventory,
     state,
     operations,
     apis,
-    teller,
-    turns: new Turns(),
+    reporter,
+    turns: new SlotSignal(),
     signal,
     silences,
     notifier,
     broken,
-    noteActedOn,
+    saveLastValid,
     async close() {
       silences.close();
-      late.close();
-      await teller.end();
+      delayedNotices.close();
+      await reporter.end();
       await notifier.flush(signal);
-      warn(io, notifier.failures());
+      printWarnings(io, notifier.failures());
       await Promise.all([...apis.values()].map((api) => api.close()));
     },
   };
 }
 
 /** The containers that the names and --cluster select. Throws InputError for a name that is not in the inventory. */
-export function narrow(
+export function selectGuests(
   inventory: Inventory,
   names: readonly string[],
   cluster: string | undefined,
 ): Set<string> | undefined {
-  for (const name of names) containerNamed(inventory, name);
+  for (const name of names) requireGuest(inventory, name);
   if (cluster !== undefined && !Object.hasOwn(inventory.clusters, cluster))
     throw new InputError(
       `there is no cluster ${cluster} in the inventory (${Object.keys(inventory.clusters).join(', ')})`,
     );
   if (names.length === 0 && cluster === undefined) return undefined;
-  const all = Object.values(inventory.containers).filter(
-    (c) => cluster === undefined || c.cluster === cluster,
-  );
+  const all = Object.values(inventory.guests).filter((c) => cluster === undefined || c.cluster === cluster);
   return new Set(all.filter((c) => names.length === 0 || names.includes(c.name)).map((c) => c.name));
 }
 
 /** The container of that name. Throws InputError with the existing names. */
-export function containerNamed(inventory: Inventory, name: string): Container {
-  const container = own(inventory.containers, name);
-  if (container === undefined) {
-    const names = Object.keys(inventory.containers);
-    const meant = closest(name, names);
+export function requireGuest(inventory: Inventory, name: string): ProtectedGuest {
+  const guest = getOwn(inventory.guests, name);
+  if (guest === undefined) {
+    const names = Object.keys(inventory.guests);
+    const suggestion = closestMatch(name, names);
     throw new InputError(
       `there is no ${plainText(name, 80)} in the inventory (${names.join(', ') || 'it has none'})`,
-      meant === undefined ? {} : { hint: `did you mean ${meant}?` },
+      suggestion === undefined ? {} : { hint: `did you mean ${suggestion}?` },
     );
   }
-  return container;
+  return guest;
 }

@@ -38,8 +38,8 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
     probe: async (spec, signal) =>
       waitingFor(`${spec.label} to answer`, (await loadProbe()).runProbe(spec, deps, signal), 'check'),
     slots: async () => {
-      const { fpingOn, FPING_SLOTS } = await import('../observe/probes/fping.ts');
-      return fpingOn(deps.path) === undefined ? {} : { pings: FPING_SLOTS };
+      const { findFping, FPING_SLOTS } = await import('../observe/probes/fping.ts');
+      return findFping(deps.path) === undefined ? {} : { pings: FPING_SLOTS };
     },
     exec: async (request) =>
       waitingFor(`${request.file} to end`, (await import('../system/exec.ts')).execFile(request)),
@@ -47,12 +47,12 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
       const { sendMail } = await import('../tell/notify/mail.ts');
       return sendMail(request, limitMs, signal);
     },
-    detach: async (words, variables) => {
+    detach: async (argv, variables) => {
       const { detachProcess } = await import('../system/detach.ts');
-      return detachProcess(words, { ...env, ...variables });
+      return detachProcess(argv, { ...env, ...variables });
     },
     machine: async () => ({
-      ...(await import('../observe/doctor/runner.ts')).ownAddresses(),
+      ...(await import('../observe/doctor/runner.ts')).hostAddresses(),
       upMs: uptime() * 1000,
     }),
     shell: async (request) => {
@@ -64,8 +64,8 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
 
 /** Runs an exec check of the inventory. */
 async function runCheck(request: ExecRequest, env: Runtime['env']): Promise<ExecResult> {
-  const { hindrance } = await import('../inventory/programs.ts');
-  const failure = hindrance(request.file, env);
+  const { whyUnsafeToRun } = await import('../inventory/programs.ts');
+  const failure = whyUnsafeToRun(request.file, env);
   if (failure !== null) return { exitCode: null, stdout: '', stderr: '', failure };
   const { execFile } = await import('../system/exec.ts');
   return execFile(request);

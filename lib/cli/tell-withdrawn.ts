@@ -2,25 +2,25 @@ import { messageOf, ProxwardenError } from '../errors.ts';
 import type { InventoryError } from '../inventory/problems.ts';
 
 import { openState } from '../state/store.ts';
-import { needOfWithdrawn } from '../tell/notify/broken-inventory.ts';
+import { withdrawnAlert } from '../tell/notify/broken-inventory.ts';
 import { createNotifier } from '../tell/notify/notifier.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
-import { hostOf, tellOfInventory } from '../tell/notify/tell-needs.ts';
+import { hostOf, sendInventoryAlerts } from '../tell/notify/tell-needs.ts';
 import type { Invocation } from './command.ts';
-import { lastValid, type Folders } from './last-valid.ts';
+import { loadFallbackInventory, type RunDirs } from './last-valid.ts';
 
 /**
  * Tells people that the inventory folder is empty or gone, which means that it was withdrawn: ProxWarden looks after nothing
  * any more. It may also be a disk that is not mounted, so the people that it named last are told, once. Returns why that
  * failed.
  */
-export async function tellWithdrawn(
+export async function notifyInventoryWithdrawn(
   error: InventoryError,
-  folders: Folders,
+  folders: RunDirs,
   invocation: Invocation,
 ): Promise<string[]> {
   try {
-    return await tell(error, folders, invocation);
+    return await sendAlert(error, folders, invocation);
   } catch (why) {
     // The problem with the inventory is more important.
     if (why instanceof ProxwardenError) return [messageOf(why)];
@@ -28,21 +28,21 @@ export async function tellWithdrawn(
   }
 }
 
-async function tell(
+async function sendAlert(
   { problems }: InventoryError,
-  folders: Folders,
+  folders: RunDirs,
   { runtime, signal }: Invocation,
 ): Promise<string[]> {
-  const last = await lastValid(folders, runtime);
+  const last = await loadFallbackInventory(folders, runtime);
   if (last?.withdrawn !== true) return [];
   const { inventory } = last;
   const state = openState(folders.state, runtime);
   const outbox = openOutbox(state.dir, runtime);
   const notifier = createNotifier({ targets: inventory.notify.to, outbox, runtime });
   const why = problems.map(({ file, message }) => `${file}: ${message}`).join('; ');
-  const unnoted = await tellOfInventory({ inventory, state, notifier, runtime }, [
-    needOfWithdrawn(hostOf(runtime), why),
+  const stateProblems = await sendInventoryAlerts({ inventory, state, notifier, runtime }, [
+    withdrawnAlert(hostOf(runtime), why),
   ]);
   await notifier.flush(signal);
-  return [...unnoted, ...notifier.failures()];
+  return [...stateProblems, ...notifier.failures()];
 }

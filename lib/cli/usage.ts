@@ -1,6 +1,6 @@
 /** Turns yargs' messages about a wrong command line into sentences of our own. Pure. */
 
-import { closest } from '../inventory/problems.ts';
+import { closestMatch } from '../inventory/problems.ts';
 
 /** Wrong flags or arguments; printed in one line that points to the help. Exit 2. */
 export class UsageError extends Error {
@@ -13,7 +13,7 @@ export class UsageError extends Error {
 }
 
 /** A flag that the command doesn't have. Its help lists the existing ones. */
-export class UnknownFlag extends UsageError {
+export class UnknownFlagError extends UsageError {
   readonly flag: string;
   constructor(message: string, flag: string) {
     super(message);
@@ -22,18 +22,18 @@ export class UnknownFlag extends UsageError {
 }
 
 /** The flag in a command's help text that was probably meant by an unknown one. */
-export function meantFlag({ flag }: UnknownFlag, help: string): string | undefined {
-  return closest(flag, flagsOf(help));
+export function suggestFlag({ flag }: UnknownFlagError, help: string): string | undefined {
+  return closestMatch(flag, flagsInHelp(help));
 }
 
 /** The flags that a help text describes. */
-export function flagsOf(help: string): string[] {
+export function flagsInHelp(help: string): string[] {
   return [...help.matchAll(/^ +(?:-\w, )?(--[\w-]+)/gm)].map(([, name = '']) => name);
 }
 
-type Rephrase = readonly [RegExp, (found: readonly string[], usage: string) => string];
+type MessageRewrite = readonly [RegExp, (found: readonly string[], usage: string) => string];
 
-const REPHRASED: readonly Rephrase[] = [
+const MESSAGE_REWRITES: readonly MessageRewrite[] = [
   [/^Not enough non-option arguments/, (_, usage) => `something is missing: proxwarden ${usage}`],
   [/^Too many non-option arguments/, (_, usage) => `there are too many words: proxwarden ${usage}`],
   [/^Not enough arguments following: (.+)$/, ([, name = '']) => `--${name} needs a value`],
@@ -59,7 +59,7 @@ function isLongFlag(name: string, argv: readonly string[]): boolean {
 }
 
 /** The error to throw. `usage`: the command's, for example `failover <name>`. */
-export function rephrase(
+export function toUsageError(
   message: string,
   argv: readonly string[],
   { usage, takesPassword }: { readonly usage: string; readonly takesPassword: boolean },
@@ -69,9 +69,9 @@ export function rephrase(
   if (takesPassword && unknown?.split(', ').some((name) => !isLongFlag(name, argv)) === true)
     return new UsageError(STRAY_PASSWORD);
   if (unknown !== undefined) return unknownArguments(unknown.split(', '), argv);
-  for (const [pattern, say] of REPHRASED) {
+  for (const [pattern, format] of MESSAGE_REWRITES) {
     const found = pattern.exec(line);
-    if (found !== null) return new UsageError(say(found, usage));
+    if (found !== null) return new UsageError(format(found, usage));
   }
   return new UsageError(line);
 }
@@ -84,5 +84,5 @@ function unknownArguments(names: readonly string[], argv: readonly string[]): Us
       .find((word) => word.startsWith('-') && word.replace(/^--?/, '') === name) ?? name;
   const typed = [...new Set(names.map(asTyped))].join(', ');
   const message = `there is no ${names.length > 1 ? 'such argument or flag' : 'argument or flag'}: ${typed}`;
-  return /^--\S+$/.test(typed) ? new UnknownFlag(message, typed) : new UsageError(message);
+  return /^--\S+$/.test(typed) ? new UnknownFlagError(message, typed) : new UsageError(message);
 }

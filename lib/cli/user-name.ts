@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os';
 
 /** The user's name, also behind sudo; the number if the system's list of users has no entry. */
-export function personName(env: Readonly<Record<string, string | undefined>>): string {
+export function operatorName(env: Readonly<Record<string, string | undefined>>): string {
   const sudo = env['SUDO_USER'];
   if (sudo !== undefined && /^[\w.@-]{1,64}$/.test(sudo)) return sudo;
   try {

@@ -6,18 +6,18 @@ import { isUtf8, toAscii } from '../tell/ascii.ts';
 import { statusScreen, type Status, type StatusScreen } from '../tell/status-text.ts';
 import { wrapLines } from '../tell/wrap.ts';
 import { printable } from '../text.ts';
-import { drawAlone } from '../waits.ts';
+import { reserveTerminal } from '../waits.ts';
 import type { Invocation } from './command.ts';
-import { paint, takesColour } from './paint.ts';
-import { failureOf } from './print.ts';
+import { colorize, supportsColor } from './paint.ts';
+import { toCommandFailure } from './print.ts';
 
-const EVERY_MS = 1000;
+const REFRESH_MS = 1000;
 /** Reading takes at most this share of the time, so a large fleet is read less often. */
-const SHARE = 0.2;
+const MAX_READ_TIME_SHARE = 0.2;
 
 /** Switches to the terminal's other screen, without a cursor, and without automatic line breaks. */
-const ENTER = '\u001B[?1049h\u001B[?25l\u001B[?7l';
-const LEAVE = '\u001B[?7h\u001B[?25h\u001B[?1049l';
+const ENTER_ALT_SCREEN = '\u001B[?1049h\u001B[?25l\u001B[?7l';
+const LEAVE_ALT_SCREEN = '\u001B[?7h\u001B[?25h\u001B[?1049l';
 const [HOME, CLEAR_LINE] = ['\u001B[H', '\u001B[K'];
 
 /** Shows the result of `read` again and again, until a person quits. If `read` fails, the reason is shown, and it is tried again. */
@@ -26,7 +26,7 @@ export async function watchStatus(
   { runtime, signal }: Invocation,
 ): Promise<void> {
   const { stdin, stdout } = process;
-  const over = new AbortController();
+  const quit = new AbortController();
   let seen: Status | ProxwardenError | null = null;
   let top = 0;
 
@@ -35,18 +35,18 @@ export async function watchStatus(
     // A terminal that doesn't know its size reports 0.
     const size = { columns: stdout.columns || 80, rows: stdout.rows || 24 };
     const screen = seen instanceof ProxwardenError ? failureScreen(seen, size) : statusScreen(seen, size);
-    const { lines, first } = frame(screen, { ...size, top });
+    const { lines, first } = layoutFrame(screen, { ...size, top });
     top = first;
     const clean = lines.map((line) => printable(redact(line)));
-    const known = isUtf8(runtime.env) ? clean : clean.map(toAscii);
-    const cut = known.map((line) => line.slice(0, size.columns));
-    const shown = takesColour(stdout, runtime.env) ? cut.map(paint) : cut;
+    const encodable = isUtf8(runtime.env) ? clean : clean.map(toAscii);
+    const cut = encodable.map((line) => line.slice(0, size.columns));
+    const shown = supportsColor(stdout, runtime.env) ? cut.map(colorize) : cut;
     // Each line is cleared before it is written: after a full line the cursor still stands on its last character.
     stdout.write(HOME + shown.map((line) => CLEAR_LINE + line).join('\n'));
   }
 
-  function press(_: string | undefined, { name, ctrl = false, sequence }: Key): void {
-    if (name === 'q' || name === 'escape' || (ctrl && name === 'c')) return over.abort();
+  function onKeypress(_: string | undefined, { name, ctrl = false, sequence }: Key): void {
+    if (name === 'q' || name === 'escape' || (ctrl && name === 'c')) return quit.abort();
     const page = Math.max((stdout.rows || 24) - 5, 1);
     if (name === 'up' || name === 'k') top -= 1;
     else if (name === 'down' || name === 'j') top += 1;
@@ -58,17 +58,17 @@ export async function watchStatus(
     draw();
   }
 
-  const free = drawAlone();
-  const leave = (): void => void stdout.write(LEAVE);
+  const releaseTerminal = reserveTerminal();
+  const leave = (): void => void stdout.write(LEAVE_ALT_SCREEN);
   process.once('exit', leave);
   emitKeypressEvents(stdin);
   stdin.setRawMode(true);
-  stdin.on('keypress', press).resume();
-  stdout.on('resize', draw).write(ENTER);
-  const stopped = AbortSignal.any([signal, over.signal]);
+  stdin.on('keypress', onKeypress).resume();
+  stdout.on('resize', draw).write(ENTER_ALT_SCREEN);
+  const stopped = AbortSignal.any([signal, quit.signal]);
   try {
     while (!stopped.aborted) {
-      const begun = performance.now();
+      const startedAt = performance.now();
       try {
         seen = await read();
       } catch (error) {
@@ -77,21 +77,21 @@ export async function watchStatus(
         seen = error;
       }
       draw();
-      const ms = Math.max(EVERY_MS, (performance.now() - begun) / SHARE);
+      const ms = Math.max(REFRESH_MS, (performance.now() - startedAt) / MAX_READ_TIME_SHARE);
       await runtime.clock.sleep(ms, stopped).catch(() => undefined);
     }
   } finally {
     stdout.off('resize', draw);
-    stdin.off('keypress', press).pause();
+    stdin.off('keypress', onKeypress).pause();
     stdin.setRawMode(false);
     process.off('exit', leave);
     leave();
-    free();
+    releaseTerminal();
   }
 }
 
 function failureScreen(error: ProxwardenError, { columns }: { readonly columns: number }): StatusScreen {
-  const { message, hint } = failureOf(error);
+  const { message, hint } = toCommandFailure(error);
   const text = `proxwarden: ${message}${hint === undefined ? '' : `\n  → ${hint}`}`;
   return { head: ['nothing can be shown now'], body: wrapLines(text, columns).split('\n') };
 }
@@ -100,18 +100,18 @@ function failureScreen(error: ProxwardenError, { columns }: { readonly columns: 
  * The lines that fit on the screen: the head, as much of the body as there is room for from line `top` on, and the help for the
  * keys. Pure.
  */
-export function frame(
+export function layoutFrame(
   { head, body }: StatusScreen,
   { rows, top }: { readonly rows: number; readonly top: number },
 ): { readonly lines: readonly string[]; readonly first: number } {
-  const room = Math.max(rows - head.length - 2, 1);
-  const first = Math.max(Math.min(top, body.length - room), 0);
-  const seen = body.slice(first, first + room);
+  const bodyHeight = Math.max(rows - head.length - 2, 1);
+  const first = Math.max(Math.min(top, body.length - bodyHeight), 0);
+  const seen = body.slice(first, first + bodyHeight);
   const keys =
-    body.length > room
+    body.length > bodyHeight
       ? `q: quit  up, down: scroll  (lines ${first + 1} to ${first + seen.length} of ${body.length})`
       : 'q: quit';
   const lines = [...head, '', ...seen].slice(0, rows - 1);
-  const air = Array.from({ length: rows - 1 - lines.length }, () => '');
-  return { lines: [...lines, ...air, keys], first };
+  const padding = Array.from({ length: rows - 1 - lines.length }, () => '');
+  return { lines: [...lines, ...padding, keys], first };
 }

@@ -3,26 +3,26 @@
  * as it is in the state. The first counting run after its end removes it and begins with fresh counts.
  */
 import type { Inventory } from '../model/inventory.ts';
-import type { Brake, ContainerState, State } from '../model/state.ts';
+import type { Suspension, GuestState, State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
 import { formatAgo, formatUntil } from '../units.ts';
 import { fail } from './gate.ts';
-import { apiAnswers } from '../model/alive.ts';
-import { noteWrongPlugs } from './nodes/wrong-plug.ts';
+import { apiResponds } from '../model/alive.ts';
+import { recordWrongPlugs } from './nodes/wrong-plug.ts';
 import type { Observation } from '../model/observation.ts';
-import type { Gate, Incarnation } from '../model/decision.ts';
-import { nodeAt } from '../model/node.ts';
+import type { Gate, Copy } from '../model/decision.ts';
+import { parseNodeKey } from '../model/node.ts';
 
 /** The state with the brakes, and the container's current copy. */
-export interface BrakeInput {
+export interface SuspensionInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
   readonly observation: Pick<Observation, 'clusters'>;
   readonly container: string;
-  readonly current: Pick<Incarnation, 'cluster' | 'node'> | null;
+  readonly current: Pick<Copy, 'cluster' | 'node'> | null;
   readonly now: number;
 }
 
-type NodeBrakeInput = Pick<BrakeInput, 'observation' | 'now'> & {
+type NodeSuspensionInput = Pick<SuspensionInput, 'observation' | 'now'> & {
   readonly state: Pick<State, 'maintenance'>;
 };
 
@@ -30,20 +30,20 @@ type NodeBrakeInput = Pick<BrakeInput, 'observation' | 'now'> & {
  * After this time a brake may have been forgotten: people are told, and a run under a pause without an end is no
  * longer a calm one.
  */
-export const BRAKE_LONG_MS = 86_400_000;
+export const LONG_SUSPENSION_MS = 86_400_000;
 
 /** Whether a pause without an end has lasted longer than a day, so that its author may have forgotten it. */
-export function isForgotten(paused: Brake | null, now: number): boolean {
-  return paused !== null && paused.until === null && now - paused.since >= BRAKE_LONG_MS;
+export function isStalePause(paused: Suspension | null, now: number): boolean {
+  return paused !== null && paused.until === null && now - paused.since >= LONG_SUSPENSION_MS;
 }
 
 /** `paused by anna 5 min ago (14:00), for another 55 min, until 15:00 (new switch)`. */
-export function pauseText(paused: Brake, now: number): string {
-  return `paused by ${paused.by} ${formatAgo(paused.since, now)}, ${restOf(paused, now)}`;
+export function pauseText(paused: Suspension, now: number): string {
+  return `paused by ${paused.by} ${formatAgo(paused.since, now)}, ${suspensionEndText(paused, now)}`;
 }
 
 /** `for another 55 min, until 15:00 (new switch)`. */
-export function restOf({ until, reason }: Brake, now: number): string {
+export function suspensionEndText({ until, reason }: Suspension, now: number): string {
   const rest =
     until === null
       ? 'until somebody ends it'
@@ -54,25 +54,25 @@ export function restOf({ until, reason }: Brake, now: number): string {
 }
 
 /** The gate of a pause; null: nothing is paused. */
-export function pauseGate({ state, now }: Pick<BrakeInput, 'state' | 'now'>): Gate | null {
+export function pauseGate({ state, now }: Pick<SuspensionInput, 'state' | 'now'>): Gate | null {
   return state.paused === null
     ? null
     : fail('pause', pauseText(state.paused, now), 'wait for its end, or `proxwarden unpause`');
 }
 
 /** The gate of a maintenance of the container or its node; null: neither is in maintenance. */
-export function maintenanceGate(input: BrakeInput): Gate | null {
+export function maintenanceGate(input: SuspensionInput): Gate | null {
   const { state, container, current, now } = input;
   const own = state.maintenance[container];
   if (own !== undefined)
     return fail(
       'maintenance',
-      `${container} is in maintenance by ${own.by}, ${restOf(own, now)}`,
+      `${container} is in maintenance by ${own.by}, ${suspensionEndText(own, now)}`,
       `wait for its end, or \`proxwarden maintenance end ${container}\``,
     );
   const node = current === null ? null : nodeInMaintenance(input, current);
   if (current === null || node === null) return null;
-  const isThere = apiAnswers(input.observation.clusters[current.cluster], current.node);
+  const isThere = apiResponds(input.observation.clusters[current.cluster], current.node);
   return fail(
     'maintenance',
     node.why,
@@ -83,26 +83,26 @@ export function maintenanceGate(input: BrakeInput): Gate | null {
 }
 
 /** The gate for a container that broken inventory files leave in doubt; null: there is no doubt. */
-export function inventoryGate({ standIn }: Pick<Inventory, 'standIn'>, container: string): Gate | null {
-  const why = standIn?.held[container];
+export function inventoryGate({ standIn }: Pick<Inventory, 'standIn'>, guest: string): Gate | null {
+  const why = standIn?.held[guest];
   return why === undefined
     ? null
     : fail(
         'inventory',
-        `the inventory is broken, so ${container} is only watched: ${why}`,
+        `the inventory is broken, so ${guest} is only watched: ${why}`,
         'mend the inventory: `proxwarden validate` says what is wrong',
       );
 }
 
 /** Whether a node is in maintenance, by ProxWarden's state or Proxmox VE's, and how to end that. Null: it isn't. */
 export function nodeInMaintenance(
-  { state, observation, now }: NodeBrakeInput,
+  { state, observation, now }: NodeSuspensionInput,
   { cluster, node }: { readonly cluster: string; readonly node: string },
 ): { readonly why: string; readonly flip: string } | null {
-  const said = state.maintenance[`${cluster}/${node}`];
-  if (said !== undefined)
+  const message = state.maintenance[`${cluster}/${node}`];
+  if (message !== undefined)
     return {
-      why: `node ${node} is in maintenance by ${said.by}, ${restOf(said, now)}`,
+      why: `node ${node} is in maintenance by ${message.by}, ${suspensionEndText(message, now)}`,
       flip: `wait for its end, or \`proxwarden maintenance end --node ${node}\``,
     };
   return observation.clusters[cluster]?.nodes.find((n) => n.name === node)?.maintenance === true
@@ -114,8 +114,8 @@ export function nodeInMaintenance(
 }
 
 /** The brake that holds an operation under way: the pause, or the maintenance of its container or node. Null: there is none. */
-export function brakeOn(
-  state: BrakeInput['state'],
+export function suspensionGate(
+  state: SuspensionInput['state'],
   { container, action, data }: Pick<Operation, 'container' | 'action' | 'data'>,
   now: number,
 ): Gate | null {
@@ -128,20 +128,20 @@ export function brakeOn(
  * The gate that keeps nodes in maintenance powered on: a power cut may destroy a node while somebody works on it (a
  * firmware update), and no failover is worth that.
  */
-export function fenceGate(input: NodeBrakeInput, places: readonly string[]): Gate | null {
+export function fenceMaintenanceGate(input: NodeSuspensionInput, places: readonly string[]): Gate | null {
   for (const place of places) {
-    const found = nodeInMaintenance(input, nodeAt(place));
+    const found = nodeInMaintenance(input, parseNodeKey(place));
     if (found !== null) return fail('maintenance', `${found.why}: it is not powered off`, found.flip);
   }
   return null;
 }
 
 /** Returns the record with fresh counts. */
-export function freshCounts(record: ContainerState): ContainerState {
+export function resetCounts(record: GuestState): GuestState {
   return { ...record, failures: 0, successes: 0 };
 }
 
-export interface Ended {
+export interface EndedSuspension {
   readonly container: string | null;
   readonly text: string;
 }
@@ -150,13 +150,13 @@ export interface Ended {
  * Removes brakes from `state` that are over, or whose container or node is gone. The containers that they held begin
  * with fresh counts. Returns messages for people.
  */
-export function endBrakes(
+export function endExpiredSuspensions(
   state: State,
   { inventory, observation, now }: { inventory: Inventory; observation: Observation; now: number },
-): Ended[] {
-  const ended: Ended[] = [];
+): EndedSuspension[] {
+  const ended: EndedSuspension[] = [];
   const { paused } = state;
-  if (paused !== null && isOver(paused, now)) {
+  if (paused !== null && isExpired(paused, now)) {
     endPause(state);
     ended.push({
       container: null,
@@ -165,9 +165,9 @@ export function endBrakes(
   }
   for (const [key, brake] of Object.entries(state.maintenance)) {
     const container = key.includes('/') ? null : key;
-    const what = container ?? `node ${nodeAt(key).node}`;
-    const gone = goneFrom(key, inventory, observation);
-    if (gone === null && !isOver(brake, now)) continue;
+    const what = container ?? `node ${parseNodeKey(key).node}`;
+    const gone = whyTargetIsGone(key, inventory, observation);
+    if (gone === null && !isExpired(brake, now)) continue;
     endMaintenance(state, key);
     ended.push({
       container,
@@ -179,18 +179,18 @@ export function endBrakes(
   }
   // A fence under suspicion is a brake, too, though nobody has put it on.
   for (const view of Object.values(observation.clusters))
-    ended.push(...noteWrongPlugs(state, view).map((text) => ({ container: null, text })));
+    ended.push(...recordWrongPlugs(state, view).map((text) => ({ container: null, text })));
   return ended;
 }
 
-function isOver({ until }: Brake, now: number): boolean {
+function isExpired({ until }: Suspension, now: number): boolean {
   return until !== null && until <= now;
 }
 
-function goneFrom(key: string, inventory: Inventory, observation: Observation): string | null {
+function whyTargetIsGone(key: string, inventory: Inventory, observation: Observation): string | null {
   if (!key.includes('/'))
-    return Object.hasOwn(inventory.containers, key) ? null : 'it is not in the inventory any more';
-  const { cluster, node } = nodeAt(key);
+    return Object.hasOwn(inventory.guests, key) ? null : 'it is not in the inventory any more';
+  const { cluster, node } = parseNodeKey(key);
   if (!Object.hasOwn(inventory.clusters, cluster))
     return `cluster ${cluster} is not in the inventory any more`;
   const view = observation.clusters[cluster];
@@ -201,7 +201,7 @@ function goneFrom(key: string, inventory: Inventory, observation: Observation): 
 /** Ends the pause. Every container begins with fresh counts. */
 export function endPause(state: State): void {
   state.paused = null;
-  for (const [name, record] of Object.entries(state.containers)) state.containers[name] = freshCounts(record);
+  for (const [name, record] of Object.entries(state.containers)) state.containers[name] = resetCounts(record);
 }
 
 /** Ends the maintenance of a container or of a `cluster/node`. Its containers begin with fresh counts. */
@@ -210,6 +210,6 @@ export function endMaintenance(state: State, key: string): void {
   for (const [name, record] of Object.entries(state.containers)) {
     const at = record.current;
     if (name === key || (at !== null && `${at.cluster}/${at.node}` === key))
-      state.containers[name] = freshCounts(record);
+      state.containers[name] = resetCounts(record);
   }
 }

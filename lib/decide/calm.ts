@@ -7,10 +7,10 @@ import type { Observation } from '../model/observation.ts';
 import type { Operation } from '../model/operation.ts';
 import type { State } from '../model/state.ts';
 import { maintenanceGate, nodeInMaintenance } from './brakes.ts';
-import { missedIn } from '../model/outdated.ts';
+import { missedFailoversIn } from '../model/outdated.ts';
 import { outdatedText } from './copies/outdated.ts';
 
-export interface CalmInput {
+export interface BackgroundWorkInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
   readonly observation: Observation;
   readonly decisions: readonly Decision[];
@@ -19,7 +19,11 @@ export interface CalmInput {
 }
 
 /** Why a test or a standby has to wait now, in a sentence; null: it needn't. A container that merely stays down is no reason. */
-export function whyNotNow({ state, decisions, running }: Omit<CalmInput, 'observation'>): string | null {
+export function whyBackgroundWorkWaits({
+  state,
+  decisions,
+  running,
+}: Omit<BackgroundWorkInput, 'observation'>): string | null {
   if (state.paused !== null) return 'ProxWarden is paused';
   const other = running.find(({ data }) => data.left !== true);
   if (other !== undefined) return `${other.id} (${other.kind} of ${other.container}) is under way`;
@@ -37,8 +41,11 @@ function isAboutToAct({ kind, verdict, gates }: Decision): boolean {
 }
 
 /** Whether the container is well, in a cluster with quorum, and nobody is at work on it or on its node. */
-export function isWell({ state, observation, decisions }: CalmInput, container: string): boolean {
-  const found = decisions.find((one) => one.container === container);
+export function isHealthyAndIdle(
+  { state, observation, decisions }: BackgroundWorkInput,
+  container: string,
+): boolean {
+  const found = decisions.find((decision) => decision.container === container);
   if (found === undefined) return false;
   const { kind, verdict, current } = found;
   return (
@@ -50,14 +57,14 @@ export function isWell({ state, observation, decisions }: CalmInput, container: 
 }
 
 /** Why nothing can be restored on a node now, in a sentence; null: a restore can begin. */
-export function whyNotThere(
-  { state, observation }: Pick<CalmInput, 'state' | 'observation'>,
+export function whyNodeCannotRestore(
+  { state, observation }: Pick<BackgroundWorkInput, 'state' | 'observation'>,
   place: { readonly cluster: string; readonly node: string },
 ): string | null {
   const { cluster, node } = place;
   const view = observation.clusters[cluster];
   if (view?.quorate !== true) return view?.problems[0] ?? `no node of cluster ${cluster} has quorum`;
-  const [missed] = missedIn(view);
+  const [missed] = missedFailoversIn(view);
   if (missed !== undefined) return outdatedText(view, missed);
   const there = view.nodes.find(({ name }) => name === node);
   if (there?.online !== true || there.apiAnswers !== true) return `node ${node} does not answer`;

@@ -1,19 +1,19 @@
 /** The input of a decision: everything that a run knows, and its part about one container. */
 import type { Situation } from '../model/situation.ts';
-import type { Container, Inventory, Target } from '../model/inventory.ts';
-import type { ContainerState } from '../model/state.ts';
-import type { Reservations, UnderWay } from '../model/under-way.ts';
-import type { Incarnations } from './copies/incarnations.ts';
-import type { Request, Verdict } from '../model/decision.ts';
+import type { ProtectedGuest, Inventory, Target } from '../model/inventory.ts';
+import type { GuestState } from '../model/state.ts';
+import type { Reservations, PendingCopy } from '../model/under-way.ts';
+import type { Copies } from './copies/incarnations.ts';
+import type { FailoverRequest, Verdict } from '../model/decision.ts';
 
 export interface DecideInput extends Situation {
   /** Containers with an operation under way, and its id. */
   readonly busy: ReadonlyMap<string, string>;
   /** Copies that are being made, here or in other processes. */
-  readonly underWay: readonly UnderWay[];
-  readonly request?: Request | undefined;
+  readonly pendingCopies: readonly PendingCopy[];
+  readonly request?: FailoverRequest | undefined;
   /** Entries that get no decision. They are here to show where the other members of a `keepApart` group are. */
-  readonly neighbours?: Inventory['containers'] | undefined;
+  readonly neighbours?: Inventory['guests'] | undefined;
   /** The target of a failover that has been decided on. Placement only checks whether that target still fits. */
   readonly target?: Target | undefined;
   /** The operation goes on to its end, whatever people's brakes say by now. */
@@ -22,15 +22,15 @@ export interface DecideInput extends Situation {
 
 /** The observed state of a container: its verdict, and where its copies are. */
 export interface Assessment {
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   readonly verdict: Verdict;
-  readonly incarnations: Incarnations;
+  readonly copies: Copies;
 }
 
 /** Everything that a decision on one container needs. */
-export interface Case extends DecideInput, Assessment {
-  readonly record: ContainerState;
-  readonly neighbours: Inventory['containers'];
+export interface GuestCase extends DecideInput, Assessment {
+  readonly record: GuestState;
+  readonly neighbours: Inventory['guests'];
   /** This run's earlier decisions, as they count for the limits: nodes that are off (`cluster/node`), and containers. */
   readonly decidedNow: readonly string[];
   /** Room that is reserved for others, including this run's own failovers. A decision to fail over adds its own. */

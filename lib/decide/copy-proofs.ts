@@ -2,9 +2,9 @@
 import type { Situation } from '../model/situation.ts';
 import type { RequiredProof } from '../model/inventory.ts';
 import { assess } from './decide.ts';
-import { incarnationKey } from './copies/names.ts';
+import { copyKey } from './copies/names.ts';
 import type { Proof } from '../model/decision.ts';
-import { isEnough, proofOf, waysUp } from './proof/proof.ts';
+import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
 
 export interface CopyProof {
   /** `pve1/101@0`. */
@@ -21,20 +21,20 @@ export interface CopyProof {
 export function copyProofs(input: Situation): ReadonlyMap<string, readonly CopyProof[]> {
   const { inventory, observation, state, now } = input;
   return new Map(
-    assess(inventory, observation, state).map(({ container, incarnations, verdict }) => {
-      const { current, superseded, pending } = incarnations;
-      const required = container.failover.proof;
+    assess(inventory, observation, state).map(({ guest, copies: allCopies, verdict }) => {
+      const { current, superseded, pending } = allCopies;
+      const required = guest.failover.proof;
       const copies = [...(current === null ? [] : [current]), ...pending, ...superseded];
-      const proofs = copies.map((incarnation): CopyProof => {
+      const proofs = copies.map((copy): CopyProof => {
         // Copies share their addresses, so an answer there speaks for the current one.
-        const probes = incarnation === current ? (observation.probes[container.name] ?? []) : [];
-        const proof = proofOf({ incarnation, observation, probes, inventory, state, now });
-        const enough = isEnough(proof, container.failover);
-        const wanted = incarnation === current && verdict.kind === 'healthy';
-        const raise = waysUp(proof, container.failover);
-        return { copy: incarnationKey(incarnation), proof: { ...proof, raise }, required, enough, wanted };
+        const probes = copy === current ? (observation.probes[guest.name] ?? []) : [];
+        const proof = proofOf({ copy, observation, probes, inventory, state, now });
+        const enough = isProofSufficient(proof, guest.failover);
+        const wanted = copy === current && verdict.kind === 'healthy';
+        const raise = stepsToRaiseProof(proof, guest.failover);
+        return { copy: copyKey(copy), proof: { ...proof, raise }, required, enough, wanted };
       });
-      return [container.name, proofs];
+      return [guest.name, proofs];
     }),
   );
 }

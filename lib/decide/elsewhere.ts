@@ -1,22 +1,22 @@
 /** Recognises a service whose own page answers while its check of something else fails: its trouble is elsewhere. Pure. */
 import { isIP } from 'node:net';
-import type { Container, Inventory } from '../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
 import type { ProbeSpec } from '../model/probe.ts';
 import type { ProbeResult } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
 import { hostIn } from '../url.ts';
 
-type Known = Pick<Inventory, 'clusters' | 'containers'>;
+type InventoryPart = Pick<Inventory, 'clusters' | 'guests'>;
 
 /**
  * The failing check, if the service's own page answers, and every failing check uses a program or asks another
  * machine or another page of the same server (which may need a database). Null: the trouble is the container's own,
  * as when another of its services is dead.
  */
-export function troubleElsewhere(
-  { name, checks }: Pick<Container, 'name' | 'checks'>,
+export function externalFailure(
+  { name, checks }: Pick<ProtectedGuest, 'name' | 'checks'>,
   probes: readonly ProbeResult[],
-  { inventory, state }: { readonly inventory: Known; readonly state: Pick<State, 'containers'> },
+  { inventory, state }: { readonly inventory: InventoryPart; readonly state: Pick<State, 'containers'> },
 ): ProbeResult | null {
   const bad = probes.filter(({ ok }) => !ok);
   if (bad.length === 0 || bad.length === probes.length) return null;
@@ -58,12 +58,12 @@ function hostOf(check: ProbeSpec): string | null {
 /** The hosts of canaries and of the other containers. */
 function hostsOfOthers(
   name: string,
-  { clusters, containers }: Known,
+  { clusters, guests }: InventoryPart,
   state: Pick<State, 'containers'>,
 ): ReadonlySet<string> {
   const checks = [
     ...Object.values(clusters).flatMap(({ canaries }) => canaries),
-    ...Object.values(containers).flatMap((other) => (other.name === name ? [] : other.checks)),
+    ...Object.values(guests).flatMap((other) => (other.name === name ? [] : other.checks)),
   ];
   const ips = Object.entries(state.containers).flatMap(([other, { identity }]) =>
     other === name ? [] : (identity?.ips ?? []),

@@ -1,34 +1,34 @@
 /** Decides on a failover itself: source, proof, return, backup, place. Pure. */
-import { ctOrVm } from '../model/guest-kind.ts';
+import { guestLabel } from '../model/guest-kind.ts';
 import { detailOf } from '../model/lookup.ts';
 import { formatAgo } from '../units.ts';
-import { leftBehind } from './gates.ts';
-import type { Case } from './case.ts';
+import { abandonedCopies } from './gates.ts';
+import type { GuestCase } from './case.ts';
 import { fail } from './gate.ts';
 import { copyName } from './copies/names.ts';
-import { nextEpoch, nextVmid, vmidElsewhere } from './copies/next-copy.ts';
+import { nextEpoch, nextVmid, vmidInOtherCluster } from './copies/next-copy.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { BackupView } from '../model/storage.ts';
-import type { FailoverAction, Gate, Incarnation } from '../model/decision.ts';
+import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import type { ArchivedConfig } from '../model/guest-config.ts';
 import { homeOf } from './copies/home.ts';
-import { takenByGroup } from './target/keep-apart.ts';
-import { place, type PlacementInput } from './target/placement.ts';
-import { takesOf } from './target/takes.ts';
+import { nodesOccupiedByGroup } from './target/keep-apart.ts';
+import { choosePlacement, type PlacementInput } from './target/placement.ts';
+import { resourceDemandOf } from './target/takes.ts';
 import { reserve } from './target/reservations.ts';
-import { wayHome } from './target/way-home.ts';
-import { targetName } from './copies/clusters-and-vmids.ts';
-import { containerIssues, UNREAD } from './target/container-issues.ts';
-import { isAlive } from '../model/alive.ts';
-import { sourceGate, stoppedSource } from './source.ts';
-import { busyGate } from './backups/one-at-a-time.ts';
-import { standbyName, usableStandbys, type Standbys } from './standby/choose.ts';
-import { madeByOurs } from './backups/clocks.ts';
+import { homeTarget } from './target/way-home.ts';
+import { targetLabel } from './copies/clusters-and-vmids.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from './target/container-issues.ts';
+import { isNodeOnline } from '../model/alive.ts';
+import { sourceGate, sourceStoppedBy } from './source.ts';
+import { backupBusyGate } from './backups/one-at-a-time.ts';
+import { standbyName, usableStandbys, type StandbyChoice } from './standby/choose.ts';
+import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
-import { unreadableOn } from './target/unreadable.ts';
-import type { StandbySeen } from '../model/standby.ts';
+import { nodesUnableToRead } from './target/unreadable.ts';
+import type { ObservedStandby } from '../model/standby.ts';
 import {
-  notLookedAt,
+  unobservedClusterGate,
   returnGate,
   restoreGates,
   targetGate,
@@ -47,7 +47,7 @@ export interface FailoverOutcome {
  * Checks all gates of a failover, and returns them with the action if all pass. From a dead node it starts a standby
  * if one is usable, else it restores.
  */
-export function decideFailover(input: Case): FailoverOutcome {
+export function decideFailover(input: GuestCase): FailoverOutcome {
   const { ready, unused } = standbysFor(input);
   const rejected = [...unused];
   for (const standby of ready) {
@@ -55,7 +55,7 @@ export function decideFailover(input: Case): FailoverOutcome {
     if (outcome.action !== null) return outcome;
     const [bar] = [...outcome.gates].filter(({ ok }) => !ok);
     rejected.push({
-      what: standbyName(standby, input.container.cluster),
+      what: standbyName(standby, input.guest.cluster),
       why: bar?.evidence ?? 'no vmid is left',
     });
   }
@@ -66,21 +66,26 @@ export function decideFailover(input: Case): FailoverOutcome {
 
 /** Standbys that may be started where this failover may go, if the source is dead. */
 function standbysFor({
-  container,
-  incarnations: { current },
+  guest,
+  copies: { current },
   observation,
   record,
   request,
   target,
-}: Case): Standbys {
+}: GuestCase): StandbyChoice {
   const view = current === null ? undefined : observation.clusters[current.cluster];
   const only = request?.to ?? target;
-  if (current === null || view === undefined || isAlive(view, current.node) || request?.ownVmid !== undefined)
+  if (
+    current === null ||
+    view === undefined ||
+    isNodeOnline(view, current.node) ||
+    request?.ownVmid !== undefined
+  )
     return { ready: [], unused: [] };
   const { ready, unused } = usableStandbys(
-    container,
+    guest,
     observation,
-    knownMacs(container, current, observation, record),
+    knownMacs(guest, current, observation, record),
   );
   return {
     ready: ready.filter(
@@ -90,64 +95,66 @@ function standbysFor({
   };
 }
 
-function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
-  const { container, incarnations, observation } = input;
-  const current = incarnations.current;
+function decideWith(input: GuestCase, standby: ObservedStandby | null): FailoverOutcome {
+  const { guest, copies, observation } = input;
+  const current = copies.current;
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (current === null || view === undefined)
-    return nothing(
+    return blockedOutcome(
       fail(
         'source',
-        `${container.name} (vmid ${container.vmid}) is not in cluster ${container.cluster}`,
+        `${guest.name} (vmid ${guest.vmid}) is not in cluster ${guest.cluster}`,
         'correct vmid or cluster in the inventory; the token needs VM.Audit on /vms to see it',
       ),
     );
   const source = sourceGate(input, view, current);
-  if (!source.gate.ok) return nothing(source.gate);
+  if (!source.gate.ok) return blockedOutcome(source.gate);
 
   const gates: Gate[] = [source.gate];
   const fence = new Set<string>();
   let retire: FailoverAction['retire'] = 'nothing-to-do';
   const backup = backupGate(input, view, current, { alive: source.alive, standby });
   const config = backup.choice?.chosen?.archived?.config ?? (source.alive ? liveConfig(view, current) : null);
-  const left = leftBehind(input);
-  for (const other of [current, ...incarnations.superseded, ...left]) {
+  const left = abandonedCopies(input);
+  for (const other of [current, ...copies.superseded, ...left]) {
     const there = observation.clusters[other.cluster];
     if (there === undefined) {
-      gates.push(notLookedAt(container, other));
+      gates.push(unobservedClusterGate(guest, other));
       continue;
     }
-    const alive = other === current ? source.alive : isAlive(there, other.node);
-    gates.push(proofGate(input, there, other, { alive, isSource: other === current, fence }));
+    const isOnline = other === current ? source.alive : isNodeOnline(there, other.node);
+    gates.push(proofGate(input, there, other, { alive: isOnline, isSource: other === current, fence }));
     if (left.includes(other)) continue;
-    const returning = returnGate(input, there, other, { alive, isSource: other === current, config });
+    const returning = returnGate(input, there, other, {
+      alive: isOnline,
+      isSource: other === current,
+      config,
+    });
     if (other === current || !returning.gate.ok) gates.push(returning.gate);
     if (other === current) retire = returning.retire;
   }
-  const busy = backup.choice === null ? busyGate(view, current, input.request) : null;
+  const busy = backup.choice === null ? backupBusyGate(view, current, input.request) : null;
   gates.push(backup.gate, ...(busy === null ? [] : [busy]));
-  const here = (input.request?.to === undefined ? container.nodes : [input.request.to]).some(
+  const here = (input.request?.to === undefined ? guest.nodes : [input.request.to]).some(
     (target) => target.cluster === current.cluster,
   );
   const issues =
     config === null
       ? []
-      : containerIssues({ ...container, vmid: current.vmid }, config, here ? view : UNREAD);
-  const highest = Math.max(...[current, ...incarnations.superseded, ...left].map((i) => i.epoch));
+      : guestIssues({ ...guest, vmid: current.vmid }, config, here ? view : UNKNOWN_PRIVILEGES);
+  const highest = Math.max(...[current, ...copies.superseded, ...left].map((i) => i.epoch));
   const ownVmid = input.request?.ownVmid;
   const epoch =
-    ownVmid === undefined
-      ? nextEpoch(container, observation.clusters[container.cluster], highest)
-      : highest + 1;
+    ownVmid === undefined ? nextEpoch(guest, observation.clusters[guest.cluster], highest) : highest + 1;
   const vmidIn = (cluster: string): number | null =>
-    cluster === container.cluster
+    cluster === guest.cluster
       ? ownVmid === undefined
-        ? nextVmid(container, current, epoch)
-        : container.vmid
-      : vmidElsewhere(container, cluster, observation.clusters[cluster]?.guests ?? []);
-  const home = homeOf(container, incarnations, observation);
+        ? nextVmid(guest, current, epoch)
+        : guest.vmid
+      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? []);
+  const home = homeOf(guest, copies, observation);
   const where: PlacementInput = {
-    container,
+    guest,
     current,
     observation,
     backup: backup.choice?.chosen ?? null,
@@ -158,13 +165,13 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
     vmidIn,
     over: ownVmid?.over ?? null,
     reserved: input.reserved,
-    apart: takenByGroup({ ...input, keepApart: input.inventory.keepApart, containers: input.neighbours }),
+    apart: nodesOccupiedByGroup({ ...input, keepApart: input.inventory.keepApart, guests: input.neighbours }),
     state: input.state,
     home:
       home === null
         ? undefined
-        : wayHome(home, { ...input, sourceAlive: source.alive, asked: input.request !== undefined }),
-    unreadable: unreadableOn(input, current, backup.choice?.chosen ?? null),
+        : homeTarget(home, { ...input, sourceAlive: source.alive, asked: input.request !== undefined }),
+    unreadable: nodesUnableToRead(input, current, backup.choice?.chosen ?? null),
     only: input.request?.to ?? input.target,
   };
   const there: PlacementInput =
@@ -176,12 +183,12 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
           only: { cluster: standby.cluster, node: standby.node },
           config: config === null ? null : { ...config, mounts: [] },
         };
-  const placement = place(there);
+  const placement = choosePlacement(there);
   const [target] = placement.targets;
-  const alternatives = (standby === null ? placement : place(where)).targets.filter(
-    (one) => one.cluster !== target?.cluster || one.node !== target.node,
+  const alternatives = (standby === null ? placement : choosePlacement(where)).targets.filter(
+    (candidate) => candidate.cluster !== target?.cluster || candidate.node !== target.node,
   );
-  gates.push(...restoreGates([...issues, ...placement.losses]), targetGate(container, placement));
+  gates.push(...restoreGates([...issues, ...placement.losses]), targetGate(guest, placement));
   const rejected = [
     ...placement.rejected.map(({ what, why }) => ({ what, why })),
     ...(backup.choice?.rejected ?? []),
@@ -189,23 +196,23 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
   const vmid = target === undefined ? null : vmidIn(target.cluster);
   if (target === undefined || vmid === null || gates.some((g) => !g.ok))
     return { gates, rejected, action: null, why: '' };
-  const takes = takesOf(there, target);
+  const takes = resourceDemandOf(there, target);
   reserve(input.reserved, observation.clusters[target.cluster], target, takes);
   const chosen = backup.choice?.chosen ?? null;
-  const stopped = source.alive ? stoppedSource(input, view, current) : undefined;
+  const stopped = source.alive ? sourceStoppedBy(input, view, current) : undefined;
   return {
     gates,
     rejected,
     action: {
-      container: container.name,
+      container: guest.name,
       mode: input.request?.mode ?? 'automatic',
       from: current,
       target,
-      alternatives: alternatives.slice(0, container.failover.maxAttempts - 1),
+      alternatives: alternatives.slice(0, guest.failover.maxAttempts - 1),
       vmid,
       epoch,
       volid: chosen?.volid ?? null,
-      backupAt: chosen == null ? null : madeByOurs(chosen),
+      backupAt: chosen == null ? null : createdAtByHostClock(chosen),
       sourceAlive: source.alive,
       fence: [...fence],
       ...(view.leftAlone === undefined ? {} : { lowerVotes: view.leftAlone }),
@@ -217,9 +224,9 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
         : { standby: { vmid: standby.vmid, node: standby.node, volid: standby.source } }),
       takes,
     },
-    why: sentence(input, {
+    why: describeAction(input, {
       from: current,
-      to: targetName(target, container.cluster),
+      to: targetLabel(target, guest.cluster),
       vmid,
       backup: chosen,
       fence: [...fence],
@@ -231,12 +238,12 @@ function decideWith(input: Case, standby: StandbySeen | null): FailoverOutcome {
 }
 
 /** The current copy's config, as its node says. The backup that will be made of it has the same. */
-function liveConfig(view: ClusterView, current: Incarnation): ArchivedConfig | null {
+function liveConfig(view: ClusterView, current: Copy): ArchivedConfig | null {
   return detailOf(view, current)?.config ?? null;
 }
 
-function sentence(
-  { now, container: { cluster: home } }: Pick<Case, 'now' | 'container'>,
+function describeAction(
+  { now, guest: { cluster: home } }: Pick<GuestCase, 'now' | 'guest'>,
   {
     from,
     to,
@@ -247,14 +254,14 @@ function sentence(
     stopped,
     standby,
   }: {
-    from: Incarnation;
+    from: Copy;
     to: string;
     vmid: number;
     backup: BackupView | null;
     fence: readonly string[];
     alone: FailoverAction['lowerVotes'];
     stopped: FailoverAction['stopped'];
-    standby: StandbySeen | null;
+    standby: ObservedStandby | null;
   },
 ): string {
   const steps = [
@@ -263,17 +270,17 @@ function sentence(
     ...(standby === null
       ? [
           backup === null
-            ? `${stopped === undefined ? 'stop and back up' : 'back up the stopped'} ${ctOrVm(from)} on ${from.node}`
-            : `take the backup of ${formatAgo(madeByOurs(backup), now)}`,
-          `restore it on ${to} as ${ctOrVm({ vmid, type: from.type })}${stopped === undefined ? '' : ', not started'}`,
+            ? `${stopped === undefined ? 'stop and back up' : 'back up the stopped'} ${guestLabel(from)} on ${from.node}`
+            : `take the backup of ${formatAgo(createdAtByHostClock(backup), now)}`,
+          `restore it on ${to} as ${guestLabel({ vmid, type: from.type })}${stopped === undefined ? '' : ', not started'}`,
         ]
       : [
-          `start the standby ${ctOrVm(standby)} on ${to}, restored from the backup of ${formatAgo(standby.backupAt, now)}`,
+          `start the standby ${guestLabel(standby)} on ${to}, restored from the backup of ${formatAgo(standby.backupAt, now)}`,
         ]),
   ];
   return `${steps.join(', ')}, in place of ${copyName(from, home)}`;
 }
 
-function nothing(gate: Gate): FailoverOutcome {
+function blockedOutcome(gate: Gate): FailoverOutcome {
   return { gates: [gate], rejected: [], action: null, why: '' };
 }

@@ -11,7 +11,7 @@ export function fail(gate: GateName, evidence: string, flip: string | null): Gat
 }
 
 /** A gate that passes by itself after a while, so nobody is needed. */
-export function notYet(gate: GateName, evidence: string, flip: string): Gate {
+export function waitGate(gate: GateName, evidence: string, flip: string): Gate {
   return { ...fail(gate, evidence, flip), waits: true };
 }
 

@@ -1,49 +1,49 @@
 /** The gates that every automatic action has to pass before anything is looked at in detail. Pure. */
-import { ctOrVm, isAbout } from '../model/guest-kind.ts';
-import { apiAnswers } from '../model/alive.ts';
+import { guestLabel, isHaSidOf } from '../model/guest-kind.ts';
+import { apiResponds } from '../model/alive.ts';
 import { bootGate } from './nodes/booting.ts';
 import { formatAgo, formatDuration } from '../units.ts';
 import { knownOffline } from './health/verdict.ts';
-import { disagreement } from './nodes/disagreement.ts';
-import { FREE_TRIES, pauseAfter } from './nodes/may-fence.ts';
+import { endpointDisagreement } from './nodes/disagreement.ts';
+import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
 import { isHalfRestored } from './copies/half-restored.ts';
 import { isAttempt } from './copies/incarnations.ts';
 import { detailOf } from '../model/lookup.ts';
 import { withConfirmation } from './nodes/confirmation.ts';
-import { whyNotAlone } from './nodes/left-alone.ts';
-import { lookFirst } from './nodes/say-off.ts';
+import { whyNotContinueAlone } from './nodes/left-alone.ts';
+import { inspectNodeAdvice } from './nodes/say-off.ts';
 import type { ClusterView } from '../model/observation.ts';
-import type { LeftAlone } from '../model/left-alone.ts';
-import type { Gate, Incarnation } from '../model/decision.ts';
-import { orphanByHand, orphansOf, orphanText } from './copies/orphans.ts';
-import { keptHere } from './copies/kept.ts';
+import type { SurvivingNode } from '../model/left-alone.ts';
+import type { Gate, Copy } from '../model/decision.ts';
+import { orphanAdvice, orphansOf, orphanText } from './copies/orphans.ts';
+import { reusableCopies } from './copies/kept.ts';
 import { viewsOf } from './copies/clusters-and-vmids.ts';
-import { fail, notYet, pass } from './gate.ts';
-import type { Case } from './case.ts';
-import { flappingGate, limitGate, offNode } from './limits.ts';
+import { fail, waitGate, pass } from './gate.ts';
+import type { GuestCase } from './case.ts';
+import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
-import { isToRun } from './nodes/ha-guard.ts';
+import { isHaStartRequested } from './nodes/ha-guard.ts';
 import { outdatedCopy } from '../model/outdated.ts';
 import { outdatedGate } from './copies/outdated.ts';
 
 /** Gates for actions that nobody has asked for: the inventory's mode, errors, cooldown, limits. */
-export function automaticGates(input: Case): Gate[] {
-  const { container, record, now } = input;
-  const { name } = container;
-  const silent = silentNode(input);
+export function automaticGates(input: GuestCase): Gate[] {
+  const { guest, record, now } = input;
+  const { name } = guest;
+  const unreachable = possiblyPartitionedNode(input);
   const gates = [
-    container.failover.auto
+    guest.failover.auto
       ? pass('auto', 'the inventory allows automatic failover')
       : fail(
           'auto',
           'the inventory does not allow automatic failover',
-          silent === null
+          unreachable === null
             ? `set failover.auto: true, or run \`proxwarden failover ${name}\``
-            : lookFirst(silent, `run \`proxwarden failover ${name}\``),
+            : inspectNodeAdvice(unreachable, `run \`proxwarden failover ${name}\``),
         ),
     record.error === null
       ? pass('error', 'no earlier failure')
-      : record.error.whileAlive === true && isDead(input)
+      : record.error.whileAlive === true && isNodeOffline(input)
         ? pass('error', `${record.error.operation} has left it to you, but now its node is dead`)
         : fail(
             'error',
@@ -54,11 +54,11 @@ export function automaticGates(input: Case): Gate[] {
   const since = record.lastFailoverAt === null ? null : now - record.lastFailoverAt;
   // Negative: the clock was set back meanwhile, and nobody knows how long ago the last failover was, so the cooldown
   // holds. It guards against false alarms. A node that is proven off is none, however soon it follows another one.
-  if (since !== null && since < container.failover.cooldownMs && offNode(input) === null)
+  if (since !== null && since < guest.failover.cooldownMs && nodeNeedingFence(input) === null)
     gates.push(
       fail(
         'cooldown',
-        `the last failover was ${since < 0 ? 'in the future (the clock was set back)' : formatAgo(now - since, now)}, the cooldown is ${formatDuration(container.failover.cooldownMs)}`,
+        `the last failover was ${since < 0 ? 'in the future (the clock was set back)' : formatAgo(now - since, now)}, the cooldown is ${formatDuration(guest.failover.cooldownMs)}`,
         `wait, or run \`proxwarden failover ${name}\``,
       ),
     );
@@ -66,55 +66,55 @@ export function automaticGates(input: Case): Gate[] {
   return [
     ...gates,
     ...others.filter((gate) => gate !== null),
-    limitGate(input, offNode(input)),
+    limitGate(input, nodeNeedingFence(input)),
     nodesGate(input),
   ];
 }
 
 /** Without mains power nodes go down one after the other, and the copy's target may be next. */
-function batteryGate({ container, inventory, observation, incarnations }: Case): Gate | null {
-  const own = inventory.clusters[incarnations.current?.cluster ?? container.cluster]?.canaries ?? [];
+function batteryGate({ guest, inventory, observation, copies }: GuestCase): Gate | null {
+  const own = inventory.clusters[copies.current?.cluster ?? guest.cluster]?.canaries ?? [];
   const ups = observation.canaries.find(
     ({ probe, onBattery }) => onBattery === true && own.some(({ label }) => label === probe),
   );
   if (ups === undefined) return null;
-  return notYet(
+  return waitGate(
     'battery',
     `${ups.probe} is ${ups.reason}`,
-    `wait, or run \`proxwarden failover ${container.name}\``,
+    `wait, or run \`proxwarden failover ${guest.name}\``,
   );
 }
 
-function isDead({ observation, incarnations: { current } }: Case): boolean {
+function isNodeOffline({ observation, copies: { current } }: GuestCase): boolean {
   return current !== null && knownOffline(observation, current.cluster, current.node);
 }
 
 /** The container's node, if it may only be cut off; null: the node is alive, or a fence says that it is off. */
-function silentNode(input: Case): string | null {
-  const { current } = input.incarnations;
-  if (current === null || !isDead(input)) return null;
+function possiblyPartitionedNode(input: GuestCase): string | null {
+  const { current } = input.copies;
+  if (current === null || !isNodeOffline(input)) return null;
   const fences = input.observation.clusters[current.cluster]?.fences ?? [];
   return fences.some(({ node, power }) => node === current.node && power === 'off') ? null : current.node;
 }
 
 /** Failed failovers are repeated with growing pauses; sooner if nothing has to be stopped for them. */
-function retryGate(input: Case): Gate | null {
-  const { container, record, now } = input;
+function retryGate(input: GuestCase): Gate | null {
+  const { guest, record, now } = input;
   if (record.undone === null) return null;
   const { times, at } = record.undone;
-  const pauseMs = pauseAfter(isDead(input) ? times : times + FREE_TRIES - 1);
+  const pauseMs = fenceBackoffMs(isNodeOffline(input) ? times : times + TRIES_BEFORE_BACKOFF - 1);
   const waitMs = at + pauseMs - now;
   // A clock that was set back must not make the pause longer.
   if (waitMs <= 0 || waitMs > pauseMs) return null;
-  return notYet(
+  return waitGate(
     'retry',
     `${times === 1 ? 'its last failover' : `its last ${times} failovers`} came to nothing; ProxWarden tries again in ${formatDuration(waitMs)}`,
-    `wait, or run \`proxwarden failover ${container.name}\``,
+    `wait, or run \`proxwarden failover ${guest.name}\``,
   );
 }
 
 /** Advice to get a quorate view. If no endpoint lets ProxWarden in at all, quorum is not the problem. */
-function wayToAView(view: ClusterView | undefined): string {
+function quorumAdvice(view: ClusterView | undefined): string {
   const endpoints = view?.endpoints ?? [];
   const shut = endpoints.filter((endpoint) => !endpoint.ok);
   if (shut.length < endpoints.length || shut.length === 0)
@@ -128,33 +128,33 @@ function wayToAView(view: ClusterView | undefined): string {
 }
 
 /** Gates that hold even when a person asks for the action. */
-export function safetyGates(input: Case): Gate[] {
-  const { incarnations } = input;
+export function safetyGates(input: GuestCase): Gate[] {
+  const { copies } = input;
   const gates = [
     quorumGate(input),
-    incarnations.problems.length === 0
+    copies.problems.length === 0
       ? pass('lineage', 'the inventory and the notes of its copies agree')
       : fail(
           'lineage',
-          incarnations.problems.join('; '),
-          incarnations.unread.length === incarnations.problems.length
+          copies.problems.join('; '),
+          copies.unread.length === copies.problems.length
             ? 'bring its node back, or give the inventory a `shell:`, which reads it on a living node'
             : 'correct the inventory, or the notes of that copy',
         ),
   ];
-  const left = leftBehind(input);
-  const pending = incarnations.pending.find((one) => !left.includes(one));
+  const left = abandonedCopies(input);
+  const pending = copies.pending.find((one) => !left.includes(one));
   if (pending !== undefined)
     gates.push(
       fail(
         'pending',
-        `${ctOrVm(pending)} on ${pending.node} is an unfinished copy of operation ${pending.operation ?? '?'}`,
+        `${guestLabel(pending)} on ${pending.node} is an unfinished copy of operation ${pending.operation ?? '?'}`,
         'let that operation end, or destroy the unfinished copy by hand',
       ),
     );
   // The failover of an outdated guest is its recovery.
-  const isRecovery = outdatedCopy(input.observation, incarnations.current) !== undefined;
-  const outdated = isRecovery ? null : outdatedGate(input.observation, incarnations.current);
+  const isRecovery = outdatedCopy(input.observation, copies.current) !== undefined;
+  const outdated = isRecovery ? null : outdatedGate(input.observation, copies.current);
   gates.push(
     ...[outdated, orphanGate(input), haGate(input), lockGate(input)].filter((gate) => gate !== null),
   );
@@ -162,24 +162,24 @@ export function safetyGates(input: Case): Gate[] {
 }
 
 /** The view of the cluster that the container is in. */
-function viewOf({ container, observation, incarnations }: Case): ClusterView | undefined {
-  return observation.clusters[incarnations.current?.cluster ?? container.cluster];
+function viewOf({ guest, observation, copies }: GuestCase): ClusterView | undefined {
+  return observation.clusters[copies.current?.cluster ?? guest.cluster];
 }
 
-function quorumGate(input: Case): Gate {
-  const { container, incarnations } = input;
-  const { cluster = container.cluster, node } = incarnations.current ?? {};
+function quorumGate(input: GuestCase): Gate {
+  const { guest, copies } = input;
+  const { cluster = guest.cluster, node } = copies.current ?? {};
   const view = viewOf(input);
-  if (view?.remembered !== undefined) return silentGate(view, input.now);
+  if (view?.remembered !== undefined) return unreachableClusterGate(view, input.now);
   if (view?.leftAlone !== undefined && view.leftAlone.other === node)
-    return aloneGate(view, view.leftAlone, input);
+    return survivorGate(view, view.leftAlone, input);
   if (view === undefined || view.via === null || !view.quorate)
     return fail(
       'quorum',
       [`no node with quorum answers in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
-      wayToAView(view),
+      quorumAdvice(view),
     );
-  const split = disagreement(view, node);
+  const split = endpointDisagreement(view, node);
   return split === null
     ? pass('quorum', view.standalone ? 'stand-alone node' : `quorate, seen through ${view.via}`)
     : fail('quorum', split, 'let the nodes agree: compare `pvecm status` on each of them');
@@ -190,18 +190,19 @@ function quorumGate(input: Case): Gate {
  * stopped or restored. A container that can't be seen at all has its own message: its config may only be hidden from
  * the token.
  */
-function orphanGate({ container, observation, incarnations }: Case): Gate | null {
-  if (incarnations.current === null) return null;
-  const [orphan] = Object.values(observation.clusters).flatMap((view) => orphansOf(container, view));
+function orphanGate({ guest, observation, copies }: GuestCase): Gate | null {
+  if (copies.current === null) return null;
+  const [orphan] = Object.values(observation.clusters).flatMap((view) => orphansOf(guest, view));
   return orphan === undefined
     ? null
-    : fail('orphan', orphanText(orphan, incarnations), `end it: ${orphanByHand(orphan, incarnations)}`);
+    : fail('orphan', orphanText(orphan, copies), `end it: ${orphanAdvice(orphan, copies)}`);
 }
 
-function haGate(input: Case): Gate | null {
+function haGate(input: GuestCase): Gate | null {
   const view = viewOf(input);
-  const { current } = input.incarnations;
-  const ha = current && view?.ha.find((entry) => isAbout(entry.sid, current.vmid) && isToRun(entry));
+  const { current } = input.copies;
+  const ha =
+    current && view?.ha.find((entry) => isHaSidOf(entry.sid, current.vmid) && isHaStartRequested(entry));
   if (ha != null)
     return fail(
       'ha',
@@ -222,26 +223,26 @@ function haGate(input: Case): Gate | null {
  * reach, so nobody has used them. The next failover steps over them once they are proven not to run. The same holds
  * for kept copies that are out of reach, or belong to another runner.
  */
-export function leftBehind({
-  incarnations,
+export function abandonedCopies({
+  copies,
   observation,
   record,
-}: Pick<Case, 'incarnations' | 'observation' | 'record'>): Incarnation[] {
-  const pending = incarnations.pending.filter((one) => {
+}: Pick<GuestCase, 'copies' | 'observation' | 'record'>): Copy[] {
+  const pending = copies.pending.filter((one) => {
     const view = observation.clusters[one.cluster];
     const detail = detailOf(view, one);
-    const isRemains = detail !== undefined && isHalfRestored(detail);
-    return isAttempt(one, record) && (!apiAnswers(view, one.node) || isRemains);
+    const isPartial = detail !== undefined && isHalfRestored(detail);
+    return isAttempt(one, record) && (!apiResponds(view, one.node) || isPartial);
   });
-  const usable = keptHere({ incarnations, observation, record });
-  return [...pending, ...incarnations.kept.filter((one) => !usable.includes(one))];
+  const usable = reusableCopies({ copies, observation, record });
+  return [...pending, ...copies.kept.filter((one) => !usable.includes(one))];
 }
 
 /**
  * The gate for a silent cluster. Nothing can be written there, so the target's cluster has to be quorate, and the
  * proof has to come from elsewhere.
  */
-function silentGate({ cluster, standalone, remembered = 0 }: ClusterView, now: number): Gate {
+function unreachableClusterGate({ cluster, standalone, remembered = 0 }: ClusterView, now: number): Gate {
   const then = formatAgo(remembered, now);
   return pass(
     'quorum',
@@ -250,8 +251,8 @@ function silentGate({ cluster, standalone, remembered = 0 }: ClusterView, now: n
 }
 
 /** The gate for the last of two nodes: it goes on alone once the other one is proven off. */
-function aloneGate(view: ClusterView, { node, other }: LeftAlone, input: Case): Gate {
-  const not = whyNotAlone(view, input);
+function survivorGate(view: ClusterView, { node, other }: SurvivingNode, input: GuestCase): Gate {
+  const not = whyNotContinueAlone(view, input);
   if (not === null)
     return pass(
       'quorum',
@@ -260,23 +261,23 @@ function aloneGate(view: ClusterView, { node, other }: LeftAlone, input: Case): 
   const gate = fail('quorum', `${node} has no quorum without ${other}, and ${not.why}`, not.flip);
   const { cluster } = view;
   const confirmed = withConfirmation(input, { cluster, node: other })?.clusters[cluster];
-  return confirmed !== undefined && whyNotAlone(confirmed, input) === null
+  return confirmed !== undefined && whyNotContinueAlone(confirmed, input) === null
     ? { ...gate, confirms: `${cluster}/${other}` }
     : gate;
 }
 
-function nodesGate(input: Case): Gate {
-  const { container, observation, record } = input;
+function nodesGate(input: GuestCase): Gate {
+  const { guest, observation, record } = input;
   const view = viewOf(input);
   // A stand-alone node counts together with all those that its containers may go to.
-  const views = view?.standalone === true ? viewsOf(container, observation, record) : [view];
+  const views = view?.standalone === true ? viewsOf(guest, observation, record) : [view];
   const nodes = views.flatMap((one) => one?.nodes ?? []);
   const down = nodes.filter((n) => !n.online).length;
   return down * 2 > nodes.length
     ? fail(
         'nodes',
         `${down} of ${nodes.length} nodes are down: nothing is automatic`,
-        `run \`proxwarden failover ${container.name}\``,
+        `run \`proxwarden failover ${guest.name}\``,
       )
     : pass('nodes', `${nodes.length - down} of ${nodes.length} nodes are online`);
 }

@@ -1,10 +1,10 @@
 /** Limits the number of failovers: of one container, in a run, an hour and a day. Pure. */
-import type { ContainerState, State } from '../model/state.ts';
+import type { GuestState, State } from '../model/state.ts';
 import type { Gate } from '../model/decision.ts';
-import { isAlive } from '../model/alive.ts';
-import { isEnough, proofOf } from './proof/proof.ts';
+import { isNodeOnline } from '../model/alive.ts';
+import { isProofSufficient, proofOf } from './proof/proof.ts';
 import { pass, fail } from './gate.ts';
-import type { Case } from './case.ts';
+import type { GuestCase } from './case.ts';
 import { counted } from '../text.ts';
 
 const HOUR_MS = 3_600_000;
@@ -15,7 +15,7 @@ const DAY_MS = 24 * HOUR_MS;
  * so it counts.
  */
 export function failoversWithinDay(
-  { autoFailovers }: Pick<ContainerState, 'autoFailovers'>,
+  { autoFailovers }: Pick<GuestState, 'autoFailovers'>,
   now: number,
 ): number[] {
   return autoFailovers.filter((at) => now - at < DAY_MS);
@@ -25,15 +25,15 @@ export function failoversWithinDay(
  * The gate against endless moves: another move does not repair a container that fails everywhere. The run turns this
  * into an `error`.
  */
-export function flappingGate({ container, record, now }: Case): Gate | null {
-  const { maxPerDay } = container.failover;
+export function flappingGate({ guest, record, now }: GuestCase): Gate | null {
+  const { maxPerDay } = guest.failover;
   const count = failoversWithinDay(record, now).length;
   return count < maxPerDay
     ? null
     : fail(
         'flapping',
         `it has been failed over ${count === 1 ? 'once' : `${count} times`} within 24 h and fails again (failover.maxPerDay: ${maxPerDay})`,
-        `find out what is wrong with it, then \`proxwarden ack ${container.name}\``,
+        `find out what is wrong with it, then \`proxwarden ack ${guest.name}\``,
       );
 }
 
@@ -42,24 +42,29 @@ export function flappingGate({ container, record, now }: Case): Gate | null {
  * off (P3). Then the alarm is certainly real, and all containers of the node count as one. Null: the failover counts
  * by itself, since the node lives, or the cluster's word alone (P1) is enough.
  */
-export function offNode(input: Case): string | null {
-  const { container, incarnations, observation } = input;
-  const { current } = incarnations;
+export function nodeNeedingFence(input: GuestCase): string | null {
+  const { guest, copies, observation } = input;
+  const { current } = copies;
   const view = current === null ? undefined : observation.clusters[current.cluster];
-  if (current === null || view === undefined || isAlive(view, current.node)) return null;
-  const probes = observation.probes[container.name] ?? [];
-  const proof = proofOf({ ...input, incarnation: current, probes });
+  if (current === null || view === undefined || isNodeOnline(view, current.node)) return null;
+  const probes = observation.probes[guest.name] ?? [];
+  const proof = proofOf({ ...input, copy: current, probes });
   // If the proof is not enough yet, nothing is moved before a fence or a person has said "off".
-  return isEnough(proof, container.failover) && proof.level < 3 ? null : `${current.cluster}/${current.node}`;
+  return isProofSufficient(proof, guest.failover) && proof.level < 3
+    ? null
+    : `${current.cluster}/${current.node}`;
 }
 
-type Counted = Pick<State, 'failovers' | 'failoversOff'>;
+type FailoverCounts = Pick<State, 'failovers' | 'failoversOff'>;
 
 /**
  * The failovers that count for the hour's limit: one for each node that was proven off, and each other one. Failovers
  * with a future time count (the clock was set back).
  */
-function withinHour({ failovers, failoversOff = [] }: Counted, now: number): ReadonlySet<string> {
+function failoverKeysWithinHour(
+  { failovers, failoversOff = [] }: FailoverCounts,
+  now: number,
+): ReadonlySet<string> {
   const off = [...failoversOff];
   return new Set(
     failovers
@@ -75,20 +80,20 @@ function withinHour({ failovers, failoversOff = [] }: Counted, now: number): Rea
  * The number of automatic failovers that count for the hour's limit. All those from one node that was proven off
  * count as one.
  */
-export function failoversWithinHour(state: Counted, now: number): number {
-  return withinHour(state, now).size;
+export function failoversWithinHour(state: FailoverCounts, now: number): number {
+  return failoverKeysWithinHour(state, now).size;
 }
 
 /**
  * Returns the state's counts with one more failover, begun at `at`. `node`: the node that it comes from, if that was
  * proven off. Null: the hour's limit is reached.
  */
-export function countOne(
-  state: Counted,
+export function countFailover(
+  state: FailoverCounts,
   limit: number,
   { at, container, node, now }: { at: number; container: string; node: string | null; now: number },
-): Required<Counted> | null {
-  const counts = withinHour(state, now);
+): Required<FailoverCounts> | null {
+  const counts = failoverKeysWithinHour(state, now);
   if (counts.size >= limit && !(node !== null && counts.has(node))) return null;
   const isRecent = (then: number): boolean => now - then < HOUR_MS;
   const off = (state.failoversOff ?? []).filter((one) => isRecent(one.at));
@@ -102,8 +107,8 @@ export function countOne(
  * The state as it was before the failover of `container`, begun at `begunAt`, was counted. A resumed failover must
  * not be held up by its own count.
  */
-export function withoutOwnCount(state: State, container: string, begunAt: number): State {
-  const record = state.containers[container];
+export function withoutOwnCount(state: State, guest: string, begunAt: number): State {
+  const record = state.containers[guest];
   // Another failover may have begun at the same moment.
   if (record?.autoFailovers.includes(begunAt) !== true) return state;
   const own = state.failovers.indexOf(begunAt);
@@ -113,23 +118,23 @@ export function withoutOwnCount(state: State, container: string, begunAt: number
     ...(state.failoversOff === undefined
       ? {}
       : {
-          failoversOff: state.failoversOff.filter((one) => one.at !== begunAt || one.container !== container),
+          failoversOff: state.failoversOff.filter((one) => one.at !== begunAt || one.container !== guest),
         }),
     containers: {
       ...state.containers,
-      [container]: { ...record, autoFailovers: record.autoFailovers.filter((at) => at !== begunAt) },
+      [guest]: { ...record, autoFailovers: record.autoFailovers.filter((at) => at !== begunAt) },
     },
   };
 }
 
-/** `node`: the dead node that the container is on (`offNode`). Its containers count as one. */
+/** `node`: the dead node that the container is on (`nodeNeedingFence`). Its containers count as one. */
 export function limitGate(
-  { inventory, state, now, decidedNow }: Pick<Case, 'inventory' | 'state' | 'now' | 'decidedNow'>,
+  { inventory, state, now, decidedNow }: Pick<GuestCase, 'inventory' | 'state' | 'now' | 'decidedNow'>,
   node: string | null,
 ): Gate {
   const { failoversPerRun, failoversPerHour } = inventory.limits;
   const run = new Set(decidedNow);
-  const hour = new Set([...withinHour(state, now), ...run]);
+  const hour = new Set([...failoverKeysWithinHour(state, now), ...run]);
   if (run.size >= failoversPerRun && !(node !== null && run.has(node)))
     return fail(
       'limits',

@@ -2,54 +2,56 @@
  * The gate for locked containers. They can be neither stopped, backed up nor started: something is, or was, at work
  * on them. Pure.
  */
-import { ctOrVm, pctOrQm } from '../model/guest-kind.ts';
+import { guestLabel, guestCommand } from '../model/guest-kind.ts';
 import { detailOf } from '../model/lookup.ts';
 import type { Gate } from '../model/decision.ts';
-import { fail, notYet, pass } from './gate.ts';
-import type { Case } from './case.ts';
+import { fail, waitGate, pass } from './gate.ts';
+import type { GuestCase } from './case.ts';
 
 /**
  * If a backup takes longer than this while its container is down, it may hang, perhaps on a silent storage, and
  * people are told.
  */
-const BACKUP_MS = 3_600_000;
+const HUNG_BACKUP_MS = 3_600_000;
 
 export function lockGate({
   observation,
-  incarnations: { current },
+  copies: { current },
   record,
   request,
   now,
-}: Pick<Case, 'observation' | 'incarnations' | 'record' | 'request' | 'now'>): Gate | null {
+}: Pick<GuestCase, 'observation' | 'copies' | 'record' | 'request' | 'now'>): Gate | null {
   const view = current === null ? undefined : observation.clusters[current.cluster];
   const lock = current === null ? null : (detailOf(view, current)?.lock ?? null);
   if (current === null || lock === null) return null;
   const { node, vmid } = current;
-  const where = `${ctOrVm(current)} on ${node}`;
+  const where = `${guestLabel(current)} on ${node}`;
   // Removing this lock would lose the contents of its memory.
   if (lock === 'suspended')
     return fail(
       'lock',
       `${where} is hibernated, and so can be neither backed up nor stopped`,
-      `wake it, on ${node}: \`${pctOrQm(current, 'resume')}\``,
+      `wake it, on ${node}: \`${guestCommand(current, 'resume')}\``,
     );
-  const backup = view?.backupLocks?.find((one) => one.node === node && one.vmid === vmid);
+  const backup = view?.backupLocks?.find(
+    (backupLock) => backupLock.node === node && backupLock.vmid === vmid,
+  );
   if (backup?.cut === true)
     return fail(
       'lock',
       `${where} is still locked by a backup that was cut short`,
-      `on ${node}, \`${pctOrQm(current, 'unlock')}\``,
+      `on ${node}, \`${guestCommand(current, 'unlock')}\``,
     );
   // The backup ends before the container is stopped (act/backup/one-at-a-time.ts).
   if (backup !== undefined && request !== undefined && request.backup === undefined)
     return pass('lock', `a backup of ${where} is being made, and waited for`);
   if (backup !== undefined) {
-    const gate = now - (record.firstFailureAt ?? now) < BACKUP_MS ? notYet : fail;
+    const gate = now - (record.firstFailureAt ?? now) < HUNG_BACKUP_MS ? waitGate : fail;
     return gate('lock', `a backup of ${where} is being made`, 'wait until it is over, or stop its task');
   }
   return fail(
     'lock',
     `${where} is locked (${lock})`,
-    `let the task that holds the lock end; if there is none, \`${pctOrQm(current, 'unlock')}\` on its node`,
+    `let the task that holds the lock end; if there is none, \`${guestCommand(current, 'unlock')}\` on its node`,
   );
 }

@@ -1,13 +1,13 @@
 /** Works out what `failover --node` would do for guests that wait for an operator since their node is down. Pure. */
-import { isAlive } from '../model/alive.ts';
-import type { Decision, Request } from '../model/decision.ts';
+import { isNodeOnline } from '../model/alive.ts';
+import type { Decision, FailoverRequest } from '../model/decision.ts';
 import type { Target } from '../model/inventory.ts';
 import type { Observation } from '../model/observation.ts';
 import type { Situation } from '../model/situation.ts';
 import { groupBy } from '../lists.ts';
 import { withConfirmation } from './nodes/confirmation.ts';
-import { toldTogether } from './nodes/wrong-plug.ts';
-import { decideSeveral } from './several.ts';
+import { nodesToConfirmTogether } from './nodes/wrong-plug.ts';
+import { decideBatch } from './several.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 
 export interface NodeDown extends Target {
@@ -27,7 +27,7 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
       !isHeld &&
       current !== null &&
       view !== undefined &&
-      !isAlive(view, current.node)
+      !isNodeOnline(view, current.node)
       ? [{ container, cluster: current.cluster, node: current.node }]
       : [];
   });
@@ -36,21 +36,22 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
     if (first === undefined) return [];
     const { cluster, node } = first;
     const requests = new Map(
-      guests.map(({ container }): [string, Request] => [container, { container, mode: 'by-hand' }]),
+      guests.map(({ container }): [string, FailoverRequest] => [container, { container, mode: 'by-hand' }]),
     );
     const decideOn = (observation: Observation): Decision[] =>
-      decideSeveral({ ...situation, observation, busy: new Map(), underWay: [] }, requests);
+      decideBatch({ ...situation, observation, busy: new Map(), pendingCopies: [] }, requests);
     const unconfirmed = decideOn(situation.observation);
     const isNeeded = unconfirmed.some(({ gates }) => gates.some(({ confirms }) => confirms === place));
-    const confirmed = isNeeded && isAccepted(situation, first) ? withConfirmation(situation, first) : null;
+    const confirmed =
+      isNeeded && wouldAcceptConfirmation(situation, first) ? withConfirmation(situation, first) : null;
     return [{ cluster, node, requested: confirmed === null ? unconfirmed : decideOn(confirmed) }];
   });
 }
 
 /** `fence confirm` refuses while a fence reports power, and does not count alone after a possibly wrong plug. */
-function isAccepted({ observation, state }: Situation, { cluster, node }: Target): boolean {
+function wouldAcceptConfirmation({ observation, state }: Situation, { cluster, node }: Target): boolean {
   const hasPower = observation.clusters[cluster]?.fences.some(
     (read) => read.node === node && read.power === 'on',
   );
-  return hasPower !== true && toldTogether(state, `${cluster}/${node}`).length === 0;
+  return hasPower !== true && nodesToConfirmTogether(state, `${cluster}/${node}`).length === 0;
 }

@@ -1,7 +1,7 @@
 /** Plans: the decisions of one run, with an id that stays the same as long as the actions are the same. Pure. */
 import { createHash } from 'node:crypto';
 import type { Inventory } from '../model/inventory.ts';
-import type { Decision, Plan, Request, StoredDecision } from '../model/decision.ts';
+import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
 
 const LIFETIME_MS = 30 * 60_000;
 
@@ -9,7 +9,7 @@ const LIFETIME_MS = 30 * 60_000;
  * The parts that make two plans the same: who is moved, from where to where, from which backup. Times and latencies
  * are left out.
  */
-function essence(decision: StoredDecision): unknown {
+function planIdentity(decision: StoredDecision): unknown {
   const { container, kind, current, action } = decision;
   if (kind !== 'failover' && kind !== 'start' && kind !== 'restart') return null;
   return { container, kind, current, action: action === null ? null : { ...action, backupAt: null } };
@@ -23,11 +23,11 @@ export function makePlan(
   inventory: Inventory,
   decisions: readonly Decision[],
   now: number,
-  requests: readonly Request[] = [],
+  requests: readonly FailoverRequest[] = [],
 ): Plan {
   const [request, second] = requests;
   const asked = request === undefined ? {} : second === undefined ? { request } : { requests: [...requests] };
-  const acts = decisions.map(essence).filter((e) => e !== null);
+  const acts = decisions.map(planIdentity).filter((e) => e !== null);
   const id = createHash('sha256')
     .update(JSON.stringify({ inventory: inventory.digest, acts, ...asked }))
     .digest('hex')
@@ -44,12 +44,12 @@ export function makePlan(
 }
 
 /** Whether a fresh decision does the same as the planned one. A node that has been fenced meanwhile needs no fence. */
-export function sameAction(fresh: StoredDecision, planned: StoredDecision): boolean {
+export function isSameAction(fresh: StoredDecision, planned: StoredDecision): boolean {
   const fence = fresh.action?.fence ?? [];
   if (!fence.every((node) => planned.action?.fence.includes(node) ?? false)) return false;
   const strip = (decision: StoredDecision): string =>
     JSON.stringify(
-      essence(
+      planIdentity(
         decision.action === null ? decision : { ...decision, action: { ...decision.action, fence: [] } },
       ),
     );
@@ -57,6 +57,6 @@ export function sameAction(fresh: StoredDecision, planned: StoredDecision): bool
 }
 
 /** Whether the plan has any action. */
-export function planActs(plan: Plan): boolean {
-  return plan.decisions.some((d) => essence(d) !== null);
+export function planHasActions(plan: Plan): boolean {
+  return plan.decisions.some((d) => planIdentity(d) !== null);
 }

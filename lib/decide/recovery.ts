@@ -1,35 +1,35 @@
 /** The ways out of an outdated view: a failover from the recorded copy's backup, or its saved config. Pure. */
-import { apiAnswers } from '../model/alive.ts';
-import type { Decision, Gate, Incarnation } from '../model/decision.ts';
-import { configPath, ctOrVm } from '../model/guest-kind.ts';
-import type { Container } from '../model/inventory.ts';
+import { apiResponds } from '../model/alive.ts';
+import type { Decision, Gate, Copy } from '../model/decision.ts';
+import { configPath, guestLabel } from '../model/guest-kind.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
 import { detailOfCopy, guestsAt } from '../model/lookup.ts';
 import type { ClusterView } from '../model/observation.ts';
-import type { Outdated } from '../model/outdated.ts';
-import { quoted } from '../system/sh.ts';
+import type { OutdatedEntry } from '../model/outdated.ts';
+import { shellQuote } from '../system/sh.ts';
 import { formatAgo } from '../units.ts';
-import type { Case } from './case.ts';
+import type { GuestCase } from './case.ts';
 import { homeOf } from './copies/home.ts';
-import { onlineNodes, outdatedText } from './copies/outdated.ts';
+import { onlineNodesText, outdatedText } from './copies/outdated.ts';
 import { fail, pass } from './gate.ts';
 import { asIfStopped } from './proof/start.ts';
 
 /** The copy that the outdated view takes for the current one, if its node responds. A recovery stops it first. */
-function olderOf({ incarnations, observation }: Case): Incarnation | undefined {
-  const [newest] = incarnations.superseded;
-  return newest !== undefined && apiAnswers(observation.clusters[newest.cluster], newest.node)
+function olderCopyOf({ copies, observation }: GuestCase): Copy | undefined {
+  const [newest] = copies.superseded;
+  return newest !== undefined && apiResponds(observation.clusters[newest.cluster], newest.node)
     ? newest
     : undefined;
 }
 
 /** The case as it is after the first step of a recovery. */
-export function afterStop(one: Case): Case {
-  const older = olderOf(one);
-  const container = withNewVmid(one);
-  if (older === undefined) return { ...one, container };
-  const stopped = asIfStopped(one.observation, container, older);
+export function afterOlderCopyStop(guestCase: GuestCase): GuestCase {
+  const older = olderCopyOf(guestCase);
+  const guest = withNewVmid(guestCase);
+  if (older === undefined) return { ...guestCase, guest };
+  const stopped = asIfStopped(guestCase.observation, guest, older);
   const view = stopped.clusters[older.cluster];
-  if (view === undefined) return { ...one, container };
+  if (view === undefined) return { ...guestCase, guest };
   const details = view.details.map((detail) =>
     detail.vmid === older.vmid ? { ...detail, onboot: false } : detail,
   );
@@ -39,20 +39,20 @@ export function afterStop(one: Case): Case {
       : node,
   );
   const clusters = { ...stopped.clusters, [older.cluster]: { ...view, details, nodes } };
-  return { ...one, container, observation: { ...stopped, clusters } };
+  return { ...guestCase, guest, observation: { ...stopped, clusters } };
 }
 
 /** With `same-vmid` the older copy holds the vmid, and its config is not the one that a failover would move aside. */
-function withNewVmid({ container, incarnations, observation }: Case): Container {
-  const home = homeOf(container, incarnations, observation)?.node ?? null;
-  return { ...container, home, failover: { ...container.failover, identity: 'new-vmid' } };
+function withNewVmid({ guest, copies, observation }: GuestCase): ProtectedGuest {
+  const home = homeOf(guest, copies, observation)?.node ?? null;
+  return { ...guest, home, failover: { ...guest.failover, identity: 'new-vmid' } };
 }
 
-/** Adds the stop of the older copy to a decision that was made on the case `afterStop`. */
-export function withStop(decision: Decision, one: Case): Decision {
-  const older = olderOf(one);
+/** Adds the stop of the older copy to a decision that was made on the case `afterOlderCopyStop`. */
+export function withOlderCopyStop(decision: Decision, guestCase: GuestCase): Decision {
+  const older = olderCopyOf(guestCase);
   if (older === undefined) return decision;
-  const what = `the older ${ctOrVm(older)} on ${older.node}`;
+  const what = `the older ${guestLabel(older)} on ${older.node}`;
   // Its proof follows that of the current copy, and rests on a stop that has not happened yet.
   const [, supposed] = decision.gates.filter(({ gate }) => gate === 'proof');
   const gates = decision.gates.map((gate) =>
@@ -64,12 +64,17 @@ export function withStop(decision: Decision, one: Case): Decision {
 }
 
 /** The gate that alerts an operator. `recovery`: the decision on `proxwarden failover NAME` as things are. */
-export function recoveryGate(one: Case, view: ClusterView, entry: Outdated, recovery: Decision): Gate {
-  const older = olderOf(one);
-  const runs = older !== undefined && detailOfCopy(one.observation, older)?.status === 'running';
-  const serving = runs ? `; ${ctOrVm(older)} on ${older.node} is running with old data` : '';
-  const better = lossless(one, view, entry);
-  const restore = fromBackup(one, recovery);
+export function recoveryGate(
+  guestCase: GuestCase,
+  view: ClusterView,
+  entry: OutdatedEntry,
+  recovery: Decision,
+): Gate {
+  const older = olderCopyOf(guestCase);
+  const runs = older !== undefined && detailOfCopy(guestCase.observation, older)?.status === 'running';
+  const serving = runs ? `; ${guestLabel(older)} on ${older.node} is running with old data` : '';
+  const better = losslessAdvice(guestCase, view, entry);
+  const restore = restoreAdvice(guestCase, recovery);
   return fail(
     'outdated',
     `${outdatedText(view, entry)}${serving}`,
@@ -78,19 +83,23 @@ export function recoveryGate(one: Case, view: ClusterView, entry: Outdated, reco
 }
 
 /** The way out that keeps all data of the recorded copy; null: there is none. */
-function lossless({ record }: Case, view: ClusterView, { copy, cause }: Outdated): string | null {
-  const outdated = onlineNodes(view);
+function losslessAdvice(
+  { record }: GuestCase,
+  view: ClusterView,
+  { copy, cause }: OutdatedEntry,
+): string | null {
+  const outdated = onlineNodesText(view);
   if (cause === 'missed')
     return `if ${copy.node} can boot, power ${outdated} off, start ${copy.node}, then ${outdated}`;
   // A vmid can have only one config in a cluster.
   if (record.savedConfig === undefined || guestsAt(view, copy.vmid).some(({ node }) => node !== copy.node))
     return null;
   const host = view.nodes.find(({ name }) => name === copy.node)?.ip ?? copy.node;
-  const write = quoted(`cat > /etc/pve/${configPath(copy.node, copy)}`);
-  return `put the saved config back with \`ssh root@${host} ${write} < ${quoted(record.savedConfig)}\``;
+  const write = shellQuote(`cat > /etc/pve/${configPath(copy.node, copy)}`);
+  return `put the saved config back with \`ssh root@${host} ${write} < ${shellQuote(record.savedConfig)}\``;
 }
 
-function fromBackup({ container: { name }, now }: Case, { action, gates }: Decision): string {
+function restoreAdvice({ guest: { name }, now }: GuestCase, { action, gates }: Decision): string {
   const command = `\`proxwarden failover ${name}\``;
   if (action?.backupAt != null)
     return `run ${command} to restore the backup of ${formatAgo(action.backupAt, now)}`;

@@ -5,65 +5,66 @@
 import type { Decision } from '../model/decision.ts';
 import type { Observation } from '../model/observation.ts';
 import { formatAgo } from '../units.ts';
-import { notYet, stopAt } from './gate.ts';
+import { waitGate, stopAt } from './gate.ts';
 import type { Assessment, DecideInput } from './case.ts';
-import { sendsPage } from './health/answers.ts';
+import { respondsWithError } from './health/answers.ts';
 import { knownOffline } from './health/verdict.ts';
 
 /** By then a restart has stopped, started and answered, or never will. */
 const RESTART_MAX_MS = 600_000;
-const FLIP = 'the next run goes on';
+const WAIT_ADVICE = 'the next run goes on';
 
-type Around = Pick<DecideInput, 'observation' | 'state' | 'busy' | 'underWay' | 'now'>;
+type RestartContext = Pick<DecideInput, 'observation' | 'state' | 'busy' | 'pendingCopies' | 'now'>;
 
 /** Puts containers that send an error page last, since the first ones use up the limits. */
-export function pagesLast(
+export function errorResponsesLast(
   assessments: readonly Assessment[],
   { probes }: Pick<Observation, 'probes'>,
 ): Assessment[] {
-  const last = ({ container: { name }, verdict }: Assessment): boolean =>
-    verdict.kind === 'unhealthy' && sendsPage(probes[name] ?? []);
-  return [...assessments.filter((one) => !last(one)), ...assessments.filter(last)];
+  const last = ({ guest: { name }, verdict }: Assessment): boolean =>
+    verdict.kind === 'unhealthy' && respondsWithError(probes[name] ?? []);
+  return [...assessments.filter((assessment) => !last(assessment)), ...assessments.filter(last)];
 }
 
 /**
  * Allows one restart in place at a time, and none while another one is under way. Containers that send an error page
  * come after those that are silent or refuse, even where they would be moved.
  */
-export function oneByOne(decisions: readonly Decision[], around: Around): Decision[] {
+export function serializeRestarts(decisions: readonly Decision[], context: RestartContext): Decision[] {
   const fails = decisions.filter(
     ({ verdict, current }) =>
       verdict.kind === 'unhealthy' &&
       current !== null &&
-      !knownOffline(around.observation, current.cluster, current.node),
+      !knownOffline(context.observation, current.cluster, current.node),
   );
-  const isPage = ({ container }: Decision): boolean => sendsPage(around.observation.probes[container] ?? []);
+  const hasErrorResponse = ({ container }: Decision): boolean =>
+    respondsWithError(context.observation.probes[container] ?? []);
   const restarts = fails.filter(({ kind }) => kind === 'restart');
-  const restarting = underWayOf(around);
-  const silent = fails.filter((one) => !isPage(one));
-  const [next] = [...restarts.filter((one) => !isPage(one)), ...restarts];
-  const waitsFor = (one: Decision): string | null => {
-    const isMove = one.kind === 'failover' && one.action?.sourceAlive === true;
-    if (one.kind !== 'restart' && !(isMove && isPage(one))) return null;
+  const restarting = restartInProgress(context);
+  const unresponsive = fails.filter((decision) => !hasErrorResponse(decision));
+  const [next] = [...restarts.filter((decision) => !hasErrorResponse(decision)), ...restarts];
+  const waitsFor = (decision: Decision): string | null => {
+    const isMove = decision.kind === 'failover' && decision.action?.sourceAlive === true;
+    if (decision.kind !== 'restart' && !(isMove && hasErrorResponse(decision))) return null;
     if (restarting !== null) return restarting;
-    const first = silent.find((other) => isDue(other) || (isMove && around.busy.has(other.container)));
-    if (first !== undefined && isPage(one))
-      return `${first.container} comes first: ${one.container} answers, with an error, and may only need ${first.container}`;
-    return one.kind === 'restart' && one !== next && next !== undefined
+    const first = unresponsive.find((other) => isDue(other) || (isMove && context.busy.has(other.container)));
+    if (first !== undefined && hasErrorResponse(decision))
+      return `${first.container} comes first: ${decision.container} answers, with an error, and may only need ${first.container}`;
+    return decision.kind === 'restart' && decision !== next && next !== undefined
       ? `${next.container} is restarted first`
       : null;
   };
-  return decisions.map((one) => {
-    const why = waitsFor(one);
-    return why === null ? one : stopAt(one, 'wait', notYet('order', why, FLIP));
+  return decisions.map((decision) => {
+    const why = waitsFor(decision);
+    return why === null ? decision : stopAt(decision, 'wait', waitGate('order', why, WAIT_ADVICE));
   });
 }
 
 /** The restart in place that is under way; null: none is. */
-function underWayOf({ state, busy, underWay, now }: Around): string | null {
+function restartInProgress({ state, busy, pendingCopies, now }: RestartContext): string | null {
   for (const name of busy.keys()) {
     const at = state.containers[name]?.restartedAt ?? null;
-    const isMoved = underWay.some(({ container }) => container === name);
+    const isMoved = pendingCopies.some(({ container }) => container === name);
     if (at !== null && !isMoved && Math.abs(now - at) < RESTART_MAX_MS)
       return `${name} was restarted ${formatAgo(at, now)}, and has not answered yet`;
   }
@@ -72,8 +73,8 @@ function underWayOf({ state, busy, underWay, now }: Around): string | null {
 
 /** Whether ProxWarden is about to act on the container, or still counts its failures. */
 function isDue({ kind, gates }: Decision): boolean {
-  const stuck = gates.filter(({ ok }) => !ok);
+  const failedGate = gates.filter(({ ok }) => !ok);
   return kind === 'wait'
-    ? stuck.every(({ gate }) => gate === 'grace')
+    ? failedGate.every(({ gate }) => gate === 'grace')
     : kind === 'start' || kind === 'restart' || kind === 'failover';
 }

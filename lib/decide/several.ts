@@ -1,13 +1,13 @@
 /** Decides on a person's request for several containers at once. Pure. */
-import type { Decision, Request } from '../model/decision.ts';
-import type { Container, Target } from '../model/inventory.ts';
+import type { Decision, FailoverRequest } from '../model/decision.ts';
+import type { ProtectedGuest, Target } from '../model/inventory.ts';
 import type { Observation } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
 import { decide, managedGuests } from './decide.ts';
 import type { Assessment, DecideInput } from './case.ts';
 import { limitGate } from './limits.ts';
-import { isAlive } from '../model/alive.ts';
-import { onItsWay } from './target/restore-slots.ts';
+import { isNodeOnline } from '../model/alive.ts';
+import { plannedCopyOf } from './target/restore-slots.ts';
 import { stopAt } from './gate.ts';
 
 /**
@@ -15,22 +15,22 @@ import { stopAt } from './gate.ts';
  * of one command have the same limits as those of one run. All from one dead node count as one, since a person
  * vouches for its death.
  */
-export function decideSeveral(
+export function decideBatch(
   input: Omit<DecideInput, 'request'>,
-  requests: ReadonlyMap<string, Request>,
+  requests: ReadonlyMap<string, FailoverRequest>,
 ): Decision[] {
   const { inventory, state } = input;
-  const underWay = [...input.underWay];
+  const pendingCopies = [...input.pendingCopies];
   const decidedNow: string[] = [];
-  return managedGuests(inventory).flatMap((container) => {
-    const request = requests.get(container.name);
+  return managedGuests(inventory).flatMap((guest) => {
+    const request = requests.get(guest.name);
     if (request === undefined) return [];
     const [decision] = decide({
       ...input,
       // In a large fleet it would take too long to judge all others again for each container.
-      inventory: { ...inventory, containers: { [container.name]: container } },
-      neighbours: inventory.containers,
-      underWay,
+      inventory: { ...inventory, guests: { [guest.name]: guest } },
+      neighbours: inventory.guests,
+      pendingCopies,
       request,
     });
     if (decision?.action == null) return decision ?? [];
@@ -39,14 +39,14 @@ export function decideSeveral(
     // Failovers that ProxWarden began itself within the hour don't count: a person may want to go on with them.
     const counted = { ...state, failovers: [], failoversOff: [] };
     const gate = limitGate({ ...input, state: counted, decidedNow }, node);
-    if (!gate.ok) return stopAt(decision, 'blocked', { ...gate, flip: alone(request) });
-    decidedNow.push(node ?? container.name);
-    underWay.push(onItsWay(decision.action));
+    if (!gate.ok) return stopAt(decision, 'blocked', { ...gate, flip: singleFailoverAdvice(request) });
+    decidedNow.push(node ?? guest.name);
+    pendingCopies.push(plannedCopyOf(decision.action));
     return { ...decision, gates: [...decision.gates, gate], action: { ...decision.action, inTurn: true } };
   });
 }
 
-function alone({ container, mode, to }: Request): string {
+function singleFailoverAdvice({ container, mode, to }: FailoverRequest): string {
   const where = to === undefined ? '' : ` --to ${to.cluster}/${to.node}`;
   return `when those are done, \`proxwarden failover ${container}${mode === 'planned' ? ' --planned' : ''}${where}\``;
 }
@@ -56,20 +56,20 @@ function alone({ container, mode, to }: Request): string {
  * itself must not stop a working container. Containers that somebody has stopped, or put in maintenance, stay as they
  * are.
  */
-export function downOn(
+export function guestsDownOn(
   found: readonly Assessment[],
   { clusters }: Pick<Observation, 'clusters'>,
   { cluster, node }: Target,
   { containers, maintenance }: Pick<State, 'containers' | 'maintenance'>,
-): Container[] {
+): ProtectedGuest[] {
   const view = clusters[cluster];
-  const lives = view !== undefined && isAlive(view, node);
-  return found.flatMap(({ container, verdict: { kind, until }, incarnations }) => {
+  const isOnline = view !== undefined && isNodeOnline(view, node);
+  return found.flatMap(({ guest, verdict: { kind, until }, copies }) => {
     // A cluster without quorum doesn't show its guests.
-    const current = incarnations.current ?? containers[container.name]?.current;
+    const current = copies.current ?? containers[guest.name]?.current;
     const isThere = current?.cluster === cluster && current.node === node;
-    const isDown = kind === 'unhealthy' || (!lives && (kind === 'inconclusive' || until !== undefined));
-    const isWanted = container.mode === 'protect' && !Object.hasOwn(maintenance, container.name);
-    return isThere && isDown && isWanted ? [container] : [];
+    const isDown = kind === 'unhealthy' || (!isOnline && (kind === 'inconclusive' || until !== undefined));
+    const isWanted = guest.mode === 'protect' && !Object.hasOwn(maintenance, guest.name);
+    return isThere && isDown && isWanted ? [guest] : [];
   });
 }

@@ -1,33 +1,39 @@
 /** The first gate of a failover: the state of the source. Pure. */
-import { ctOrVm } from '../model/guest-kind.ts';
+import { guestLabel } from '../model/guest-kind.ts';
 import { detailOf } from '../model/lookup.ts';
-import type { Case } from './case.ts';
+import type { GuestCase } from './case.ts';
 import { fail, pass } from './gate.ts';
-import { isAlive } from '../model/alive.ts';
-import { turnOff } from './nodes/say-off.ts';
+import { isNodeOnline } from '../model/alive.ts';
+import { powerOffAdvice } from './nodes/say-off.ts';
 import type { ClusterView } from '../model/observation.ts';
-import type { FailoverAction, Gate, Incarnation } from '../model/decision.ts';
+import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import { outdatedAt } from '../model/outdated.ts';
 
 /** Decides whether the source is alive (stop it, back it up), dead (prove it, take a backup), or in between (hands off). */
 export function sourceGate(
-  input: Case,
+  input: GuestCase,
   view: ClusterView,
-  current: Incarnation,
+  current: Copy,
 ): { readonly gate: Gate; readonly alive: boolean } {
   if (outdatedAt(view, current)?.cause === 'lost')
     return {
       alive: false,
-      gate: pass('source', `${ctOrVm(current)} on ${current.node} has no config, so it can't be backed up`),
+      gate: pass(
+        'source',
+        `${guestLabel(current)} on ${current.node} has no config, so it can't be backed up`,
+      ),
     };
-  const alive = isAlive(view, current.node);
-  return { alive, gate: alive ? livingSource(input, view, current) : silentSource(input, view, current) };
+  const alive = isNodeOnline(view, current.node);
+  return {
+    alive,
+    gate: alive ? onlineSourceGate(input, view, current) : unreachableSourceGate(input, view, current),
+  };
 }
 
-function livingSource({ container, request, verdict }: Case, view: ClusterView, current: Incarnation): Gate {
-  const { name } = container;
-  const where = `${ctOrVm(current)} on ${current.node}`;
-  if (stoppedSource({ request, verdict }, view, current) !== undefined)
+function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterView, current: Copy): Gate {
+  const { name } = guest;
+  const where = `${guestLabel(current)} on ${current.node}`;
+  if (sourceStoppedBy({ request, verdict }, view, current) !== undefined)
     return pass('source', `${where} is stopped: it is backed up, and its copy is not started`);
   if (request?.mode === 'by-hand' && verdict.kind === 'healthy')
     return fail(
@@ -35,7 +41,7 @@ function livingSource({ container, request, verdict }: Case, view: ClusterView, 
       `${where} is healthy (${verdict.reason})`,
       `move it with \`proxwarden failover ${name} --planned\``,
     );
-  if (request === undefined && container.backup.beforeFailover === 'never')
+  if (request === undefined && guest.backup.beforeFailover === 'never')
     return fail(
       'source',
       `${where} is on a living node, and beforeFailover: never rules out a fresh backup; only a person may choose an older one`,
@@ -45,33 +51,33 @@ function livingSource({ container, request, verdict }: Case, view: ClusterView, 
 }
 
 /** Who stopped the container, if a planned move finds it stopped and leaves it so; undefined: the copy is to run. */
-export function stoppedSource(
-  { request, verdict }: Pick<Case, 'request' | 'verdict'>,
+export function sourceStoppedBy(
+  { request, verdict }: Pick<GuestCase, 'request' | 'verdict'>,
   view: ClusterView,
-  current: Incarnation,
+  current: Copy,
 ): FailoverAction['stopped'] {
   const detail = detailOf(view, current);
   if (request?.mode !== 'planned' || detail?.status !== 'stopped') return undefined;
   return verdict.kind === 'stopped-by-hand' ? 'by-hand' : 'by-itself';
 }
 
-function silentSource(
-  { container, inventory, request }: Case,
+function unreachableSourceGate(
+  { guest, inventory, request }: GuestCase,
   view: ClusterView,
-  current: Incarnation,
+  current: Copy,
 ): Gate {
   const { node } = current;
   if (request?.mode === 'planned')
     return fail(
       'source',
       `--planned needs the source alive, and ${node} does not answer`,
-      `run \`proxwarden failover ${container.name}\` without --planned`,
+      `run \`proxwarden failover ${guest.name}\` without --planned`,
     );
   if (!view.standalone && view.nodes.find((n) => n.name === node)?.online === true)
     return fail(
       'source',
       `node ${node} is in the cluster, but its API does not answer`,
-      `restart pveproxy on ${node}, or ${turnOff(inventory, `${view.cluster}/${node}`)}`,
+      `restart pveproxy on ${node}, or ${powerOffAdvice(inventory, `${view.cluster}/${node}`)}`,
     );
   return pass('source', `node ${node} is silent`);
 }

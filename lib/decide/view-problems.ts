@@ -2,17 +2,18 @@
 import type { Decision } from '../model/decision.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
-import { allSilent, type Known } from './nodes/all-silent.ts';
+import { clusterDownAlert, type ClusterDownInput } from './nodes/all-silent.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
 import { outdatedText } from './copies/outdated.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
-const POWER_ON = 'power on the nodes that do not respond, or check their network';
+const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';
 /** Two nodes have a way on without the failed one. It has conditions, so a page explains it. */
-const WAY_ON = '. If the other node has failed for good, see .github/RUNBOOK.md, “One of two nodes is dead”';
+const TWO_NODE_ADVICE =
+  '. If the other node has failed for good, see .github/RUNBOOK.md, “One of two nodes is dead”';
 
 /** `sight`: a cluster can't be seen, or not as a whole; `fault`: something of ProxWarden's own has failed. */
-export interface Problem {
+export interface PollProblem {
   readonly kind: 'sight' | 'fault';
   readonly text: string;
   /** The cluster whose view is incomplete. */
@@ -23,59 +24,61 @@ export interface Problem {
   readonly next?: string;
 }
 
-export function fault(text: string): Problem {
+export function internalProblem(text: string): PollProblem {
   return { kind: 'fault', text };
 }
 
 /** The problem on one line. */
-export function problemText({ text, next }: Problem): string {
+export function problemText({ text, next }: PollProblem): string {
   return next === undefined ? text : `${text} → ${next}`;
 }
 
-type Sight = Known & { readonly state: Pick<State, 'clusters' | 'silent'> };
+type VisibilityInput = ClusterDownInput & { readonly state: Pick<State, 'clusters' | 'silent'> };
 
 /** Whether an incomplete view has a message of its own. */
 export function hasViewProblems(observation: Observation): boolean {
-  return incomplete(observation, []).some(({ problems }) => problems.length > 0);
+  return incompleteViews(observation, []).some(({ problems }) => problems.length > 0);
 }
 
 /** Why views are incomplete, in sentences; a node that is simply down is no problem of its own. */
-export function viewProblems(known: Sight): string[] {
-  return sightProblems(known, []).map(problemText);
+export function viewProblems(known: VisibilityInput): string[] {
+  return visibilityProblems(known, []).map(problemText);
 }
 
-export function sightProblems(known: Sight, decisions: readonly Decision[]): Problem[] {
-  return incomplete(known.observation, decisions).flatMap((view) => {
-    const silent = allSilent(known, view);
+export function visibilityProblems(known: VisibilityInput, decisions: readonly Decision[]): PollProblem[] {
+  return incompleteViews(known.observation, decisions).flatMap((view) => {
+    const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
-    const next = silent === null ? nextStep(known, view, order) : (order?.text ?? silent.next);
-    return (silent === null ? view.problems : [silent.text]).map((text, index, all): Problem => ({
-      kind: 'sight',
-      cluster: view.cluster,
-      text: ofCluster(view, text),
-      ...(index === all.length - 1 && next !== null ? { next } : {}),
-    }));
+    const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
+    return (clusterDown === null ? view.problems : [clusterDown.text]).map(
+      (text, index, all): PollProblem => ({
+        kind: 'sight',
+        cluster: view.cluster,
+        text: withClusterPrefix(view, text),
+        ...(index === all.length - 1 && next !== null ? { next } : {}),
+      }),
+    );
   });
 }
 
 /** The advice for a cluster without quorum in which some nodes have power; null: power is not the problem. */
-function nextStep({ state }: Sight, view: ClusterView, order: BootOrder | null): string | null {
+function nextStep({ state }: VisibilityInput, view: ClusterView, order: BootOrder | null): string | null {
   const { via, endpoints, bootedAlone, cluster } = view;
   if (via !== null || bootedAlone?.mayGoOn === true) return null;
   if (!endpoints.some(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true)))
     return null;
   if (order !== null) return order.text;
   if (!endpoints.some(({ silent }) => silent === true)) return null;
-  return `${POWER_ON}${state.clusters[cluster]?.nodes.length === 2 ? WAY_ON : ''}`;
+  return `${POWER_ON_ADVICE}${state.clusters[cluster]?.nodes.length === 2 ? TWO_NODE_ADVICE : ''}`;
 }
 
-function incomplete({ clusters }: Observation, decisions: readonly Decision[]): ClusterView[] {
+function incompleteViews({ clusters }: Observation, decisions: readonly Decision[]): ClusterView[] {
   // Something is already being done to give the last node quorum.
-  const mended = new Set(
+  const recovering = new Set(
     decisions.flatMap(({ action }) => (action?.lowerVotes === undefined ? [] : [action.from.cluster])),
   );
   return Object.values(clusters).filter(
-    (view) => view.via === null || (view.leftAlone !== undefined && !mended.has(view.cluster)),
+    (view) => view.via === null || (view.leftAlone !== undefined && !recovering.has(view.cluster)),
   );
 }
 
@@ -93,11 +96,11 @@ export function endpointProblems(observation: Observation): string[] {
       ? []
       : view.endpoints
           .filter((e) => !e.ok)
-          .map((e) => ofCluster(view, e.error ?? `${e.endpoint} does not answer`)),
+          .map((e) => withClusterPrefix(view, e.error ?? `${e.endpoint} does not answer`)),
   );
 }
 
 /** Puts `cluster home: …` in front, and removes the cluster's name behind each address. */
-function ofCluster({ cluster }: { readonly cluster: string }, problem: string): string {
+function withClusterPrefix({ cluster }: { readonly cluster: string }, problem: string): string {
   return `cluster ${cluster}: ${problem.replaceAll(clusterSuffix(cluster), '')}`;
 }

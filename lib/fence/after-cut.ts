@@ -3,37 +3,37 @@ import * as z from 'zod';
 import type { FenceConfig } from '../model/fence.ts';
 import { switchesPower } from '../model/fence.ts';
 import { plainText } from '../text.ts';
-import { plugOf, type HttpFence, type PlugRuntime } from './plug.ts';
+import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 
 const Settings = z.record(z.string(), z.unknown());
 
-interface Setting {
+interface PowerOnSetting {
   readonly url: string;
   readonly field: string;
   /** Values that may give the node power although it had been switched off. */
-  readonly wakes: readonly string[];
+  readonly powerOnValues: readonly string[];
 }
 
 /** https://shelly-api-docs.shelly.cloud, https://tasmota.github.io/docs/PowerOnState */
-function settingOf({ device, status }: HttpFence): Setting | null {
+function powerOnSettingOf({ device, status }: HttpFence): PowerOnSetting | null {
   const url = new URL(status.url);
   if (device === 'tasmota') {
     url.searchParams.set('cmnd', 'PowerOnState');
-    return { url: url.href, field: 'PowerOnState', wakes: ['1', '2', '4', '5', 'ON', 'TOGGLE'] };
+    return { url: url.href, field: 'PowerOnState', powerOnValues: ['1', '2', '4', '5', 'ON', 'TOGGLE'] };
   }
   if (device !== 'shelly') return null;
-  const second = url.pathname.startsWith('/rpc/');
-  url.pathname = second ? '/rpc/Switch.GetConfig' : `/settings${url.pathname}`;
-  return second
-    ? { url: url.href, field: 'initial_state', wakes: ['on', 'match_input'] }
-    : { url: url.href, field: 'default_state', wakes: ['on', 'switch'] };
+  const isGen2 = url.pathname.startsWith('/rpc/');
+  url.pathname = isGen2 ? '/rpc/Switch.GetConfig' : `/settings${url.pathname}`;
+  return isGen2
+    ? { url: url.href, field: 'initial_state', powerOnValues: ['on', 'match_input'] }
+    : { url: url.href, field: 'default_state', powerOnValues: ['on', 'switch'] };
 }
 
 /**
  * The settings (`shelly: initial_state=on`) with which plugs give a node power by themselves. Plugs that don't tell are left
  * out. Rejects only when `signal` aborts.
  */
-export async function wakingPlugs(
+export async function plugsThatPowerOnAfterOutage(
   fences: readonly FenceConfig[],
   runtime: PlugRuntime,
   signal: AbortSignal | undefined,
@@ -44,12 +44,12 @@ export async function wakingPlugs(
     .filter((fence) => fence.driver === 'http');
   const found = await Promise.all(
     plugs.map(async (plug) => {
-      const setting = settingOf(plug);
+      const setting = powerOnSettingOf(plug);
       if (setting === null) return [];
       try {
-        const text = await plugOf(plug, runtime).call({ url: setting.url, method: 'GET' }, signal);
+        const text = await createPlug(plug, runtime).call({ url: setting.url, method: 'GET' }, signal);
         const value = String(Settings.parse(JSON.parse(text))[setting.field]);
-        return setting.wakes.includes(value)
+        return setting.powerOnValues.includes(value)
           ? [`${plug.device ?? 'http'}: ${setting.field}=${plainText(value)}`]
           : [];
       } catch (error) {

@@ -19,7 +19,7 @@ const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** A driver that runs the agent once per question. */
 export function createAgentFence(config: AgentFence, runtime: Pick<Runtime, 'env' | 'exec'>): PowerSwitch {
-  function ask(action: 'status' | 'off' | 'on', signal: AbortSignal | undefined): Promise<ExecResult> {
+  function runAgent(action: 'status' | 'off' | 'on', signal: AbortSignal | undefined): Promise<ExecResult> {
     const secrets = Object.entries(config.secrets).map(
       ([name, ref]) => [name, readSecret(ref, runtime.env)] as const,
     );
@@ -28,43 +28,43 @@ export function createAgentFence(config: AgentFence, runtime: Pick<Runtime, 'env
       file: `/usr/sbin/${config.agent}`,
       args: [],
       env: { PATH, LC_ALL: 'C' },
-      stdin: options.map(([name, value]) => `${name}=${asRead(value)}\n`).join(''),
+      stdin: options.map(([name, value]) => `${name}=${quoteValue(value)}\n`).join(''),
       timeoutMs: config.timeoutMs,
       signal,
     });
   }
 
-  async function order(turn: 'off' | 'on', signal: AbortSignal | undefined): Promise<void> {
-    const result = await ask(turn, signal);
+  async function switchPower(wantedPower: 'off' | 'on', signal: AbortSignal | undefined): Promise<void> {
+    const result = await runAgent(wantedPower, signal);
     if (result.exitCode !== 0)
       throw new FailedError(
-        `${config.agent} does not switch ${turn}: ${words(result)}${installHint(config.agent, result)}`,
+        `${config.agent} does not switch ${wantedPower}: ${lastOutputLine(result)}${installHint(config.agent, result)}`,
       );
   }
 
   return {
     name: fenceName(config),
     async status(signal) {
-      const result = await ask('status', signal);
-      const said = words(result);
-      if (result.exitCode === 0) return { power: 'on', detail: said };
+      const result = await runAgent('status', signal);
+      const message = lastOutputLine(result);
+      if (result.exitCode === 0) return { power: 'on', detail: message };
       // Exit code 2 may also mean that the program was called wrongly, so "off" needs the word as well.
       if (result.exitCode === 2 && /\boff\b/i.test(`${result.stdout}\n${result.stderr}`))
-        return { power: 'off', detail: said };
-      return { power: 'unknown', detail: `${said}${installHint(config.agent, result)}` };
+        return { power: 'off', detail: message };
+      return { power: 'unknown', detail: `${message}${installHint(config.agent, result)}` };
     },
-    off: (signal) => order('off', signal),
-    on: (signal) => order('on', signal),
+    off: (signal) => switchPower('off', signal),
+    on: (signal) => switchPower('on', signal),
   };
 }
 
 /** Quotes a value: agents remove blanks at the end of a line, and one pair of quotes around a value. */
-function asRead(value: string): string {
+function quoteValue(value: string): string {
   return /^\s|\s$|^".*"$/.test(value) ? `"${value}"` : value;
 }
 
 /** The last line of the output. With these programs that is the one that counts. */
-function words({ exitCode, stdout, stderr, failure }: ExecResult): string {
+function lastOutputLine({ exitCode, stdout, stderr, failure }: ExecResult): string {
   if (failure !== undefined) return failure;
   const lines = `${stderr}\n${stdout}`
     .split(/\r?\n/)

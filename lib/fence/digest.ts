@@ -19,19 +19,25 @@ export interface DigestRequest {
 export function digestAuthorization(request: DigestRequest): string | null {
   const { challenge, method, uri, user, password, cnonce } = request;
   if (!/^digest\s/i.test(challenge) || challenge.length > CHALLENGE_MAX) return null;
-  const given = new Map<string, string>();
+  const fieldsByName = new Map<string, string>();
   for (const [, name = '', quoted, bare] of challenge.matchAll(/([a-z]+)\s*=\s*(?:"([^"]*)"|([^\s,]+))/gi))
-    given.set(name.toLowerCase(), quoted ?? bare ?? '');
-  const algorithm = given.get('algorithm') ?? 'MD5';
+    fieldsByName.set(name.toLowerCase(), quoted ?? bare ?? '');
+  const algorithm = fieldsByName.get('algorithm') ?? 'MD5';
   const hash = { 'SHA-256': 'sha256', MD5: 'md5' }[algorithm.toUpperCase()];
-  const [realm, nonce, opaque] = [given.get('realm'), given.get('nonce'), given.get('opaque')];
-  const offered = (given.get('qop') ?? '').split(',').map((one) => one.trim());
+  const [realm, nonce, opaque] = [
+    fieldsByName.get('realm'),
+    fieldsByName.get('nonce'),
+    fieldsByName.get('opaque'),
+  ];
+  const offered = (fieldsByName.get('qop') ?? '').split(',').map((one) => one.trim());
   if (hash === undefined || realm === undefined || nonce === undefined || !offered.includes('auth'))
     return null;
-  const of = (text: string): string => createHash(hash).update(text).digest('hex');
+  const digest = (text: string): string => createHash(hash).update(text).digest('hex');
   const count = '00000001';
-  const response = of(
-    [of(`${user}:${realm}:${password}`), nonce, count, cnonce, 'auth', of(`${method}:${uri}`)].join(':'),
+  const response = digest(
+    [digest(`${user}:${realm}:${password}`), nonce, count, cnonce, 'auth', digest(`${method}:${uri}`)].join(
+      ':',
+    ),
   );
   const fields = [
     `username="${user}"`,

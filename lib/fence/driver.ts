@@ -21,7 +21,7 @@ export type DriverRuntime = Pick<
  * The longest time for the status of a plug or a BMC, whatever its own timeout, so that the other reads are still young enough
  * for a proof.
  */
-const STATUS_MS = 5_000;
+const STATUS_TIMEOUT_MS = 5_000;
 
 /**
  * The drivers that switch a node's power, in the inventory's order. Other fences only prove that a node is off, or serve
@@ -36,7 +36,7 @@ export function powerSwitches(configs: readonly FenceConfig[], runtime: DriverRu
   return configs.flatMap((config) => {
     switch (config.driver) {
       case 'all':
-        return [createAllFence(config.of.map((one) => createSwitch(one, runtime)))];
+        return [createAllFence(config.of.map((switchConfig) => createSwitch(switchConfig, runtime)))];
       case 'http':
       case 'agent':
       case 'redfish':
@@ -64,7 +64,7 @@ function createSwitch(config: SwitchConfig, runtime: DriverRuntime): PowerSwitch
 }
 
 /** Asks all drivers at once and returns their answers. */
-export function readAll(
+export function readAllPower(
   drivers: readonly FenceDriver[],
   { clock }: Pick<DriverRuntime, 'clock'>,
   signal: AbortSignal | undefined,
@@ -81,7 +81,7 @@ export async function readPower(
   signal: AbortSignal | undefined,
 ): Promise<PowerRead> {
   try {
-    return await withDeadline(clock, STATUS_MS, signal, (inner) => driver.status(inner));
+    return await withDeadline(clock, STATUS_TIMEOUT_MS, signal, (inner) => driver.status(inner));
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
     return { power: 'unknown', detail: error.message };

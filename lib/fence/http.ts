@@ -3,14 +3,14 @@ import * as z from 'zod';
 import { fenceName } from '../model/fence.ts';
 import { plainText } from '../text.ts';
 import type { PowerSwitch } from './switch.ts';
-import { plugOf, type HttpFence, type PlugRuntime } from './plug.ts';
+import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 
 /** States that Home Assistant reports for a plug that it does not reach. */
-const NOT_KNOWN: ReadonlySet<unknown> = new Set(['unavailable', 'unknown']);
+const UNKNOWN_STATES: ReadonlySet<unknown> = new Set(['unavailable', 'unknown']);
 
 /** A driver for one plug. Its answers must be JSON; `status.field` says where the power state is in them. */
 export function createHttpFence(config: HttpFence, runtime: PlugRuntime): PowerSwitch {
-  const plug = plugOf(config, runtime);
+  const plug = createPlug(config, runtime);
   const { on } = config;
   const { field, off } = config.status;
   return {
@@ -21,18 +21,18 @@ export function createHttpFence(config: HttpFence, runtime: PlugRuntime): PowerS
         const value = fieldOf(text, field);
         if (value === undefined) return { power: 'unknown', detail: `its answer has no field ${field}` };
         const detail = `${field}=${plainText(String(value))}`;
-        if (value !== off && NOT_KNOWN.has(value)) return { power: 'unknown', detail };
+        if (value !== off && UNKNOWN_STATES.has(value)) return { power: 'unknown', detail };
         if (fieldOf(text, 'attributes.assumed_state') === true)
           return { power: 'unknown', detail: `${detail}, which Home Assistant only assumes` };
         return { power: value === off ? 'off' : 'on', detail };
       }, signal),
-    off: (signal) => plug.order(config.off, signal),
-    on: on === undefined ? null : (signal) => plug.order(on, signal),
+    off: (signal) => plug.command(config.off, signal),
+    on: on === undefined ? null : (signal) => plug.command(on, signal),
   };
 }
 
 const Scalar = z.union([z.string(), z.number(), z.boolean()]);
-const Node = z.record(z.string(), z.unknown());
+const JsonObject = z.record(z.string(), z.unknown());
 
 /** The value at `path` (dots go deeper) of a JSON text, or undefined. */
 function fieldOf(text: string, path: string): string | number | boolean | undefined {
@@ -43,7 +43,7 @@ function fieldOf(text: string, path: string): string | number | boolean | undefi
     return undefined;
   }
   for (const name of path.split('.')) {
-    const node = Node.safeParse(value);
+    const node = JsonObject.safeParse(value);
     if (!node.success || !Object.hasOwn(node.data, name)) return undefined;
     value = node.data[name];
   }

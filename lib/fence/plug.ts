@@ -22,7 +22,7 @@ export interface Plug {
   /** Sends a request and returns the answer's text. Throws when there is none, or an error. */
   readonly call: (what: HttpCall, signal: AbortSignal | undefined) => Promise<string>;
   /** Sends an order. Throws FailedError, which names the plug, when the plug does not accept it. */
-  readonly order: (what: HttpCall, signal: AbortSignal | undefined) => Promise<void>;
+  readonly command: (what: HttpCall, signal: AbortSignal | undefined) => Promise<void>;
   /** Returns the result of `read`, or `unknown` with the reason when it throws. Rejects only when `signal` aborts. */
   readonly status: (
     read: (signal: AbortSignal | undefined) => Promise<PowerRead>,
@@ -31,7 +31,7 @@ export interface Plug {
 }
 
 /** The plug of an `http` fence, with its login. */
-export function plugOf(config: HttpFence, runtime: PlugRuntime): Plug {
+export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
   async function call(what: HttpCall, signal: AbortSignal | undefined): Promise<string> {
     // Loaded before the clock runs.
     const { request } = await import('../undici.ts');
@@ -50,32 +50,32 @@ export function plugOf(config: HttpFence, runtime: PlugRuntime): Plug {
         body: what.body ?? null,
         signal: inner,
       });
-    const said = withDeadline(runtime.clock, config.timeoutMs, signal, async (inner) => {
+    const responseText = withDeadline(runtime.clock, config.timeoutMs, signal, async (inner) => {
       const login = loginOf(config, runtime.env);
       const basic = login === null || config.auth === 'digest' ? null : basicAuthorization(login);
-      let answer = await answerOf(send(basic, inner));
+      let answer = await readResponse(send(basic, inner));
       // The plug has refused the request and done nothing, so it is asked once more, with the answer to its challenge.
       if (answer.status === 401 && login !== null && config.auth === 'digest') {
-        const proof = digestAuthorization({
+        const digestHeader = digestAuthorization({
           challenge: String(answer.headers['www-authenticate'] ?? ''),
           method: what.method,
           uri: `${url.pathname}${url.search}`,
           ...login,
           cnonce: runtime.randomHex(8),
         });
-        if (proof === null) throw new FailedError('it asks for a login of another kind than digest');
-        answer = await answerOf(send(proof, inner));
+        if (digestHeader === null) throw new FailedError('it asks for a login of another kind than digest');
+        answer = await readResponse(send(digestHeader, inner));
       }
-      if (answer.status === 401) throw new FailedError(`${refusal(config, login)} (401)`);
+      if (answer.status === 401) throw new FailedError(`${unauthorizedText(config, login)} (401)`);
       if (answer.status >= 300) throw new FailedError(`it answers ${answer.status}`);
       return answer.text;
     });
-    return waitingFor(`the plug at ${url.host} to answer`, said);
+    return waitingFor(`the plug at ${url.host} to answer`, responseText);
   }
 
   return {
     call,
-    async order(what, signal) {
+    async command(what, signal) {
       try {
         await call(what, signal);
       } catch (error) {
@@ -114,7 +114,7 @@ async function refererOf(url: URL): Promise<string> {
   }
 }
 
-function refusal({ token, headers }: HttpFence, login: Login | null): string {
+function unauthorizedText({ token, headers }: HttpFence, login: PlugLogin | null): string {
   if (login !== null) return `it refuses user ${login.user}`;
   if (token !== undefined) return 'it refuses the token';
   return headers === undefined ? 'it wants a password' : 'it refuses what the headers say';
@@ -122,7 +122,7 @@ function refusal({ token, headers }: HttpFence, login: Login | null): string {
 
 type Send = (authorization: string | null, signal: AbortSignal) => Promise<Dispatcher.ResponseData>;
 
-async function answerOf(request: ReturnType<Send>) {
+async function readResponse(request: ReturnType<Send>) {
   const response = await request;
   let text = '';
   for await (const chunk of response.body) {
@@ -143,16 +143,16 @@ function headersOf({ token, headers = {} }: HttpFence, env: Runtime['env']): Rec
   };
 }
 
-interface Login {
+interface PlugLogin {
   readonly user: string;
   readonly password: string;
 }
 
-function loginOf(config: HttpFence, env: Runtime['env']): Login | null {
+function loginOf(config: HttpFence, env: Runtime['env']): PlugLogin | null {
   if (config.user === undefined || config.password === undefined) return null;
   return { user: config.user, password: readSecret(config.password, env) };
 }
 
-function basicAuthorization({ user, password }: Login): string {
+function basicAuthorization({ user, password }: PlugLogin): string {
   return `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
 }

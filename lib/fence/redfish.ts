@@ -19,7 +19,7 @@ const BODY_MAX = 1_048_576;
 const ROOT = '/redfish/v1/';
 const SYSTEMS = '/redfish/v1/Systems';
 /** An iLO redirects every address to the same one with a slash at its end; no known controller redirects more than twice. */
-const MOST_REDIRECTS = 3;
+const MAX_REDIRECTS = 3;
 
 const Link = z.looseObject({ '@odata.id': z.string() });
 const Root = z.looseObject({ Systems: Link });
@@ -36,7 +36,7 @@ const System = z.looseObject({
 });
 
 /** The controller knows no such address. */
-class NotThere extends FailedError {}
+class NotFoundError extends FailedError {}
 
 /** A driver for one machine behind one controller. */
 export function createRedfishFence(
@@ -48,7 +48,7 @@ export function createRedfishFence(
     const pair = `${config.user}:${readSecret(config.password, runtime.env)}`;
     const dispatcher = await runtime.dispatcher(config.url, config.tls);
     let to = path;
-    for (let redirects = 0; redirects <= MOST_REDIRECTS; redirects += 1) {
+    for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
       const response = await request(`${config.url}${to}`, {
         dispatcher,
         method: body === null ? 'GET' : 'POST',
@@ -68,30 +68,32 @@ export function createRedfishFence(
       const { statusCode: status, headers } = response;
       // An order is redirected only if the status means: not done, send the same request there (RFC 9110, 15.4).
       if ((body === null ? [301, 302, 303, 307, 308] : [307, 308]).includes(status)) {
-        to = redirected(config.url, to, headers['location']);
+        to = redirectTarget(config.url, to, headers['location']);
         continue;
       }
       if (status === 401 || status === 403)
         throw new FailedError(`it refuses user ${config.user} (${status})`);
       if (status >= 300)
-        throw new (status === 404 ? NotThere : FailedError)(`it answers ${status} to ${plainText(to, 300)}`);
+        throw new (status === 404 ? NotFoundError : FailedError)(
+          `it answers ${status} to ${plainText(to, 300)}`,
+        );
       return text;
     }
     throw new FailedError(`it sends ${path} on and on to other addresses`);
   }
 
   /** The machines of the controller. Their list is nearly always at the same place, which saves a request. */
-  async function members(signal: AbortSignal): Promise<readonly string[]> {
+  async function listSystems(signal: AbortSignal): Promise<readonly string[]> {
     let path = SYSTEMS;
     let text: string;
     try {
       text = await call(path, null, signal);
     } catch (error) {
-      if (!(error instanceof NotThere)) throw error;
-      path = ownPath(parsed(Root, await call(ROOT, null, signal), ROOT).Systems['@odata.id']);
+      if (!(error instanceof NotFoundError)) throw error;
+      path = sameHostPath(parseResponse(Root, await call(ROOT, null, signal), ROOT).Systems['@odata.id']);
       text = await call(path, null, signal);
     }
-    const { Members: listed, 'Members@odata.count': count = 0 } = parsed(Collection, text, path);
+    const { Members: listed, 'Members@odata.count': count = 0 } = parseResponse(Collection, text, path);
     if (count > listed.length && config.system === undefined)
       throw new FailedError(`it knows ${count} machines: name one with \`system\``);
     return listed.map((member) => member['@odata.id']);
@@ -99,34 +101,40 @@ export function createRedfishFence(
 
   /** The machine's resource and its path: the one that the inventory names, or the only one there is. */
   async function readSystem(signal: AbortSignal): Promise<{ path: string } & z.infer<typeof System>> {
-    const read = async (path: string) => ({ ...parsed(System, await call(path, null, signal), path), path });
+    const read = async (path: string) => ({
+      ...parseResponse(System, await call(path, null, signal), path),
+      path,
+    });
     const { system } = config;
     if (system === undefined) {
-      const all = await members(signal);
+      const all = await listSystems(signal);
       const [only, second] = all;
       if (only === undefined) throw new FailedError('it knows no machine');
       if (second !== undefined)
         throw new FailedError(
           `it knows ${all.length} machines: name one with \`system\` (${plainText(all.map(idOf).join(', '))})`,
         );
-      return read(ownPath(only));
+      return read(sameHostPath(only));
     }
     try {
       return await read(`${SYSTEMS}/${encodeURIComponent(system)}`);
     } catch (error) {
-      if (!(error instanceof NotThere)) throw error;
-      const all = await members(signal);
+      if (!(error instanceof NotFoundError)) throw error;
+      const all = await listSystems(signal);
       const [found, second] = all.filter((path) => idOf(path) === system);
       if (found === undefined || second !== undefined)
         throw new FailedError(
           `it knows no machine ${system}${all.length === 0 ? '' : `, but ${plainText(all.map(idOf).join(', '))}`}`,
           { cause: error },
         );
-      return read(ownPath(found));
+      return read(sameHostPath(found));
     }
   }
 
-  function within<T>(signal: AbortSignal | undefined, work: (inner: AbortSignal) => Promise<T>): Promise<T> {
+  function withTimeout<T>(
+    signal: AbortSignal | undefined,
+    work: (inner: AbortSignal) => Promise<T>,
+  ): Promise<T> {
     const done = withDeadline(runtime.clock, config.timeoutMs, signal, work);
     return waitingFor(`${new URL(config.url).host} to answer`, done);
   }
@@ -136,13 +144,13 @@ export function createRedfishFence(
     signal: AbortSignal | undefined,
   ): Promise<void> {
     try {
-      await within(signal, async (inner) => {
+      await withTimeout(signal, async (inner) => {
         const system = await readSystem(inner);
         // Many controllers answer such an order with an error if the machine is in that state already.
         if (system.PowerState === (turn === 'off' ? 'Off' : 'On')) return;
         const target = system.Actions?.['#ComputerSystem.Reset']?.target;
-        const usual = `${system.path.replace(/\/$/, '')}/Actions/ComputerSystem.Reset`;
-        await call(ownPath(target ?? usual), { ResetType: type }, inner);
+        const defaultTarget = `${system.path.replace(/\/$/, '')}/Actions/ComputerSystem.Reset`;
+        await call(sameHostPath(target ?? defaultTarget), { ResetType: type }, inner);
       });
     } catch (error) {
       if (signal?.aborted === true) throw error;
@@ -157,7 +165,7 @@ export function createRedfishFence(
     name: 'redfish',
     async status(signal) {
       try {
-        return await within(signal, async (inner) => {
+        return await withTimeout(signal, async (inner) => {
           const { path, PowerState: state } = await readSystem(inner);
           if (state === undefined || state === null)
             return { power: 'unknown', detail: `${path} has no PowerState` };
@@ -175,14 +183,18 @@ export function createRedfishFence(
 }
 
 /** A link in an answer must stay on the controller: the password goes with the request. */
-function ownPath(link: string): string {
+function sameHostPath(link: string): string {
   if (!/^\/[^/\\]/.test(link)) throw new FailedError('its answer points to another machine');
   if (!/^[!-~]{1,300}$/.test(link)) throw new FailedError('its answer has a link that is none');
   return link;
 }
 
 /** The target of a redirect on this very controller. Throws when it leads anywhere else. */
-function redirected(origin: string, from: string, location: string | readonly string[] | undefined): string {
+function redirectTarget(
+  origin: string,
+  from: string,
+  location: string | readonly string[] | undefined,
+): string {
   if (typeof location !== 'string' || !URL.canParse(location, `${origin}${from}`))
     throw new FailedError(`it sends ${plainText(from, 300)} on to no address`);
   const to = new URL(location, `${origin}${from}`);
@@ -190,7 +202,7 @@ function redirected(origin: string, from: string, location: string | readonly st
     throw new FailedError(
       `it sends on to another machine, ${plainText(to.origin)}, which gets no password: if that is the controller, write it as \`url\``,
     );
-  return ownPath(`${to.pathname}${to.search}`);
+  return sameHostPath(`${to.pathname}${to.search}`);
 }
 
 /** The last part of a machine's path. */
@@ -203,7 +215,7 @@ function idOf(path: string): string {
   }
 }
 
-function parsed<T>(schema: z.ZodType<T>, text: string, path: string): T {
+function parseResponse<T>(schema: z.ZodType<T>, text: string, path: string): T {
   let value: unknown;
   try {
     value = JSON.parse(text);

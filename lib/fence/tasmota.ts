@@ -7,29 +7,32 @@ import { FailedError } from '../errors.ts';
 import { fenceName } from '../model/fence.ts';
 import { plainText } from '../text.ts';
 import type { PowerSwitch } from './switch.ts';
-import { plugOf, type HttpFence, type PlugRuntime } from './plug.ts';
+import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 
-const Answer = z.record(z.string(), z.unknown());
+const TasmotaResponse = z.record(z.string(), z.unknown());
 
 /** A driver for one relay: `config.status.field` is POWER for the only one, else POWER1, POWER2 … */
 export function createTasmotaFence(config: HttpFence, runtime: PlugRuntime): PowerSwitch {
-  const plug = plugOf(config, runtime);
+  const plug = createPlug(config, runtime);
   const { on } = config;
   const wanted = config.status.field;
 
-  async function ask(command: string | null, signal: AbortSignal | undefined) {
+  async function sendCommand(command: string | null, signal: AbortSignal | undefined) {
     const url = new URL(config.status.url);
     if (command !== null) url.searchParams.set('cmnd', command);
-    return answerOf(await plug.call({ url: url.href, method: 'GET' }, signal));
+    return parseResponse(await plug.call({ url: url.href, method: 'GET' }, signal));
   }
 
   /** The name of the answer's field for the relay. */
-  async function fieldIn(answer: z.infer<typeof Answer>, signal: AbortSignal | undefined): Promise<string> {
+  async function relayField(
+    answer: z.infer<typeof TasmotaResponse>,
+    signal: AbortSignal | undefined,
+  ): Promise<string> {
     if (typeof answer[wanted] === 'string') return wanted;
     const other = { POWER: 'POWER1', POWER1: 'POWER' }[wanted];
     if (other === undefined || typeof answer[other] !== 'string')
       throw new FailedError(`its answer has no field ${wanted}`);
-    if (wanted === 'POWER' && Object.hasOwn(await ask('State', signal), 'POWER2'))
+    if (wanted === 'POWER' && Object.hasOwn(await sendCommand('State', signal), 'POWER2'))
       throw new FailedError('it has several relays: say with `relay` which is that of the node');
     return other;
   }
@@ -38,23 +41,23 @@ export function createTasmotaFence(config: HttpFence, runtime: PlugRuntime): Pow
     name: fenceName(config),
     status: (signal) =>
       plug.status(async (inner) => {
-        const answer = await ask(null, inner);
-        const field = await fieldIn(answer, inner);
+        const answer = await sendCommand(null, inner);
+        const field = await relayField(answer, inner);
         const value = String(answer[field]);
         // A firmware without this command uses the usual words.
-        const { StateText1: off = 'OFF', StateText2: other = 'ON' } = await ask('StateText', inner);
+        const { StateText1: off = 'OFF', StateText2: other = 'ON' } = await sendCommand('StateText', inner);
         if (off === other)
           throw new FailedError('its words for on and off are the same (StateText1, StateText2)');
         return { power: value === off ? 'off' : 'on', detail: `${field}=${plainText(value)}` };
       }, signal),
-    off: (signal) => plug.order(config.off, signal),
-    on: on === undefined ? null : (signal) => plug.order(on, signal),
+    off: (signal) => plug.command(config.off, signal),
+    on: on === undefined ? null : (signal) => plug.command(on, signal),
   };
 }
 
-function answerOf(text: string): z.infer<typeof Answer> {
+function parseResponse(text: string): z.infer<typeof TasmotaResponse> {
   try {
-    return Answer.parse(JSON.parse(text));
+    return TasmotaResponse.parse(JSON.parse(text));
   } catch (error) {
     throw new FailedError('its answer is none of Tasmota', { cause: error });
   }

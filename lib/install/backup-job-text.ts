@@ -1,41 +1,47 @@
 /** Describes the plan for a backup job, in lines for a terminal. Pure. */
-import { passedDisks } from '../decide/backups/passed-disks.ts';
+import { passthroughDisks } from '../decide/backups/passed-disks.ts';
 import { retentionText } from '../decide/doctor/retention.ts';
 import type { StorageDefinition } from '../model/storage.ts';
 import { counted, listed } from '../text.ts';
 import { formatSize } from '../units.ts';
-import type { Job, JobFacts, JobPlan } from './backup-job.ts';
+import type { PlannedBackupJob, BackupJobFacts, BackupJobPlan } from './backup-job.ts';
 import { bytesPerRun } from './backup-size.ts';
 
-const NAMED_BACKUPS = 20;
+const MAX_LISTED_BACKUPS = 20;
 
-export function planText({ job, free, leftOut }: JobPlan, facts: JobFacts): string[] {
+export function backupJobPlanText({ job, free, leftOut }: BackupJobPlan, facts: BackupJobFacts): string[] {
   return [
-    ...(job === null ? [] : [...jobLines(job, free, facts.storage), ...olderLines(job, facts.storage)]),
+    ...(job === null
+      ? []
+      : [...jobLines(job, free, facts.storage), ...existingBackupLines(job, facts.storage)]),
     ...leftOut.flatMap((one) => leftOutLines(one, free, facts)),
   ];
 }
 
-function jobLines(job: Job, free: number | null, { storage, type }: StorageDefinition): string[] {
+function jobLines(
+  job: PlannedBackupJob,
+  free: number | null,
+  { storage, type }: StorageDefinition,
+): string[] {
   const { change, schedule, guests, excluded, keep, perRun, total } = job;
   const names = listed(
     guests.map(({ name }) => name),
     10,
   );
-  const isServer = type === 'pbs';
+  const isPbs = type === 'pbs';
   const all = `all guests${change.params['exclude'] === undefined ? '' : ' but those below'}, including future ones`;
-  const unpruned = isServer ? 'what the prune jobs of that server keep' : 'every backup';
-  const growth = isServer
+  const unpruned = isPbs ? 'what the prune jobs of that server keep' : 'every backup';
+  const growth = isPbs
     ? 'at first, then only changes'
     : keep === null
       ? 'more with every run'
-      : `per run, ${size(total)} in total`;
+      : `per run, ${sizeText(total)} in total`;
   const rows = {
     job: `${change.id} (${change.isNew ? 'new, snapshot mode' : 'existing'}), schedule ${schedule}`,
     guests: change.params['all'] === undefined ? names : all,
     storage: `${storage}, ${free === null ? 'free space not verified' : `${formatSize(free)} free`}`,
     keeps: keep === null ? unpruned : retentionText(keep),
-    estimate: `up to ${size(perRun)} ${growth}`,
+    estimate: `up to ${sizeText(perRun)} ${growth}`,
   };
   return [
     ...Object.entries(rows).map(([label, text]) => `  ${label.padEnd(10)}${text}`),
@@ -45,11 +51,11 @@ function jobLines(job: Job, free: number | null, { storage, type }: StorageDefin
   ];
 }
 
-function olderLines({ protect, prune }: Job, { storage }: StorageDefinition): string[] {
-  const named = (volids: readonly string[]): string[] => [
-    ...volids.slice(0, NAMED_BACKUPS).map((volid) => `  ${volid}`),
-    ...(volids.length > NAMED_BACKUPS
-      ? [`  and ${volids.length - NAMED_BACKUPS} more: pvesm list ${storage}`]
+function existingBackupLines({ protect, prune }: PlannedBackupJob, { storage }: StorageDefinition): string[] {
+  const listVolids = (volids: readonly string[]): string[] => [
+    ...volids.slice(0, MAX_LISTED_BACKUPS).map((volid) => `  ${volid}`),
+    ...(volids.length > MAX_LISTED_BACKUPS
+      ? [`  and ${volids.length - MAX_LISTED_BACKUPS} more: pvesm list ${storage}`]
       : []),
   ];
   return [
@@ -57,13 +63,13 @@ function olderLines({ protect, prune }: Job, { storage }: StorageDefinition): st
       ? []
       : [
           `So that the job does not prune them, ${counted(protect.length, 'existing backup')} will be protected:`,
-          ...named(protect),
+          ...listVolids(protect),
         ]),
     ...(prune.length === 0
       ? []
       : [
           `Over time the job will DELETE ${counted(prune.length, 'existing backup')}:`,
-          ...named(prune),
+          ...listVolids(prune),
           'Protecting them all would use up the protections that failovers need.',
           'Move those that you want to keep to another directory first.',
         ]),
@@ -71,27 +77,27 @@ function olderLines({ protect, prune }: Job, { storage }: StorageDefinition): st
 }
 
 function leftOutLines(
-  { guest, why }: JobPlan['leftOut'][number],
+  { guest, why }: BackupJobPlan['leftOut'][number],
   free: number | null,
-  { storage, storages }: JobFacts,
+  { storage, storages }: BackupJobFacts,
 ): string[] {
   const start = `${guest.name} gets no backup job`;
-  const disks = passedDisks(guest.vmid, guest.mounts);
+  const disks = passthroughDisks(guest.vmid, guest.mounts);
   if (why === 'unread') return [`${start}, because its size is unknown: ${guest.problem ?? ''}`];
   if (disks !== null)
     return [
       `${start}, because a backup would copy all of its passed-through disks: ${disks.names}. Exclude them on ${guest.node}, then run \`proxwarden init\` again:`,
       ...disks.commands.map((command) => `  \`${command}\``),
     ];
-  const better =
+  const measureHint =
     guest.backups.length === 0 && guest.wants !== undefined
       ? ` If it uses less, run \`proxwarden backup ${guest.name}\` to measure it, then \`proxwarden init\`.`
       : '';
   return [
-    `${start}, because it does not fit: each backup takes up to ${size(bytesPerRun([guest], storages))}, and ${storage.storage} has ${size(free ?? 0)} free.${better}`,
+    `${start}, because it does not fit: each backup takes up to ${sizeText(bytesPerRun([guest], storages))}, and ${storage.storage} has ${sizeText(free ?? 0)} free.${measureHint}`,
   ];
 }
 
-function size(bytes: number): string {
+function sizeText(bytes: number): string {
   return Number.isFinite(bytes) ? formatSize(bytes) : 'an unknown size';
 }

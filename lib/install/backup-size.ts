@@ -3,7 +3,7 @@ import { groupBy } from '../lists.ts';
 import type { Mount } from '../model/guest-config.ts';
 import type { GuestView } from '../model/observation.ts';
 import type { BackupView, StorageView } from '../model/storage.ts';
-import { isSnapshot, storageOf } from '../model/volid.ts';
+import { isPbsSnapshot, storageOf } from '../model/volid.ts';
 
 export interface SizedGuest extends Pick<GuestView, 'vmid' | 'type' | 'node' | 'diskUsed'> {
   readonly mounts: readonly Mount[];
@@ -17,23 +17,23 @@ export interface SizedGuest extends Pick<GuestView, 'vmid' | 'type' | 'node' | '
  */
 export function bytesPerRun(guests: readonly SizedGuest[], storages: readonly StorageView[]): number {
   // A backup server lists the nominal size of a VM's disks.
-  const archived = ({ backups: [last] }: SizedGuest): number | null =>
-    last === undefined || isSnapshot(last.volid) ? null : last.size;
+  const lastArchiveSize = ({ backups: [last] }: SizedGuest): number | null =>
+    last === undefined || isPbsSnapshot(last.volid) ? null : last.size;
   const volumes = guests
-    .filter((guest) => archived(guest) === null)
+    .filter((guest) => lastArchiveSize(guest) === null)
     .flatMap(({ type, node, diskUsed, mounts }) =>
       mounts
         .filter(({ backup }) => backup)
         .map(({ key, source, bytes }) => ({
-          storage: storages.find((one) => one.storage === storageOf(source) && one.node === node),
+          storage: storages.find((storage) => storage.storage === storageOf(source) && storage.node === node),
           // Only a running container reports its use, and only that of its root disk. Size 0 means no limit.
           bytes: (type === 'lxc' && key === 'rootfs' && diskUsed) || bytes || Infinity,
         })),
     );
-  const perStorage = [...groupBy(volumes, ({ storage }) => storage)].map(([storage, those]) =>
-    Math.min(sum(those.map(({ bytes }) => bytes)), storage?.used ?? Infinity),
+  const perStorage = [...groupBy(volumes, ({ storage }) => storage)].map(([storage, group]) =>
+    Math.min(sum(group.map(({ bytes }) => bytes)), storage?.used ?? Infinity),
   );
-  return sum([...guests.map((guest) => archived(guest) ?? 0), ...perStorage]);
+  return sum([...guests.map((guest) => lastArchiveSize(guest) ?? 0), ...perStorage]);
 }
 
 function sum(numbers: readonly number[]): number {

@@ -7,49 +7,50 @@ import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { BlockedError, InputError } from '../errors.ts';
 import { readRegularFile } from '../file.ts';
-import { syncFolder } from '../folder.ts';
+import { syncDirectory } from '../folder.ts';
 import { errnoOf } from '../state/durable.ts';
 import { replaceFile } from '../write.ts';
-import { NAMES } from './places.ts';
-import type { InstalledFile, Kind } from './texts.ts';
+import { SERVICE_FILES } from './places.ts';
+import type { InstalledFile, SchedulerKind } from './texts.ts';
 
 /** Part of the file format; never reword it. Every version recognizes its own unedited files by this exact line. */
-const FIRST = '# Made by `proxwarden install`; `proxwarden uninstall` removes it. Edited, it is left alone.';
+const MANAGED_HEADER =
+  '# Made by `proxwarden install`; `proxwarden uninstall` removes it. Edited, it is left alone.';
 
 /** The file's text, with the line that says that it is ours. */
-export function marked(text: string): string {
-  return `${FIRST} ${createHash('sha256').update(text).digest('hex').slice(0, 16)}\n${text}`;
+export function withManagedHeader(text: string): string {
+  return `${MANAGED_HEADER} ${createHash('sha256').update(text).digest('hex').slice(0, 16)}\n${text}`;
 }
 
-export type Standing = 'missing' | 'same' | 'older';
+export type ManagedFileStatus = 'missing' | 'same' | 'older';
 
 /**
  * The state of a file of ours in its folder. Throws BlockedError when the file there isn't ours, or somebody has edited it;
  * InputError when it can't be read.
  */
-export function standingOf(dir: string, file: InstalledFile): Standing {
+export function managedFileStatus(dir: string, file: InstalledFile): ManagedFileStatus {
   const path = join(dir, file.name);
   let text: string;
   try {
     text = readRegularFile(path).bytes.toString('utf8');
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return 'missing';
-    throw cannot('read', path, error);
+    throw fileError('read', path, error);
   }
-  if (text === marked(file.text)) return 'same';
+  if (text === withManagedHeader(file.text)) return 'same';
   if (!text.startsWith('# Made by `proxwarden install`'))
     throw new BlockedError(`${path} is there already, and not by \`proxwarden install\`: it is left alone`, {
       hint: 'move it away, or name another folder with --dir',
     });
   const rest = text.slice(text.indexOf('\n') + 1);
-  if (marked(rest) !== text)
+  if (withManagedHeader(rest) !== text)
     throw new BlockedError(`${path} has been edited since it was installed: it is left alone`, {
       hint: `move it away (settings of your own belong into a drop-in: systemctl edit ${file.name})`,
     });
   return 'older';
 }
 
-export interface Installed {
+export interface InstalledSettings {
   /** How often the service looks within each minute, `10s`; null: once. */
   readonly every: string | null;
   readonly user: string | undefined;
@@ -57,9 +58,9 @@ export interface Installed {
 }
 
 /** The settings of the installed service; null: none is installed. */
-export function installedIn(dir: string, kind: Kind): Installed | null {
+export function readInstalledSettings(dir: string, kind: SchedulerKind): InstalledSettings | null {
   try {
-    const text = readRegularFile(join(dir, NAMES[kind][0])).bytes.toString('utf8');
+    const text = readRegularFile(join(dir, SERVICE_FILES[kind][0])).bytes.toString('utf8');
     return {
       every: /--every'? '?(\w+)/.exec(text)?.[1] ?? null,
       user: /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1],
@@ -68,32 +69,35 @@ export function installedIn(dir: string, kind: Kind): Installed | null {
     };
   } catch (error) {
     if (errnoOf(error) === 'ENOENT') return null;
-    throw cannot('read', join(dir, NAMES[kind][0]), error);
+    throw fileError('read', join(dir, SERVICE_FILES[kind][0]), error);
   }
 }
 
 /** Writes the file whole or not at all. Throws InputError. */
-export function writeMarked(dir: string, file: InstalledFile): void {
+export function writeManagedFile(dir: string, file: InstalledFile): void {
   const path = join(dir, file.name);
   try {
     // This mode is set whatever the umask: cron and systemd read the file as root, and people may read it.
-    replaceFile(path, marked(file.text), { mode: 0o644, beforeReplace: (temp) => chmodSync(temp, 0o644) });
-    syncFolder(dir);
+    replaceFile(path, withManagedHeader(file.text), {
+      mode: 0o644,
+      beforeReplace: (temp) => chmodSync(temp, 0o644),
+    });
+    syncDirectory(dir);
   } catch (error) {
-    throw cannot('write', path, error);
+    throw fileError('write', path, error);
   }
 }
 
-export function removeMarked(dir: string, file: Pick<InstalledFile, 'name'>): void {
+export function removeManagedFile(dir: string, file: Pick<InstalledFile, 'name'>): void {
   const path = join(dir, file.name);
   try {
     rmSync(path);
   } catch (error) {
-    throw cannot('remove', path, error);
+    throw fileError('remove', path, error);
   }
 }
 
-function cannot(verb: string, path: string, error: unknown): Error {
+function fileError(verb: string, path: string, error: unknown): Error {
   const code = errnoOf(error);
   if (code === undefined) return error instanceof Error ? error : new Error(String(error));
   return new InputError(`cannot ${verb} ${path} (${code})`, {

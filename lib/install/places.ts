@@ -3,17 +3,20 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The folder for the files of each kind. */
-export const DEFAULT_DIR = { systemd: '/etc/systemd/system', cron: '/etc/cron.d' } as const;
+export const SERVICE_DIRS = { systemd: '/etc/systemd/system', cron: '/etc/cron.d' } as const;
 
 /** The names of the files there. */
-export const NAMES = { systemd: ['proxwarden.service', 'proxwarden.timer'], cron: ['proxwarden'] } as const;
+export const SERVICE_FILES = {
+  systemd: ['proxwarden.service', 'proxwarden.timer'],
+  cron: ['proxwarden'],
+} as const;
 
 /** The inventory and the state of the installed service. Null: there is none, or a path is no ordinary one. */
-export function installedPlaces(
-  dirs: Readonly<Record<keyof typeof DEFAULT_DIR, string>> = DEFAULT_DIR,
+export function installedDirs(
+  dirs: Readonly<Record<keyof typeof SERVICE_DIRS, string>> = SERVICE_DIRS,
 ): { readonly inventory: string; readonly state: string } | null {
   for (const kind of ['systemd', 'cron'] as const) {
-    const file = join(dirs[kind], NAMES[kind][0]);
+    const file = join(dirs[kind], SERVICE_FILES[kind][0]);
     if (!existsSync(file)) continue;
     const found = /--inventory'? '?(\/[\w./-]+)'? '?--state'? '?(\/[\w./-]+)/.exec(
       readFileSync(file, 'utf8'),

@@ -1,8 +1,8 @@
 /** Tells systemd about units that were added or removed, but only if it runs this machine. */
 import { existsSync } from 'node:fs';
 
-export const TIMER = 'proxwarden.timer';
+export const TIMER_UNIT = 'proxwarden.timer';
 
-export function systemdRuns(): boolean {
+export function isSystemdRunning(): boolean {
   return existsSync('/run/systemd/system');
 }

@@ -4,7 +4,7 @@ import { InputError } from '../errors.ts';
 import { printable } from '../text.ts';
 
 /** The program, its user, and its folders. All paths are absolute. */
-export interface Job {
+export interface ServiceConfig {
   readonly user: string;
   readonly node: string;
   readonly program: string;
@@ -22,7 +22,7 @@ export interface Job {
   readonly confined: boolean;
 }
 
-export type Kind = 'systemd' | 'cron';
+export type SchedulerKind = 'systemd' | 'cron';
 
 export interface InstalledFile {
   readonly name: string;
@@ -35,8 +35,15 @@ export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
 const SPREAD_S = 10;
 
 /** The files of a kind, without their first line. Throws InputError for a path that can't be written into them. */
-export function textsOf(kind: Kind, job: Job): InstalledFile[] {
-  for (const text of [job.node, job.program, job.inventory, job.state, ...job.writes, job.allowedHooks])
+export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): InstalledFile[] {
+  for (const text of [
+    config.node,
+    config.program,
+    config.inventory,
+    config.state,
+    ...config.writes,
+    config.allowedHooks,
+  ])
     if (printable(text) !== text || text.includes('\\') || text.includes('"') || text.includes("'"))
       throw new InputError(
         `the path ${printable(text)} holds characters that neither systemd nor cron could be given`,
@@ -46,20 +53,23 @@ export function textsOf(kind: Kind, job: Job): InstalledFile[] {
       );
   return kind === 'systemd'
     ? [
-        { name: 'proxwarden.service', text: service(job) },
-        { name: 'proxwarden.timer', text: TIMER },
+        { name: 'proxwarden.service', text: serviceUnit(config) },
+        { name: 'proxwarden.timer', text: TIMER_TEXT },
       ]
-    : [{ name: 'proxwarden', text: cron(job) }];
+    : [{ name: 'proxwarden', text: cronFile(config) }];
 }
 
 /** A path that the service would not find, since it has its own /tmp; null: it finds all. Cron's jobs see the common one. */
-export function hiddenPath(kind: Kind, job: Omit<Job, 'every'>): string | null {
+export function pathHiddenByPrivateTmp(
+  kind: SchedulerKind,
+  config: Omit<ServiceConfig, 'every'>,
+): string | null {
   if (kind === 'cron') return null;
-  const paths = [job.node, job.program, job.inventory, ...job.writes, ...job.reads];
+  const paths = [config.node, config.program, config.inventory, ...config.writes, ...config.reads];
   return paths.find((path) => /^\/(var\/)?tmp\//.test(path)) ?? null;
 }
 
-const TIMER = `[Unit]
+const TIMER_TEXT = `[Unit]
 Description=ProxWarden, every minute
 
 [Timer]
@@ -75,16 +85,16 @@ WantedBy=timers.target
 `;
 
 /** Shorter than the minute between two calls, so that the last run of one does not meet the first of the next. */
-export const FOR = '55s';
+export const RUN_DURATION = '55s';
 
-function wordsOf(job: Job, ...more: string[]): string[] {
-  const pace = job.every === null ? [] : ['--for', FOR, '--every', job.every];
-  const places = ['--inventory', job.inventory, '--state', job.state];
-  return [job.node, job.program, 'check-and-failover', ...more, ...pace, ...places];
+function commandLine(config: ServiceConfig, ...more: string[]): string[] {
+  const scheduleFlags = config.every === null ? [] : ['--for', RUN_DURATION, '--every', config.every];
+  const dirFlags = ['--inventory', config.inventory, '--state', config.state];
+  return [config.node, config.program, 'check-and-failover', ...more, ...scheduleFlags, ...dirFlags];
 }
 
-function service(job: Job): string {
-  const command = wordsOf(job, '--detach').map(commandWord).join(' ');
+function serviceUnit(config: ServiceConfig): string {
+  const command = commandLine(config, '--detach').map(systemdQuoteArgument).join(' ');
   return `[Unit]
 Description=ProxWarden: check the services, and fail over what is due
 Wants=network-online.target
@@ -92,12 +102,12 @@ After=network-online.target time-sync.target
 
 [Service]
 Type=oneshot
-User=${job.user}
+User=${config.user}
 ExecStart=${command}
 # 3: something is unhealthy, and people have been told; 75: another run has the lock.
 SuccessExitStatus=3 75
 EnvironmentFile=-${ENVIRONMENT_FILE}
-${job.allowedHooks === '' ? '' : `Environment=${systemdWord(`PROXWARDEN_ALLOWED_HOOKS=${job.allowedHooks}`)}\n`}# An operation is handed to a process that outlives the run, so that the next minute's run can look after the others.
+${config.allowedHooks === '' ? '' : `Environment=${systemdQuote(`PROXWARDEN_ALLOWED_HOOKS=${config.allowedHooks}`)}\n`}# An operation is handed to a process that outlives the run, so that the next minute's run can look after the others.
 # It is never killed with the service; at shutdown it gets SIGTERM, and the next run goes on from its journal.
 KillMode=process
 # Every wait in it has a limit; if it hangs all the same, the next run goes on from its journal.
@@ -107,12 +117,12 @@ UMask=0077
 LimitCORE=0
 MemoryMax=1G
 TasksMax=256
-${job.confined ? confinement(job) : ''}`;
+${config.confined ? confinement(config) : ''}`;
 }
 
 /** The settings that keep a run, and anybody who might take it over, from the rest of the machine. */
-function confinement(job: Job): string {
-  const homes = [job.node, job.program, job.inventory, job.state, ...job.reads].some((path) =>
+function confinement(config: ServiceConfig): string {
+  const homes = [config.node, config.program, config.inventory, config.state, ...config.reads].some((path) =>
     /^\/(home|root|run\/user)\//.test(path),
   );
   return `
@@ -121,7 +131,7 @@ CapabilityBoundingSet=CAP_NET_RAW
 AmbientCapabilities=CAP_NET_RAW
 NoNewPrivileges=true
 ProtectSystem=strict
-${job.writes.map((path) => `ReadWritePaths=${systemdWord(path)}`).join('\n')}
+${config.writes.map((path) => `ReadWritePaths=${systemdQuote(path)}`).join('\n')}
 ProtectHome=${homes ? 'read-only' : 'true'}
 # Not PrivateTmp: that would be deleted when the run ends, under an operation that goes on.
 TemporaryFileSystem=/tmp:mode=1777,size=64M /var/tmp:mode=1777,size=64M
@@ -147,10 +157,10 @@ SystemCallErrorNumber=EPERM
 `;
 }
 
-function cron(job: Job): string {
-  const words = wordsOf(job);
-  const second = createHash('sha256').update(JSON.stringify(job)).digest().readUInt8(0) % SPREAD_S;
-  const hooks = job.allowedHooks === '' ? '' : `PROXWARDEN_ALLOWED_HOOKS='${job.allowedHooks}' `;
+function cronFile(config: ServiceConfig): string {
+  const words = commandLine(config);
+  const second = createHash('sha256').update(JSON.stringify(config)).digest().readUInt8(0) % SPREAD_S;
+  const hooks = config.allowedHooks === '' ? '' : `PROXWARDEN_ALLOWED_HOOKS='${config.allowedHooks}' `;
   const command = `${hooks}exec ${words.map((word) => `'${word}'`).join(' ')}`;
   // In a crontab % is a line break.
   const line = `sleep ${second}; umask 077; ulimit -c 0; (${command}) 2>&1 | logger -t proxwarden`.replaceAll(
@@ -159,17 +169,17 @@ function cron(job: Job): string {
   );
   return `SHELL=/bin/sh
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-* * * * * ${job.user} ${line}
+* * * * * ${config.user} ${line}
 `;
 }
 
 /** Quotes a word of a unit file, which has no specifiers. */
-function systemdWord(word: string): string {
+function systemdQuote(word: string): string {
   const plain = word.replaceAll('%', '%%');
   return /\s/.test(plain) ? `"${plain}"` : plain;
 }
 
 /** Quotes a word of a command, the only place where systemd replaces variables. */
-function commandWord(word: string): string {
-  return systemdWord(word).replaceAll('$', '$$$$');
+function systemdQuoteArgument(word: string): string {
+  return systemdQuote(word).replaceAll('$', '$$$$');
 }

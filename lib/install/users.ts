@@ -1,35 +1,39 @@
 /** Finds the users who can run the service, and what they may read. */
-import { running, trying, type CanRun } from './run.ts';
+import { checkedShell, uncheckedShell, type CommandEnv } from './run.ts';
 
 /** The service's user, if neither a flag nor the state's owner names another one. */
 export const SERVICE_USER = 'proxwarden';
 
 /** A user's number; null: there is no such user here. */
-export async function userId(runtime: CanRun, user: string): Promise<number | null> {
-  const { exitCode, stdout } = await trying(runtime)`id -u -- ${user}`;
+export async function userId(runtime: CommandEnv, user: string): Promise<number | null> {
+  const { exitCode, stdout } = await uncheckedShell(runtime)`id -u -- ${user}`;
   return exitCode === 0 && /^\d+\n?$/.test(stdout) ? Number(stdout) : null;
 }
 
 /** The name of the user with that number; null: there is no such user here. */
-export async function userName(runtime: CanRun, uid: number): Promise<string | null> {
-  const { exitCode, stdout } = await trying(runtime)`id -un -- ${String(uid)}`;
+export async function userName(runtime: CommandEnv, uid: number): Promise<string | null> {
+  const { exitCode, stdout } = await uncheckedShell(runtime)`id -un -- ${String(uid)}`;
   return exitCode === 0 ? stdout.trim() : null;
 }
 
 /** Makes the user as the Debian package does: nobody can log in as that user. Throws FailedError. */
-export async function makeServiceUser(runtime: CanRun): Promise<void> {
+export async function createServiceUser(runtime: CommandEnv): Promise<void> {
   const home = ['--no-create-home', '--home-dir', '/var/lib/proxwarden'];
-  await running(runtime)`useradd --system --user-group ${home} --shell /usr/sbin/nologin ${SERVICE_USER}`;
+  await checkedShell(
+    runtime,
+  )`useradd --system --user-group ${home} --shell /usr/sbin/nologin ${SERVICE_USER}`;
 }
 
-const UNREADABLE = 'for path; do [ -r "$path" ] || printf "%s\\n" "$path"; done';
+const LIST_UNREADABLE_SCRIPT = 'for path; do [ -r "$path" ] || printf "%s\\n" "$path"; done';
 
 /** Which of the files and folders a user can't read; only root can find out. Throws FailedError. */
 export async function unreadableFor(
-  runtime: CanRun,
+  runtime: CommandEnv,
   user: string,
   paths: readonly string[],
 ): Promise<string[]> {
-  const printed = await running(runtime)`runuser -u ${user} -- sh -c ${UNREADABLE} sh ${paths}`;
+  const printed = await checkedShell(
+    runtime,
+  )`runuser -u ${user} -- sh -c ${LIST_UNREADABLE_SCRIPT} sh ${paths}`;
   return printed.split('\n').filter((line) => line !== '');
 }

@@ -1,39 +1,42 @@
 /** Puts together the groups of containers that are kept apart, from all files, and checks the names in them. */
-import type { Context } from './named-files.ts';
-import { writtenEntries } from './entries.ts';
-import type { Part } from './parts.ts';
-import { closest } from './problems.ts';
-import { whereIs } from './report.ts';
+import type { ResolveContext } from './named-files.ts';
+import { rawGuestEntries } from './entries.ts';
+import type { ParsedFile } from './parts.ts';
+import { closestMatch } from './problems.ts';
+import { sourceLocation } from './report.ts';
 
 /** Names by group. It reports a group that two files give, and a name that no container has. */
-export function resolveKeepApart(parts: readonly Part[], context: Context): Record<string, string[]> {
-  const known = parts.flatMap(({ data }) => writtenEntries(data).map(({ name }) => name));
+export function resolveKeepApart(
+  parts: readonly ParsedFile[],
+  context: ResolveContext,
+): Record<string, string[]> {
+  const known = parts.flatMap(({ data }) => rawGuestEntries(data).map(({ name }) => name));
   const groups: Record<string, string[]> = {};
-  const from = new Map<string, Part>();
+  const definedIn = new Map<string, ParsedFile>();
   for (const part of parts)
     for (const [group, names] of Object.entries(part.input.keepApart ?? {})) {
       const path = ['keepApart', group];
-      const other = from.get(group);
+      const other = definedIn.get(group);
       if (other !== undefined) {
         context.report.add(
           part,
           path,
-          `is already given in ${whereIs(other, path)}`,
+          `is already given in ${sourceLocation(other, path)}`,
           'one list per group',
           true,
         );
         continue;
       }
-      from.set(group, part);
+      definedIn.set(group, part);
       groups[group] = [...new Set(names)];
       for (const [index, name] of names.entries()) {
         if (known.includes(name) || context.incomplete) continue;
-        const meant = closest(name, known);
+        const suggestion = closestMatch(name, known);
         context.report.add(
           part,
           [...path, index],
           `nothing in the inventory is called ${name}`,
-          meant === undefined ? 'name entries of the inventory' : `did you mean ${meant}?`,
+          suggestion === undefined ? 'name entries of the inventory' : `did you mean ${suggestion}?`,
         );
       }
     }

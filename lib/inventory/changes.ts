@@ -1,11 +1,11 @@
 /** Describes in words how a change of the inventory changes each container's protection, for a reviewer. Pure. */
 import { formatDuration } from '../units.ts';
-import type { Container, Inventory } from '../model/inventory.ts';
-import { own } from '../lists.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
+import { getOwn } from '../lists.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 
-export interface Change {
+export interface InventoryChange {
   /** `everything`: the change is not about a single container. */
   readonly kind: ChangeKind;
   /** The container, or the other subject of the change: `cluster home`, `limits`. */
@@ -21,12 +21,12 @@ export interface Change {
 }
 
 /** An inventory, and a fingerprint of each of its programs, by the program's path relative to the folder. */
-export interface Side {
+export interface InventoryVersion {
   readonly inventory: Inventory;
   readonly programs: Readonly<Record<string, string>>;
 }
 
-const LEVELS = [
+const PROTECTION_LEVELS = [
   'not in the inventory',
   'off',
   'watched only',
@@ -34,85 +34,89 @@ const LEVELS = [
   'protected automatically',
 ];
 
-function levelOf(container: Container | undefined): number {
-  if (container === undefined) return 0;
-  if (container.mode === 'off') return 1;
-  if (container.mode === 'observe') return 2;
-  return container.failover.auto ? 4 : 3;
+function levelOf(guest: ProtectedGuest | undefined): number {
+  if (guest === undefined) return 0;
+  if (guest.mode === 'off') return 1;
+  if (guest.mode === 'observe') return 2;
+  return guest.failover.auto ? 4 : 3;
 }
 
 /** Lists all differences. Those that reduce the protection come first. */
-export function protectionChanges(before: Side, after: Side): Change[] {
-  const names = new Set([
-    ...Object.keys(before.inventory.containers),
-    ...Object.keys(after.inventory.containers),
-  ]);
+export function protectionChanges(before: InventoryVersion, after: InventoryVersion): InventoryChange[] {
+  const names = new Set([...Object.keys(before.inventory.guests), ...Object.keys(after.inventory.guests)]);
   const changes = [...names].toSorted().flatMap((name) => {
-    const [old, now] = [own(before.inventory.containers, name), own(after.inventory.containers, name)];
-    const details = differences(placeless(asWritten(old), before), placeless(asWritten(now), after));
+    const [old, now] = [getOwn(before.inventory.guests, name), getOwn(after.inventory.guests, name)];
+    const details = differences(
+      withoutLocations(asWritten(old), before),
+      withoutLocations(asWritten(now), after),
+    );
     const [from, to] = [levelOf(old), levelOf(now)];
     if (from === to && details.length === 0) return [];
     const kind = to < from ? 'loses' : to > from ? 'gains' : 'changes';
     const text =
       from === to
-        ? `stays ${LEVELS[to]}, with other settings`
+        ? `stays ${PROTECTION_LEVELS[to]}, with other settings`
         : old === undefined
-          ? `new, will be ${LEVELS[to]}`
-          : `was ${LEVELS[from]}, ${now === undefined ? 'is removed from the inventory' : `will be ${LEVELS[to]}`}`;
+          ? `new, will be ${PROTECTION_LEVELS[to]}`
+          : `was ${PROTECTION_LEVELS[from]}, ${now === undefined ? 'is removed from the inventory' : `will be ${PROTECTION_LEVELS[to]}`}`;
     const shown = old === undefined || now === undefined ? [] : details;
     const short =
       from === to || old === undefined || now === undefined
         ? {}
-        : { short: `${LEVELS[from]} → ${LEVELS[to]}` };
+        : { short: `${PROTECTION_LEVELS[from]} → ${PROTECTION_LEVELS[to]}` };
     return [{ kind, subject: name, text, ...short, details: shown, risks: risksOf(old, now) } as const];
   });
   const order: readonly ChangeKind[] = ['loses', 'everything', 'changes', 'gains'];
-  return [...changes, ...rest(before, after)].toSorted(
+  return [...changes, ...globalChanges(before, after)].toSorted(
     (a, b) => order.indexOf(a.kind) - order.indexOf(b.kind),
   );
 }
 
 /** Names the protection that a container loses with the change. */
-function risksOf(old: Container | undefined, now: Container | undefined): string[] {
+function risksOf(old: ProtectedGuest | undefined, now: ProtectedGuest | undefined): string[] {
   if (now === undefined) return old === undefined ? [] : ['nothing looks after it any more'];
   const risks: string[] = [];
-  const newly = (is: boolean, was: boolean | undefined, why: string): void => {
+  const addIfNew = (is: boolean, was: boolean | undefined, why: string): void => {
     if (is && was !== true) risks.push(why);
   };
   const { failover } = now;
-  newly(
+  addIfNew(
     failover.proof === 'offline-accepted',
     old && old.failover.proof === 'offline-accepted',
     'proof: offline-accepted: a node that is only cut off may go on running it beside its copy',
   );
-  newly(
+  addIfNew(
     failover.returnRisk === 'accepted',
     old && old.failover.returnRisk === 'accepted',
     'returnRisk: accepted: the original may start beside its copy when its node returns',
   );
-  newly(
+  addIfNew(
     failover.unseenRisk === 'accepted',
     old && old.failover.unseenRisk === 'accepted',
     'unseenRisk: accepted: a later copy in a cluster that is out of sight is not looked for',
   );
-  newly(
+  addIfNew(
     failover.acceptLoss.length > (old?.failover.acceptLoss.length ?? 0),
     false,
     `acceptLoss: ${failover.acceptLoss.join(', ')}: data that no backup holds`,
   );
-  newly(
+  addIfNew(
     now.backup.maxAgeMs > (old?.backup.maxAgeMs ?? Number.POSITIVE_INFINITY),
     false,
     `backup.maxAge: more data may be lost than before (${formatDuration(now.backup.maxAgeMs)})`,
   );
-  newly(now.vmid !== (old?.vmid ?? now.vmid), false, 'another vmid: another guest of the cluster is meant');
+  addIfNew(
+    now.vmid !== (old?.vmid ?? now.vmid),
+    false,
+    'another vmid: another guest of the cluster is meant',
+  );
   return risks;
 }
 
 /** Compares clusters, limits, groups, notifications, and programs. */
-function rest(before: Side, after: Side): Change[] {
+function globalChanges(before: InventoryVersion, after: InventoryVersion): InventoryChange[] {
   const [a, b] = [before.inventory, after.inventory];
-  const changes: Change[] = [];
+  const changes: InventoryChange[] = [];
   const add = (subject: string, old: unknown, now: unknown, risks: readonly string[] = []): void => {
     const details = differences(old, now);
     if (details.length === 0) return;
@@ -126,9 +130,9 @@ function rest(before: Side, after: Side): Change[] {
     });
   };
   for (const name of new Set([...Object.keys(a.clusters), ...Object.keys(b.clusters)])) {
-    const [old, now] = [own(a.clusters, name), own(b.clusters, name)];
+    const [old, now] = [getOwn(a.clusters, name), getOwn(b.clusters, name)];
     const hosts = (now?.endpoints ?? []).filter((endpoint) => old?.endpoints.includes(endpoint) !== true);
-    add(`cluster ${name}`, placeless(old, before), placeless(now, after), [
+    add(`cluster ${name}`, withoutLocations(old, before), withoutLocations(now, after), [
       ...(hosts.length === 0 ? [] : [`the token will be sent to ${hosts.join(', ')}`]),
       ...(now?.tls.kind === 'insecure' && old?.tls.kind !== 'insecure'
         ? ['tls.insecure: whoever is in between can take the token']
@@ -137,10 +141,10 @@ function rest(before: Side, after: Side): Change[] {
   }
   add('limits', a.limits, b.limits);
   add('keepApart', a.keepApart, b.keepApart);
-  add('notify', placeless(a.notify, before), placeless(b.notify, after));
+  add('notify', withoutLocations(a.notify, before), withoutLocations(b.notify, after));
   add('heartbeat', a.heartbeat, b.heartbeat);
   for (const path of new Set([...Object.keys(before.programs), ...Object.keys(after.programs)])) {
-    const [old, now] = [own(before.programs, path), own(after.programs, path)];
+    const [old, now] = [getOwn(before.programs, path), getOwn(after.programs, path)];
     if (old === now) continue;
     const text = old === undefined ? 'is new' : now === undefined ? 'is gone' : 'has another content';
     const risks = now === undefined ? [] : ['it will run on the runner, with its rights: read it'];
@@ -150,17 +154,17 @@ function rest(before: Side, after: Side): Change[] {
 }
 
 /** The container with its nodes as in the file: `pve2, attic/pve9`. */
-function asWritten(container: Container | undefined): object | undefined {
-  if (container === undefined) return undefined;
-  const { cluster: home, nodes } = container;
+function asWritten(guest: ProtectedGuest | undefined): object | undefined {
+  if (guest === undefined) return undefined;
+  const { cluster: home, nodes } = guest;
   return {
-    ...container,
+    ...guest,
     nodes: nodes.map(({ cluster, node }) => (cluster === home ? node : `${cluster}/${node}`)),
   };
 }
 
 /** Removes the file and line, and makes the folder's paths relative, since checkouts are in different places. */
-function placeless(value: object | undefined, { inventory }: Side): unknown {
+function withoutLocations(value: object | undefined, { inventory }: InventoryVersion): unknown {
   if (value === undefined) return undefined;
   const json = JSON.stringify({ ...value, file: undefined, line: undefined }, (_, item: unknown) =>
     typeof item === 'string' && item.startsWith(`${inventory.dir}/`)
@@ -173,7 +177,7 @@ function placeless(value: object | undefined, { inventory }: Side): unknown {
 
 /** Writes `a.b: old → new` for every leaf that differs. */
 function differences(old: unknown, now: unknown): string[] {
-  const [before, after] = [leaves(old), leaves(now)];
+  const [before, after] = [flatten(old), flatten(now)];
   const keys = new Set([...before.keys(), ...after.keys()]);
   return [...keys]
     .toSorted()
@@ -181,12 +185,12 @@ function differences(old: unknown, now: unknown): string[] {
     .map((key) => `${key}: ${before.get(key) ?? 'none'} → ${after.get(key) ?? 'none'}`);
 }
 
-function leaves(value: unknown, path = '', found = new Map<string, string>()): Map<string, string> {
+function flatten(value: unknown, path = '', found = new Map<string, string>()): Map<string, string> {
   if (Array.isArray(value) && value.every((item) => typeof item !== 'object')) {
     if (value.length > 0) found.set(path, value.join(', '));
   } else if (typeof value === 'object' && value !== null) {
     for (const [key, item] of Object.entries(value))
-      leaves(item, path === '' ? key : `${path}.${key}`, found);
+      flatten(item, path === '' ? key : `${path}.${key}`, found);
   } else if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean') {
     const ms = /^(.*)Ms$/.exec(path)?.[1];
     if (ms !== undefined && typeof value === 'number') found.set(ms, formatDuration(value));

@@ -1,22 +1,28 @@
 /** Puts the files together into clusters. Exactly one file of each cluster defines how its API is reached. */
-import { closest, type Path } from './problems.ts';
-import { isBroken, type Part } from './parts.ts';
-import { whereIs, type Report } from './report.ts';
+import { closestMatch, type YamlPath } from './problems.ts';
+import { wasRejected, type ParsedFile } from './parts.ts';
+import { sourceLocation, type ProblemCollector } from './report.ts';
 import type { Cluster, Credentials, NodeConfig } from '../model/inventory.ts';
 import type { ProbeSpec } from '../model/probe.ts';
-import { type Context, resolveSecret, resolveFences, resolveTls, resolvePrograms } from './named-files.ts';
+import {
+  type ResolveContext,
+  resolveSecret,
+  resolveFences,
+  resolveTls,
+  resolvePrograms,
+} from './named-files.ts';
 
-export interface Clusters {
+export interface ResolvedClusters {
   /** Clusters with a usable `api`. */
   readonly byName: Readonly<Record<string, Cluster>>;
   /** By cluster: the file with its `api` (usable or not). That file's defaults are the cluster's. */
-  readonly mains: ReadonlyMap<string, Part>;
+  readonly mainFiles: ReadonlyMap<string, ParsedFile>;
 }
 
 /** Resolves the clusters of all files, and reports their problems. */
-export function resolveClusters(parts: readonly Part[], context: Context): Clusters {
+export function resolveClusters(parts: readonly ParsedFile[], context: ResolveContext): ResolvedClusters {
   const { report } = context;
-  const mains = findMains(parts, report);
+  const mainFiles = findMainFiles(parts, report);
   const byName: Record<string, Cluster> = {};
   const endpoints = new Map<string, string>();
   for (const part of parts) {
@@ -25,12 +31,12 @@ export function resolveClusters(parts: readonly Part[], context: Context): Clust
       reportNoCluster(part, report);
       continue;
     }
-    const main = mains.get(name);
+    const main = mainFiles.get(name);
     if (main === part) {
       const cluster = resolveCluster(name, part, context, endpoints);
       if (cluster !== undefined) byName[name] = cluster;
     } else if (main === undefined) {
-      reportNoApi(name, part, [...mains.keys()], context);
+      reportNoApi(name, part, [...mainFiles.keys()], context);
     } else {
       for (const key of ['canaries', 'nodes', 'shell', 'orphans', 'lowerVotes'] as const) {
         if (part.data[key] === undefined) continue;
@@ -44,30 +50,30 @@ export function resolveClusters(parts: readonly Part[], context: Context): Clust
       }
     }
   }
-  return { byName, mains };
+  return { byName, mainFiles };
 }
 
-function findMains(parts: readonly Part[], report: Report): Map<string, Part> {
-  const mains = new Map<string, Part>();
+function findMainFiles(parts: readonly ParsedFile[], report: ProblemCollector): Map<string, ParsedFile> {
+  const mainFiles = new Map<string, ParsedFile>();
   for (const part of parts) {
     const name = part.input.cluster;
     if (name === undefined || part.data['api'] === undefined) continue;
-    const first = mains.get(name);
-    if (first === undefined) mains.set(name, part);
+    const first = mainFiles.get(name);
+    if (first === undefined) mainFiles.set(name, part);
     else
       report.add(
         part,
         ['api'],
-        `of ${name} is already defined in ${whereIs(first, ['api'])}`,
+        `of ${name} is already defined in ${sourceLocation(first, ['api'])}`,
         'keep one of them',
         true,
       );
   }
-  return mains;
+  return mainFiles;
 }
 
-function reportNoCluster(part: Part, report: Report): void {
-  const needing = [
+function reportNoCluster(part: ParsedFile, report: ProblemCollector): void {
+  const clusterKeys = [
     'api',
     'canaries',
     'nodes',
@@ -77,27 +83,32 @@ function reportNoCluster(part: Part, report: Report): void {
     'defaults',
     'containers',
   ].filter((key) => part.data[key] !== undefined);
-  if (needing.length > 0)
-    report.missing(part, ['cluster'], `add cluster: NAME (there are ${needing.join(', ')} in this file)`);
+  if (clusterKeys.length > 0)
+    report.missing(part, ['cluster'], `add cluster: NAME (there are ${clusterKeys.join(', ')} in this file)`);
 }
 
-function reportNoApi(name: string, part: Part, known: readonly string[], context: Context): void {
-  if (context.incomplete || isBroken(part, ['api'])) return;
-  const meant = closest(name, known);
+function reportNoApi(
+  name: string,
+  part: ParsedFile,
+  known: readonly string[],
+  context: ResolveContext,
+): void {
+  if (context.incomplete || wasRejected(part, ['api'])) return;
+  const suggestion = closestMatch(name, known);
   context.report.add(
     part,
     ['cluster'],
     `no file defines api for the cluster ${name}`,
-    meant === undefined
+    suggestion === undefined
       ? 'add api: with endpoints and token (or user and password) to one of its files'
-      : `did you mean ${meant}? else add api:`,
+      : `did you mean ${suggestion}? else add api:`,
   );
 }
 
 function resolveCluster(
   name: string,
-  part: Part,
-  context: Context,
+  part: ParsedFile,
+  context: ResolveContext,
   endpoints: Map<string, string>,
 ): Cluster | undefined {
   const { report } = context;
@@ -106,10 +117,10 @@ function resolveCluster(
   for (const [index, endpoint] of api.endpoints.entries()) {
     const path = ['api', 'endpoints', index];
     const first = endpoints.get(endpoint);
-    if (first === undefined) endpoints.set(endpoint, whereIs(part, path));
+    if (first === undefined) endpoints.set(endpoint, sourceLocation(part, path));
     else report.add(part, path, `is already given in ${first}`, 'give each endpoint once');
   }
-  const shells: Path[] = [
+  const needingShell: YamlPath[] = [
     ...(lowerVotes === 'after-fence' ? [['lowerVotes']] : []),
     ...(orphans === 'stop' ? [['orphans']] : []),
     ...Object.keys(nodes).flatMap((node) =>
@@ -117,7 +128,7 @@ function resolveCluster(
     ),
   ];
   if (shell === undefined)
-    for (const path of shells)
+    for (const path of needingShell)
       report.add(
         part,
         path,
@@ -156,10 +167,10 @@ function resolveCluster(
 }
 
 /** A token, or a user with a password: exactly one of the two. */
-function resolveCredentials(part: Part, context: Context): Credentials | undefined {
+function resolveCredentials(part: ParsedFile, context: ResolveContext): Credentials | undefined {
   const { report } = context;
   const { token, user, password } = part.input.api ?? {};
-  const at = (key: string): Path => ['api', key];
+  const at = (key: string): YamlPath => ['api', key];
   if (token !== undefined) {
     const [second] = [
       ...(user === undefined ? [] : ['user']),
@@ -184,7 +195,11 @@ function resolveCredentials(part: Part, context: Context): Credentials | undefin
   return undefined;
 }
 
-function resolveCanaries(canaries: readonly ProbeSpec[], part: Part, context: Context): ProbeSpec[] {
+function resolveCanaries(
+  canaries: readonly ProbeSpec[],
+  part: ParsedFile,
+  context: ResolveContext,
+): ProbeSpec[] {
   for (const [index, { kind }] of canaries.entries())
     if (kind === 'agent' || kind === 'runs')
       context.report.add(

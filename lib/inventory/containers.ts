@@ -1,49 +1,58 @@
 /** Resolves containers with everything that they inherit: built-in < global hooks < cluster defaults < file defaults < container. */
 import { resolvePrograms } from './named-files.ts';
-import { entriesOf, entryPath } from './entries.ts';
-import type { Part } from './parts.ts';
-import type { Path } from './problems.ts';
-import type { ContainerInput, Settings } from './schema/container.ts';
-import { DEFAULT_MAX_AGE_MS, type Container } from '../model/inventory.ts';
+import { validGuestEntries, entryPath } from './entries.ts';
+import type { ParsedFile } from './parts.ts';
+import type { YamlPath } from './problems.ts';
+import type { GuestInput, Settings } from './schema/container.ts';
+import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../model/inventory.ts';
 import type { Hook } from '../model/references.ts';
-import { type Layer, type Shared, layersOf, defaultsUnknown, nearest } from './layers.ts';
+import {
+  type SettingsLayer,
+  type GuestResolveContext,
+  settingsLayers,
+  defaultsUnknown,
+  nearestSetting,
+} from './layers.ts';
 import { resolveStandby, resolveTargets } from './targets.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
 /** All containers of all files, by name. */
-export function resolveContainers(parts: readonly Part[], shared: Shared): Record<string, Container> {
-  const containers: Record<string, Container> = {};
+export function resolveGuests(
+  parts: readonly ParsedFile[],
+  shared: GuestResolveContext,
+): Record<string, ProtectedGuest> {
+  const guests: Record<string, ProtectedGuest> = {};
   for (const part of parts) {
-    for (const [name, input] of Object.entries(entriesOf(part))) {
-      if (part.input.cluster === undefined || Object.hasOwn(containers, name)) continue;
-      containers[name] = resolveContainer(part.input.cluster, name, input, part, shared);
+    for (const [name, input] of Object.entries(validGuestEntries(part))) {
+      if (part.input.cluster === undefined || Object.hasOwn(guests, name)) continue;
+      guests[name] = resolveGuest(part.input.cluster, name, input, part, shared);
     }
   }
   // The vmids in other clusters can only be chosen when all containers have claimed their vmids at home.
   for (const part of parts)
-    for (const [name, input] of Object.entries(entriesOf(part))) {
-      const container = containers[name];
-      if (container !== undefined && container.file === part.file && part.input.cluster !== undefined)
-        containers[name] = {
-          ...container,
-          elsewhere: resolveElsewhere(
-            container,
-            layersOf(part.input.cluster, name, input, part, shared),
+    for (const [name, input] of Object.entries(validGuestEntries(part))) {
+      const guest = guests[name];
+      if (guest !== undefined && guest.file === part.file && part.input.cluster !== undefined)
+        guests[name] = {
+          ...guest,
+          elsewhere: resolveOtherClusters(
+            guest,
+            settingsLayers(part.input.cluster, name, input, part, shared),
             shared,
           ),
         };
     }
-  return containers;
+  return guests;
 }
 
 /** Resolves the settings that differ in the other clusters of the container's targets. */
-function resolveElsewhere(
-  { name, cluster, vmid, nodes, backup, failover }: Container,
-  layers: readonly Layer[],
-  shared: Shared,
-): Container['elsewhere'] {
+function resolveOtherClusters(
+  { name, cluster, vmid, nodes, backup, failover }: ProtectedGuest,
+  layers: readonly SettingsLayer[],
+  shared: GuestResolveContext,
+): ProtectedGuest['elsewhere'] {
   const { context, clusters, claims } = shared;
   const others = [...new Set(nodes.map((target) => target.cluster))].filter((other) => other !== cluster);
   for (const { part, path, settings } of layers)
@@ -52,25 +61,25 @@ function resolveElsewhere(
       ['failover', 'restoreStorageIn', settings.failover?.restoreStorageIn],
     ] as const)
       for (const other of Object.keys(given ?? {}))
-        if (!clusters.mains.has(other) && !context.incomplete)
+        if (!clusters.mainFiles.has(other) && !context.incomplete)
           context.report.add(
             part,
             [...path, section, key, other],
             `the cluster ${other} is not in the inventory`,
-            `known here: ${[...clusters.mains.keys()].toSorted().join(', ')}`,
+            `known here: ${[...clusters.mainFiles.keys()].toSorted().join(', ')}`,
           );
   if (failover.restoreVia === 'shell')
-    for (const other of others) demandShell(other, layers, 'restoreVia', shared);
+    for (const other of others) requireShell(other, layers, 'restoreVia', shared);
   const [own] = layers;
   const given = own !== undefined && 'vmid' in own.settings ? own.settings.failover?.vmids : undefined;
   return Object.fromEntries(
     others.map((other) => {
-      const disks = nearest(layers, (s) => s.failover?.restoreStorageIn?.[other]);
+      const disks = nearestSetting(layers, (s) => s.failover?.restoreStorageIn?.[other]);
       return [
         other,
         {
-          vmids: claims.claimElsewhere(other, name, { vmid, vmids: given }),
-          backupStorage: nearest(layers, (s) => s.backup?.storageIn?.[other]) ?? backup.storage,
+          vmids: claims.claimInOtherCluster(other, name, { vmid, vmids: given }),
+          backupStorage: nearestSetting(layers, (s) => s.backup?.storageIn?.[other]) ?? backup.storage,
           restoreStorage: disks?.rootfs ?? failover.restoreStorage,
           mountStorage: disks?.mounts ?? failover.mountStorage,
         },
@@ -79,16 +88,16 @@ function resolveElsewhere(
   );
 }
 
-function resolveContainer(
+function resolveGuest(
   cluster: string,
   name: string,
-  input: ContainerInput,
-  part: Part,
-  shared: Shared,
-): Container {
-  const layers = layersOf(cluster, name, input, part, shared);
-  const get = <T>(pick: (settings: Layer['settings']) => T | undefined): T | undefined =>
-    nearest(layers, pick);
+  input: GuestInput,
+  part: ParsedFile,
+  shared: GuestResolveContext,
+): ProtectedGuest {
+  const layers = settingsLayers(cluster, name, input, part, shared);
+  const get = <T>(pick: (settings: SettingsLayer['settings']) => T | undefined): T | undefined =>
+    nearestSetting(layers, pick);
   const mode = get((s) => s.mode) ?? 'protect';
   const required = (
     value: string | undefined,
@@ -99,7 +108,7 @@ function resolveContainer(
     if (value === undefined && needed && !defaultsUnknown(cluster, shared)) {
       const elsewhere = layers
         .slice(1)
-        .map((layer): [Part, Path] => [layer.part, [...layer.path, section, key]]);
+        .map((layer): [ParsedFile, YamlPath] => [layer.part, [...layer.path, section, key]]);
       shared.context.report.missing(
         part,
         [...entryPath(part, name), section, key],
@@ -111,8 +120,8 @@ function resolveContainer(
   };
   const intervalMs = get((s) => s.interval) ?? MINUTE_MS;
   // With one run a minute, the failure count alone takes as long.
-  const isQuick = intervalMs < MINUTE_MS;
-  const container: Container = {
+  const hasShortInterval = intervalMs < MINUTE_MS;
+  const guest: ProtectedGuest = {
     name,
     file: part.file,
     line: part.yaml.keyAt(entryPath(part, name)).line,
@@ -127,8 +136,8 @@ function resolveContainer(
     failureThreshold: get((s) => s.failureThreshold) ?? 3,
     recoveryThreshold: get((s) => s.recoveryThreshold) ?? 2,
     rebootGraceMs: get((s) => s.rebootGrace) ?? 15 * MINUTE_MS,
-    serviceGraceMs: get((s) => s.serviceGrace) ?? (isQuick ? 2 * MINUTE_MS : 0),
-    nodeGraceMs: get((s) => s.nodeGrace) ?? (isQuick ? 2 * MINUTE_MS : 0),
+    serviceGraceMs: get((s) => s.serviceGrace) ?? (hasShortInterval ? 2 * MINUTE_MS : 0),
+    nodeGraceMs: get((s) => s.nodeGrace) ?? (hasShortInterval ? 2 * MINUTE_MS : 0),
     ...cleanupOf(get((s) => s.cleanup)),
     ...drillOf(
       get((s) => (typeof s.drill === 'object' && s.drill.every === undefined ? undefined : s.drill)),
@@ -183,33 +192,34 @@ function resolveContainer(
     elsewhere: {},
     hooks: { before: resolveHooks('before', layers, shared), after: resolveHooks('after', layers, shared) },
   };
-  if (container.failover.identity === 'same-vmid') demandShell(cluster, layers, 'identity', shared);
-  if (container.failover.restoreVia === 'shell') demandShell(cluster, layers, 'restoreVia', shared);
-  const kept = mode === 'protect' ? resolveStandby(container, layers, shared) : {};
+  if (guest.failover.identity === 'same-vmid') requireShell(cluster, layers, 'identity', shared);
+  if (guest.failover.restoreVia === 'shell') requireShell(cluster, layers, 'restoreVia', shared);
+  const standbySettings = mode === 'protect' ? resolveStandby(guest, layers, shared) : {};
   // The owner of a standby wants the container back within a minute, so three looks are enough.
-  const isHasty = kept.standby !== undefined && isQuick && get((s) => s.nodeGrace) === undefined;
-  return { ...container, ...kept, ...(isHasty ? { nodeGraceMs: MINUTE_MS / 3 } : {}) };
+  const usesShortNodeGrace =
+    standbySettings.standby !== undefined && hasShortInterval && get((s) => s.nodeGrace) === undefined;
+  return { ...guest, ...standbySettings, ...(usesShortNodeGrace ? { nodeGraceMs: MINUTE_MS / 3 } : {}) };
 }
 
-function cleanupOf(given: number | 'never' | undefined): Pick<Container, 'cleanupMs'> {
+function cleanupOf(given: number | 'never' | undefined): Pick<ProtectedGuest, 'cleanupMs'> {
   return typeof given === 'number' ? { cleanupMs: given } : {};
 }
 
-function drillOf(given: Settings['drill']): Pick<Container, 'drill'> {
+function drillOf(given: Settings['drill']): Pick<ProtectedGuest, 'drill'> {
   return typeof given === 'object' && given.every !== undefined
     ? { drill: { everyMs: given.every, between: given.between ?? null } }
     : {};
 }
 
 /** Reports settings that need a root shell when the inventory names none. The problem appears where the setting is written. */
-function demandShell(
+function requireShell(
   cluster: string,
-  layers: readonly Layer[],
+  layers: readonly SettingsLayer[],
   key: 'restoreVia' | 'identity',
-  { context, clusters }: Shared,
+  { context, clusters }: GuestResolveContext,
 ): void {
   const from = layers.find(({ settings }) => settings.failover?.[key] !== undefined);
-  const main = clusters.mains.get(cluster);
+  const main = clusters.mainFiles.get(cluster);
   if (from === undefined || main === undefined || main.input.shell !== undefined) return;
   context.report.add(
     from.part,
@@ -219,7 +229,11 @@ function demandShell(
   );
 }
 
-function resolveHooks(when: 'before' | 'after', layers: readonly Layer[], shared: Shared): readonly Hook[] {
+function resolveHooks(
+  when: 'before' | 'after',
+  layers: readonly SettingsLayer[],
+  shared: GuestResolveContext,
+): readonly Hook[] {
   for (const { part, path, settings } of layers) {
     const given = settings.hooks?.[when];
     if (given !== undefined) return shared.hooks.resolve(part, [...path, 'hooks', when], given);
@@ -229,11 +243,11 @@ function resolveHooks(when: 'before' | 'after', layers: readonly Layer[], shared
 
 function resolveChecks(
   name: string,
-  input: ContainerInput,
+  input: GuestInput,
   mode: string,
-  part: Part,
-  shared: Shared,
-): Container['checks'] {
+  part: ParsedFile,
+  shared: GuestResolveContext,
+): ProtectedGuest['checks'] {
   const path = [...entryPath(part, name), 'checks'];
   const given = input.checks ?? [];
   if (given.length === 0 && mode !== 'off') {

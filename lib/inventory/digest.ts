@@ -4,30 +4,30 @@ import { sep } from 'node:path';
 import type { Inventory } from '../model/inventory.ts';
 
 /** The SHA-256 (hexadecimal) of the resolved inventory. The places of its entries (file, line) don't count. */
-export function digestOf(
-  inventory: Pick<Inventory, 'dir' | 'clusters' | 'containers' | 'limits' | 'keepApart'>,
+export function inventoryDigest(
+  inventory: Pick<Inventory, 'dir' | 'clusters' | 'guests' | 'limits' | 'keepApart'>,
 ): string {
-  const { clusters, containers, limits, keepApart } = inventory;
-  const text = canonical(
-    { clusters: places(clusters), containers: places(containers), limits, keepApart },
+  const { clusters, guests, limits, keepApart } = inventory;
+  const text = canonicalJson(
+    { clusters: withoutLocations(clusters), containers: withoutLocations(guests), limits, keepApart },
     inventory.dir + sep,
   );
   return createHash('sha256').update(text).digest('hex');
 }
 
-function places(table: Readonly<Record<string, object>>): Record<string, object> {
+function withoutLocations(table: Readonly<Record<string, object>>): Record<string, object> {
   return Object.fromEntries(
     Object.entries(table).map(([name, entry]) => [name, { ...entry, file: undefined, line: undefined }]),
   );
 }
 
 /** JSON with sorted keys, and with paths that begin with `dir` made relative to it. */
-export function canonical(value: unknown, dir = '\u0000'): string {
+export function canonicalJson(value: unknown, dir = '\u0000'): string {
   if (typeof value === 'string')
     return JSON.stringify(value.startsWith(dir) ? `./${value.slice(dir.length)}` : value);
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
-  if (Array.isArray(value)) return `[${value.map((item) => canonical(item, dir)).join(',')}]`;
+  if (Array.isArray(value)) return `[${value.map((item) => canonicalJson(item, dir)).join(',')}]`;
   const entries = Object.entries(value).filter(([, item]) => item !== undefined);
   const sorted = entries.toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)));
-  return `{${sorted.map(([key, item]) => `${JSON.stringify(key)}:${canonical(item, dir)}`).join(',')}}`;
+  return `{${sorted.map(([key, item]) => `${JSON.stringify(key)}:${canonicalJson(item, dir)}`).join(',')}}`;
 }

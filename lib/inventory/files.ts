@@ -1,14 +1,14 @@
 /** Finds and reads the inventory's files: only ordinary, small files directly in the folder. */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { NotAFile, readRegularFile } from '../file.ts';
+import { NotAFileError, readRegularFile } from '../file.ts';
 import { printable } from '../text.ts';
-import type { Problem } from './problems.ts';
+import type { InventoryProblem } from './problems.ts';
 
-const MOST_FILES = 200;
-const MOST_BYTES = 1024 ** 2;
+const MAX_FILES = 200;
+const MAX_FILE_BYTES = 1024 ** 2;
 /** The limit for all files together, which allows thousands of containers. */
-const MOST_BYTES_IN_ALL = 4 * 1024 ** 2;
+const MAX_TOTAL_BYTES = 4 * 1024 ** 2;
 
 interface SourceFile {
   /** The file's name for people. */
@@ -16,24 +16,24 @@ interface SourceFile {
   readonly text: string;
 }
 
-export interface Folder {
+export interface InventoryDirectory {
   /** The real path of the folder. */
   readonly root: string;
   /** The files that can be read, and the problems of the others. */
   readonly sources: readonly SourceFile[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly InventoryProblem[];
   /** The folder doesn't exist, or has no inventory file: nobody wants anything to be protected. */
   readonly withdrawn?: boolean;
 }
 
 /** Reads the folder's files. Never throws for errors that a user can cause. */
-export function readFolder(dir: string): Folder {
-  const problems: Problem[] = [];
+export function readInventoryDirectory(dir: string): InventoryDirectory {
+  const problems: InventoryProblem[] = [];
   const sources: SourceFile[] = [];
   const add = (file: string, message: string, fix: string): void => {
     problems.push({ file, line: 0, col: 0, path: '', message, fix });
   };
-  const fail = (message: string, fix: string): Folder => {
+  const fail = (message: string, fix: string): InventoryDirectory => {
     add(dir, message, fix);
     return { root: dir, sources, problems };
   };
@@ -61,10 +61,10 @@ export function readFolder(dir: string): Folder {
       ...fail('the inventory folder holds no *.yaml file', '`proxwarden init` writes one'),
       withdrawn: true,
     };
-  if (names.length > MOST_FILES) {
-    return fail(`holds ${names.length} inventory files`, `at most ${MOST_FILES} are read: join some`);
+  if (names.length > MAX_FILES) {
+    return fail(`holds ${names.length} inventory files`, `at most ${MAX_FILES} are read: join some`);
   }
-  let left = MOST_BYTES_IN_ALL;
+  let remainingBytes = MAX_TOTAL_BYTES;
   for (const name of names) {
     const file = join(dir, name);
     const read = readSmallFile(file);
@@ -72,8 +72,8 @@ export function readFolder(dir: string): Folder {
       add(file, read.message, read.fix);
       continue;
     }
-    left -= Buffer.byteLength(read);
-    if (left < 0) {
+    remainingBytes -= Buffer.byteLength(read);
+    if (remainingBytes < 0) {
       add(dir, 'holds more than 4 MiB of inventory files', 'split it into several inventories');
       return { root, sources: [], problems };
     }
@@ -87,19 +87,19 @@ export function readFolder(dir: string): Folder {
  * is none. The inventory says which programs run here, and where secrets are sent. Files that have gone, or can't be looked at,
  * are skipped.
  */
-export function openToAll(root: string): { readonly path: string; readonly fix: string } | null {
-  const names = seen(() => readdirSync(root)) ?? [];
+export function findWorldWritable(root: string): { readonly path: string; readonly fix: string } | null {
+  const names = trySyscall(() => readdirSync(root)) ?? [];
   for (const path of [root, ...names.filter(isInventoryFile).map((name) => join(root, name))]) {
-    const mode = seen(() => statSync(path).mode) ?? 0;
+    const mode = trySyscall(() => statSync(path).mode) ?? 0;
     if ((mode & 0o002) !== 0) return { path: printable(path), fix: `chmod o-w ${printable(path)}` };
   }
   return null;
 }
 
 /** Returns the result of a system call; undefined if it fails. */
-function seen<T>(look: () => T): T | undefined {
+function trySyscall<T>(call: () => T): T | undefined {
   try {
-    return look();
+    return call();
   } catch (error) {
     errorCode(error);
     return undefined;
@@ -114,8 +114,8 @@ function isInventoryFile(name: string): boolean {
 function readSmallFile(path: string): string | { message: string; fix: string } {
   let bytes: Uint8Array = new Uint8Array();
   try {
-    ({ bytes } = readRegularFile(path, { most: MOST_BYTES, follow: false }));
-    if (bytes.length > MOST_BYTES)
+    ({ bytes } = readRegularFile(path, { most: MAX_FILE_BYTES, follow: false }));
+    if (bytes.length > MAX_FILE_BYTES)
       return { message: 'is larger than 1 MiB', fix: 'split it into several files' };
     // `fatal`: with a wrong encoding, names would get replacement characters. A leading BOM is dropped.
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
@@ -125,7 +125,7 @@ function readSmallFile(path: string): string | { message: string; fix: string } 
         message: `is not UTF-8 text (see line ${firstBadLine(bytes)})`,
         fix: 'save it as UTF-8',
       };
-    if (error instanceof NotAFile)
+    if (error instanceof NotAFileError)
       return { message: 'is not a regular file', fix: 'remove it or give it another ending' };
     if (errorCode(error) === 'ELOOP') {
       return { message: 'is a symbolic link', fix: 'put the file itself into the inventory folder' };

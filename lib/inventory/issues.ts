@@ -1,38 +1,42 @@
 /** Turns zod's issues into sentences with a place. They don't repeat values, except words of a fixed list. */
 import type * as z from 'zod';
-import { closest, formatPath, quoted, type Path, type Problem } from './problems.ts';
+import { closestMatch, formatPath, quoteValue, type YamlPath, type InventoryProblem } from './problems.ts';
 import type { JsonMap, YamlFile } from './yaml.ts';
-import { own } from '../lists.ts';
+import { getOwn } from '../lists.ts';
 
 type Issue = z.core.$ZodIssue;
 
 /** A problem in the data, with its full path. */
-export interface Finding {
-  readonly path: Path;
+export interface SchemaFinding {
+  readonly path: YamlPath;
   readonly message: string;
   readonly fix: string;
   /** The key itself is wrong (unknown, or not a name), not its value. */
   readonly isKey: boolean;
   /** The known key that was probably meant by an unknown one. */
-  readonly meant?: string | undefined;
+  readonly suggestion?: string | undefined;
 }
 
 /** The largest number of keys in a mapping for which a similar key is searched, since that takes time. */
-const MOST_KEYS = 2000;
+const MAX_KEYS = 2000;
 
-const TOP = 'write it at the top level of a file';
+const TOP_LEVEL_HINT = 'write it at the top level of a file';
 /** Keys that people write in the wrong place. */
-const ELSEWHERE: Readonly<Record<string, string>> = {
+const MISPLACED_KEY_HINTS: Readonly<Record<string, string>> = {
   drill: 'write it beside failover, not in it',
   standby: 'write it beside failover, not in it',
-  notify: TOP,
-  heartbeat: TOP,
-  limits: TOP,
-  keepApart: TOP,
+  notify: TOP_LEVEL_HINT,
+  heartbeat: TOP_LEVEL_HINT,
+  limits: TOP_LEVEL_HINT,
+  keepApart: TOP_LEVEL_HINT,
 };
 
 /** Turns issues into problems with file, line and column. */
-export function toProblems(file: string, yaml: YamlFile, findings: readonly Finding[]): Problem[] {
+export function toProblems(
+  file: string,
+  yaml: YamlFile,
+  findings: readonly SchemaFinding[],
+): InventoryProblem[] {
   return findings.map(({ path, message, fix, isKey }) => {
     const place = isKey ? yaml.keyAt(path) : yaml.at(path);
     return { file, ...place, path: formatPath(path), message, fix };
@@ -40,41 +44,43 @@ export function toProblems(file: string, yaml: YamlFile, findings: readonly Find
 }
 
 /** The first `most` findings behind zod's issues about `data`. */
-export function findingsOf(issues: readonly Issue[], data: JsonMap, most: number): Finding[] {
-  const findings: Finding[] = [];
+export function schemaFindings(issues: readonly Issue[], data: JsonMap, limit: number): SchemaFinding[] {
+  const findings: SchemaFinding[] = [];
   for (const issue of issues) {
-    if (findings.length >= most) break;
-    for (const one of finding(issue, [], data)) findings.push(one);
+    if (findings.length >= limit) break;
+    for (const schemaFinding of finding(issue, [], data)) findings.push(schemaFinding);
   }
-  return findings.slice(0, most);
+  return findings.slice(0, limit);
 }
 
-function finding(issue: Issue, base: Path, data: JsonMap): Finding[] {
+function finding(issue: Issue, base: YamlPath, data: JsonMap): SchemaFinding[] {
   const path = [...base, ...issue.path.map((part) => (typeof part === 'number' ? part : String(part)))];
-  const plain = (message: string, fix: string): Finding[] => [{ path, message, fix, isKey: false }];
+  const plain = (message: string, fix: string): SchemaFinding[] => [{ path, message, fix, isKey: false }];
   switch (issue.code) {
     case 'unrecognized_keys':
       return issue.keys
-        .slice(0, MOST_KEYS)
+        .slice(0, MAX_KEYS)
         .map((key) => unknownKey([...path, key], key, issue.message.split(' ')));
     case 'invalid_key':
       return [{ path, ...splitMessage(issue.issues[0]?.message ?? ''), isKey: true }];
     case 'invalid_union':
-      return branch(issue.errors, path, data);
+      return unionFindings(issue.errors, path, data);
     case 'invalid_type':
       if (issue.message.includes('\n')) return [{ path, ...splitMessage(issue.message), isKey: false }];
       return plain(...wrongType(issue.expected, valueAt(data, path), String(path.at(-1) ?? '')));
     case 'invalid_value':
-      return 'values' in issue ? plain(...wrongWord(issue.values, issue.message, valueAt(data, path))) : [];
+      return 'values' in issue
+        ? plain(...wrongEnumValue(issue.values, issue.message, valueAt(data, path)))
+        : [];
     case 'too_small':
       if (issue.origin === 'string') return plain('is empty', 'write some text, or leave the key out');
       return plain(
-        `must ${issue.origin === 'array' ? 'have' : 'be'} at least ${issue.minimum}${entries(issue.origin)}`,
+        `must ${issue.origin === 'array' ? 'have' : 'be'} at least ${issue.minimum}${unitSuffix(issue.origin)}`,
         'add or raise it',
       );
     case 'too_big':
       return plain(
-        `must ${issue.origin === 'array' ? 'have' : 'be'} at most ${issue.maximum}${entries(issue.origin)}`,
+        `must ${issue.origin === 'array' ? 'have' : 'be'} at most ${issue.maximum}${unitSuffix(issue.origin)}`,
         'shorten or lower it',
       );
     case 'custom':
@@ -87,7 +93,7 @@ function finding(issue: Issue, base: Path, data: JsonMap): Finding[] {
   }
 }
 
-function entries(origin: string): string {
+function unitSuffix(origin: string): string {
   return origin === 'array' ? ' entries' : origin === 'string' ? ' characters' : '';
 }
 
@@ -96,21 +102,25 @@ function splitMessage(text: string): { message: string; fix: string } {
   return { message, fix };
 }
 
-function unknownKey(path: Path, key: string, known: readonly string[]): Finding {
-  const meant = closest(key, known);
+function unknownKey(path: YamlPath, key: string, known: readonly string[]): SchemaFinding {
+  const suggestion = closestMatch(key, known);
   const fix =
-    meant === undefined
-      ? (own(ELSEWHERE, key) ?? `known here: ${known.join(', ')}`)
-      : `did you mean ${meant}?`;
-  return { path, message: 'is an unknown key', fix, isKey: true, meant };
+    suggestion === undefined
+      ? (getOwn(MISPLACED_KEY_HINTS, key) ?? `known here: ${known.join(', ')}`)
+      : `did you mean ${suggestion}?`;
+  return { path, message: 'is an unknown key', fix, isKey: true, suggestion };
 }
 
 /** Chooses the alternative of a union that the value was probably meant to be: the one of its own type. */
-function branch(alternatives: readonly (readonly Issue[])[], path: Path, data: JsonMap): Finding[] {
+function unionFindings(
+  alternatives: readonly (readonly Issue[])[],
+  path: YamlPath,
+  data: JsonMap,
+): SchemaFinding[] {
   const ofWrongType = (issues: readonly Issue[]): boolean =>
     issues.some((issue) => issue.path.length === 0 && issue.code === 'invalid_type');
-  const meant = alternatives.find((issues) => !ofWrongType(issues) && !issues.some(isWrongUnion));
-  if (meant !== undefined) return meant.flatMap((issue) => finding(issue, path, data));
+  const suggestion = alternatives.find((issues) => !ofWrongType(issues) && !issues.some(isWrongUnion));
+  if (suggestion !== undefined) return suggestion.flatMap((issue) => finding(issue, path, data));
   const nested = alternatives.find((issues) => !ofWrongType(issues));
   if (nested !== undefined) return nested.flatMap((issue) => finding(issue, path, data));
   const types = alternatives
@@ -177,20 +187,20 @@ function wrongType(expected: string, value: unknown, key: string): [string, stri
   return [`must be ${wanted}, but is ${is}`, fix];
 }
 
-function wrongWord(values: readonly unknown[], message: string, value: unknown): [string, string] {
+function wrongEnumValue(values: readonly unknown[], message: string, value: unknown): [string, string] {
   if (message.includes('\n')) {
-    const said = splitMessage(message);
-    return [said.message, said.fix];
+    const parts = splitMessage(message);
+    return [parts.message, parts.fix];
   }
   const words = values.map(String);
   if (value === undefined) return ['is missing', `write one of ${words.join(', ')}`];
-  const meant = typeof value === 'string' ? closest(value, words) : undefined;
+  const suggestion = typeof value === 'string' ? closestMatch(value, words) : undefined;
   const shown =
-    typeof value === 'string' ? `is ${quoted(value)}, which is not known here` : 'is not a known word';
-  return [shown, meant === undefined ? `one of ${words.join(', ')}` : `did you mean ${meant}?`];
+    typeof value === 'string' ? `is ${quoteValue(value)}, which is not known here` : 'is not a known word';
+  return [shown, suggestion === undefined ? `one of ${words.join(', ')}` : `did you mean ${suggestion}?`];
 }
 
-function valueAt(data: unknown, path: Path): unknown {
+function valueAt(data: unknown, path: YamlPath): unknown {
   let value: unknown = data;
   for (const part of path) {
     if (typeof value !== 'object' || value === null) return undefined;

@@ -1,40 +1,40 @@
 /** Finds the source of a container's settings: its own entry, then the defaults of its file and of its cluster. */
-import type { Clusters } from './clusters.ts';
-import type { Context } from './named-files.ts';
+import type { ResolvedClusters } from './clusters.ts';
+import type { ResolveContext } from './named-files.ts';
 import { entryPath } from './entries.ts';
-import type { Part } from './parts.ts';
-import type { Path } from './problems.ts';
+import type { ParsedFile } from './parts.ts';
+import type { YamlPath } from './problems.ts';
 import type { HookLists } from './shared.ts';
-import type { ContainerInput, Settings } from './schema/container.ts';
+import type { GuestInput, Settings } from './schema/container.ts';
 import type { VmidClaims } from './vmids.ts';
 
 /** A place that a setting may come from. The nearest one comes first. */
-export interface Layer {
-  readonly part: Part;
-  readonly path: Path;
-  readonly settings: Settings | ContainerInput;
+export interface SettingsLayer {
+  readonly part: ParsedFile;
+  readonly path: YamlPath;
+  readonly settings: Settings | GuestInput;
 }
 
-export interface Shared {
-  readonly context: Context;
-  readonly clusters: Clusters;
+export interface GuestResolveContext {
+  readonly context: ResolveContext;
+  readonly clusters: ResolvedClusters;
   readonly hooks: HookLists;
   readonly claims: VmidClaims;
 }
 
-export function layersOf(
+export function settingsLayers(
   cluster: string,
   name: string,
-  input: ContainerInput,
-  part: Part,
-  shared: Shared,
-): Layer[] {
-  const layers: Layer[] = [{ part, path: entryPath(part, name), settings: input }];
-  const main = shared.clusters.mains.get(cluster);
+  input: GuestInput,
+  part: ParsedFile,
+  shared: GuestResolveContext,
+): SettingsLayer[] {
+  const layers: SettingsLayer[] = [{ part, path: entryPath(part, name), settings: input }];
+  const main = shared.clusters.mainFiles.get(cluster);
   const withDefaults = main === undefined || main === part ? [part] : [part, main];
   return [
     ...layers,
-    ...withDefaults.map((from): Layer => ({
+    ...withDefaults.map((from): SettingsLayer => ({
       part: from,
       path: ['defaults'],
       settings: from.input.defaults ?? {},
@@ -43,14 +43,14 @@ export function layersOf(
 }
 
 /** The setting from the nearest place that has it. */
-export function nearest<T>(
-  layers: readonly Layer[],
-  pick: (settings: Layer['settings']) => T | undefined,
+export function nearestSetting<T>(
+  layers: readonly SettingsLayer[],
+  pick: (settings: SettingsLayer['settings']) => T | undefined,
 ): T | undefined {
   return layers.map(({ settings }) => pick(settings)).find((value) => value !== undefined);
 }
 
 /** Whether the cluster's defaults may be in a file that can't be read, so that a missing setting may be there. */
-export function defaultsUnknown(cluster: string, { context, clusters }: Shared): boolean {
-  return context.incomplete && !clusters.mains.has(cluster);
+export function defaultsUnknown(cluster: string, { context, clusters }: GuestResolveContext): boolean {
+  return context.incomplete && !clusters.mainFiles.has(cluster);
 }

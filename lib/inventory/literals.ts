@@ -1,7 +1,7 @@
 /** Finds secrets that were written into the inventory by mistake, and keeps them out of every message. */
 import { SECRET_FIX } from './schema/fields.ts';
-import type { Finding } from './issues.ts';
-import type { Path, Problem } from './problems.ts';
+import type { SchemaFinding } from './issues.ts';
+import type { YamlPath, InventoryProblem } from './problems.ts';
 import type { Json } from './yaml.ts';
 
 /** The secret of a Proxmox VE API token is a UUID. So is the id of a check, a webhook, a status page or a machine. */
@@ -13,30 +13,33 @@ const SECRET_KEY = /token|passw|secret|api-?_?key|authori[sz]ation/i;
 /** An option of a program: `--token UUID`, `--token=UUID`. */
 const SECRET_OPTION = new RegExp(`^-.*(${SECRET_KEY.source})`, 'i');
 /** A shorter value can't be told from ordinary words of a message. */
-const SHORTEST = 6;
+const MIN_SECRET_LENGTH = 6;
 
 /** Returns a finding for every text that is an API token, or a UUID where a secret belongs; keys included. */
-export function findLiteralSecrets(data: Json): Finding[] {
-  const findings: Finding[] = [];
+export function findLiteralSecrets(data: Json): SchemaFinding[] {
+  const findings: SchemaFinding[] = [];
   let before = '';
   visit(data, [], (value, path, isKey) => {
-    const isNamedSo = !isKey && SECRET_KEY.test(keyOf(path));
+    const hasSecretKey = !isKey && SECRET_KEY.test(keyOf(path));
     const isOption =
       SECRET_OPTION.test(value) || (typeof path.at(-1) === 'number' && SECRET_OPTION.test(before));
     before = value;
-    if (WHOLE_TOKEN.test(value) || (UUID.test(value) && (isNamedSo || isOption)))
+    if (WHOLE_TOKEN.test(value) || (UUID.test(value) && (hasSecretKey || isOption)))
       findings.push({ path, message: "looks like an API token's secret (a UUID)", fix: SECRET_FIX, isKey });
   });
   return findings;
 }
 
 /** The key that a value belongs to, also for a value in a list. */
-function keyOf(path: Path): string {
+function keyOf(path: YamlPath): string {
   return path.findLast((part) => typeof part === 'string') ?? '';
 }
 
 /** Returns the problems without the values that this file has in place of secrets, and without any UUID. */
-export function maskLiterals(problems: readonly Problem[], data: Json | undefined): Problem[] {
+export function maskLiteralSecrets(
+  problems: readonly InventoryProblem[],
+  data: Json | undefined,
+): InventoryProblem[] {
   // Searches only for values that occur in the problems at all: a file may have a hundred thousand values, and as many
   // problems.
   const all = problems.map((p) => `${p.path}\n${p.message}\n${p.fix}`).join('\n');
@@ -44,7 +47,12 @@ export function maskLiterals(problems: readonly Problem[], data: Json | undefine
   visit(data ?? null, [], (value, path, isKey) => {
     if (isKey) return;
     const isReference = /^(env|file):/.test(value);
-    if (SECRET_KEY.test(keyOf(path)) && !isReference && value.length >= SHORTEST && all.includes(value))
+    if (
+      SECRET_KEY.test(keyOf(path)) &&
+      !isReference &&
+      value.length >= MIN_SECRET_LENGTH &&
+      all.includes(value)
+    )
       values.add(value);
   });
   const mask = (text: string): string =>
@@ -55,7 +63,11 @@ export function maskLiterals(problems: readonly Problem[], data: Json | undefine
   return problems.map((p) => ({ ...p, path: mask(p.path), message: mask(p.message), fix: mask(p.fix) }));
 }
 
-function visit(value: Json, path: Path, text: (value: string, path: Path, isKey: boolean) => void): void {
+function visit(
+  value: Json,
+  path: YamlPath,
+  text: (value: string, path: YamlPath, isKey: boolean) => void,
+): void {
   if (typeof value === 'string') text(value, path, false);
   else if (Array.isArray(value)) value.forEach((item, index) => visit(item, [...path, index], text));
   else if (typeof value === 'object' && value !== null) {

@@ -1,24 +1,24 @@
 /** Loads an inventory folder. Runs nothing, needs no network and reads no secret. */
 import { resolveKeepApart } from './apart.ts';
 import { resolveClusters } from './clusters.ts';
-import type { Context } from './named-files.ts';
-import { resolveContainers } from './containers.ts';
-import { digestOf } from './digest.ts';
-import { readFolder, type Folder } from './files.ts';
-import { maskLiterals } from './literals.ts';
-import { checkNeeds } from './needs.ts';
-import { readPart, type Part } from './parts.ts';
-import { formatProblem, InventoryError, type Problem } from './problems.ts';
-import { allowedPrograms, Finder, type Sought } from './programs.ts';
-import { nodeSlips } from './slips.ts';
-import { Report } from './report.ts';
+import type { ResolveContext } from './named-files.ts';
+import { resolveGuests } from './containers.ts';
+import { inventoryDigest } from './digest.ts';
+import { readInventoryDirectory, type InventoryDirectory } from './files.ts';
+import { maskLiteralSecrets } from './literals.ts';
+import { checkDependencies } from './needs.ts';
+import { parseInventoryFile, type ParsedFile } from './parts.ts';
+import { formatProblem, InventoryError, type InventoryProblem } from './problems.ts';
+import { allowedPrograms, FileFinder, type FileLookup } from './programs.ts';
+import { nodeTypoWarnings } from './slips.ts';
+import { ProblemCollector } from './report.ts';
 import { resolveHeartbeat, resolveNotify } from './notify-resolve.ts';
 import { HookLists, resolveLimits } from './shared.ts';
 import type { Inventory } from '../model/inventory.ts';
 import { VmidClaims } from './vmids.ts';
-import { MOST_NODES, readYaml, type JsonMap } from './yaml.ts';
+import { MAX_YAML_NODES, readYaml, type JsonMap } from './yaml.ts';
 
-export { InventoryError, type Problem } from './problems.ts';
+export { InventoryError, type InventoryProblem } from './problems.ts';
 
 export interface LoadOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -29,43 +29,43 @@ export interface LoadOptions {
  * Throws InventoryError with every problem of every file.
  */
 export function loadInventory(dir: string, options: LoadOptions = {}): Inventory {
-  return loadFolder(readFolder(dir), options.env ?? {}).inventory;
+  return loadInventoryDirectory(readInventoryDirectory(dir), options.env ?? {}).inventory;
 }
 
 /** Puts together a folder that has been read already. The finder notes what it looks for on this machine. Throws InventoryError. */
-export function loadFolder(
-  folder: Folder,
+export function loadInventoryDirectory(
+  folder: InventoryDirectory,
   env: NonNullable<LoadOptions['env']>,
-): { readonly inventory: Inventory; readonly sought: readonly Sought[] } {
-  const finder = new Finder(folder.root, allowedPrograms(env));
-  const { inventory, problems } = assemble(folder, finder);
+): { readonly inventory: Inventory; readonly sought: readonly FileLookup[] } {
+  const finder = new FileFinder(folder.root, allowedPrograms(env));
+  const { inventory, problems } = assembleInventory(folder, finder);
   if (problems.length > 0) throw new InventoryError(problems);
   return { inventory, sought: finder.sought };
 }
 
 /** A file as it was written. */
-export interface Written {
+export interface RawFile {
   readonly file: string;
   /** Undefined: the file is no YAML, or empty. */
   readonly data: JsonMap | undefined;
   /** Problems with the YAML itself. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly InventoryProblem[];
 }
 
 /** Puts a folder together, whatever problems it has. Wrong parts are left out of the inventory. */
-export function assemble(
-  { root, sources, problems: unread }: Folder,
-  finder: Finder,
+export function assembleInventory(
+  { root, sources, problems: readProblems }: InventoryDirectory,
+  finder: FileFinder,
 ): {
   readonly inventory: Inventory;
-  readonly problems: readonly Problem[];
-  readonly written: readonly Written[];
+  readonly problems: readonly InventoryProblem[];
+  readonly written: readonly RawFile[];
 } {
-  const problems = [...unread];
-  const parts: Part[] = [];
-  const written: Written[] = [];
+  const problems = [...readProblems];
+  const parts: ParsedFile[] = [];
+  const written: RawFile[] = [];
   let incomplete = problems.length > 0;
-  let nodes = MOST_NODES;
+  let nodes = MAX_YAML_NODES;
   for (const { file, text } of sources) {
     if (nodes < 0) {
       written.push({ file, data: undefined, problems: [] });
@@ -74,22 +74,24 @@ export function assemble(
     const yaml = readYaml(file, text, nodes);
     nodes -= yaml.nodes;
     written.push({ file, data: yaml.data, problems: yaml.problems });
-    problems.push(...maskLiterals(yaml.problems, yaml.data));
-    const read = yaml.data === undefined ? undefined : readPart(file, yaml, yaml.data);
-    problems.push(...maskLiterals(read?.problems ?? [], yaml.data));
+    problems.push(...maskLiteralSecrets(yaml.problems, yaml.data));
+    const read = yaml.data === undefined ? undefined : parseInventoryFile(file, yaml, yaml.data);
+    problems.push(...maskLiteralSecrets(read?.problems ?? [], yaml.data));
     if (read?.part === undefined) incomplete = true;
     else parts.push(read.part);
     if (read?.part?.broken.some((path) => path[0] === 'cluster') === true) incomplete = true;
   }
-  const report = new Report();
+  const report = new ProblemCollector();
   const resolved = resolve(parts, { finder, report, incomplete });
   const all = written.flatMap(({ data }) => data ?? []);
-  problems.push(...maskLiterals(report.problems, all));
-  const warnings = [...new Set([...report.warnings, ...nodeSlips(resolved.clusters, resolved.containers)])];
+  problems.push(...maskLiteralSecrets(report.problems, all));
+  const warnings = [
+    ...new Set([...report.warnings, ...nodeTypoWarnings(resolved.clusters, resolved.guests)]),
+  ];
   const inventory = {
     dir: root,
     files: sources.map(({ file }) => file),
-    digest: digestOf({ dir: root, ...resolved }),
+    digest: inventoryDigest({ dir: root, ...resolved }),
     ...resolved,
     warnings,
   };
@@ -97,19 +99,19 @@ export function assemble(
 }
 
 function resolve(
-  parts: readonly Part[],
-  context: Context,
-): Pick<Inventory, 'clusters' | 'containers' | 'limits' | 'keepApart' | 'notify' | 'heartbeat'> {
+  parts: readonly ParsedFile[],
+  context: ResolveContext,
+): Pick<Inventory, 'clusters' | 'guests' | 'limits' | 'keepApart' | 'notify' | 'heartbeat'> {
   const claims = new VmidClaims(context.report);
   claims.claimOriginals(parts);
   const clusters = resolveClusters(parts, context);
   const hooks = new HookLists(parts, context);
-  const containers = resolveContainers(parts, { context, clusters, hooks, claims });
-  checkNeeds(parts, context);
-  warnAboutFences({ clusters: clusters.byName, containers }, context.report);
+  const guests = resolveGuests(parts, { context, clusters, hooks, claims });
+  checkDependencies(parts, context);
+  warnAboutFences({ clusters: clusters.byName, guests }, context.report);
   return {
     clusters: clusters.byName,
-    containers,
+    guests,
     limits: resolveLimits(parts, context),
     keepApart: resolveKeepApart(parts, context),
     notify: resolveNotify(parts, context),
@@ -118,20 +120,20 @@ function resolve(
 }
 
 function warnAboutFences(
-  { clusters, containers }: Pick<Inventory, 'clusters' | 'containers'>,
-  report: Report,
+  { clusters, guests }: Pick<Inventory, 'clusters' | 'guests'>,
+  report: ProblemCollector,
 ): void {
-  for (const container of Object.values(containers)) {
-    const nodes = Object.values(clusters[container.cluster]?.nodes ?? {});
-    if (container.mode !== 'protect' || container.failover.proof !== 'fenced') continue;
+  for (const guest of Object.values(guests)) {
+    const nodes = Object.values(clusters[guest.cluster]?.nodes ?? {});
+    if (guest.mode !== 'protect' || guest.failover.proof !== 'fenced') continue;
     if (nodes.some((node) => node.fence.length > 0)) continue;
     report.warn(
-      `${container.name}: proof is fenced, but no node of ${container.cluster} has a fence, so it is never failed over from a dead node`,
+      `${guest.name}: proof is fenced, but no node of ${guest.cluster} has a fence, so it is never failed over from a dead node`,
     );
   }
 }
 
 /** Removes repeated problems: a wrong default appears once per container, but one line is enough. */
-function unique(problems: readonly Problem[]): Problem[] {
+function unique(problems: readonly InventoryProblem[]): InventoryProblem[] {
   return [...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()];
 }

@@ -7,14 +7,14 @@
  */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { digestOf, recall, remember } from '../remember.ts';
-import { readFolder, type Folder } from './files.ts';
-import { allowedPrograms, Finder, type Sought } from './programs.ts';
+import { sha256Hex, readCacheFile, writeCacheFile } from '../remember.ts';
+import { readInventoryDirectory, type InventoryDirectory } from './files.ts';
+import { allowedPrograms, FileFinder, type FileLookup } from './programs.ts';
 import type { Inventory } from '../model/inventory.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-export interface MemoOptions {
+export interface InventoryCacheOptions {
   readonly env: Env;
   /** The memo's file; null: there is none. */
   readonly file: string | null;
@@ -22,60 +22,64 @@ export interface MemoOptions {
   readonly build: string | null;
 }
 
-interface Memo {
+interface CacheEntry {
   readonly key: string;
-  readonly sought: readonly Sought[];
+  readonly sought: readonly FileLookup[];
   readonly inventory: Inventory;
 }
 
-export interface Opened {
+export interface OpenedInventory {
   readonly inventory: Inventory;
   /** Remembers the inventory for the next command, if it was not remembered yet and this user has a state folder. */
-  readonly keep: () => void;
+  readonly saveCache: () => void;
   /** The files that the inventory was read from, and their digest. */
-  readonly folder: Folder;
-  readonly texts: string;
+  readonly folder: InventoryDirectory;
+  readonly sourceDigest: string;
 }
 
 /** Opens the inventory of a folder, with the same result as loadInventory. Rejects with InventoryError. */
-export async function openRemembered(dir: string, options: MemoOptions): Promise<Opened> {
-  const folder = readFolder(dir);
-  const texts = digestOfTexts(folder);
+export async function openCachedInventory(
+  dir: string,
+  options: InventoryCacheOptions,
+): Promise<OpenedInventory> {
+  const folder = readInventoryDirectory(dir);
+  const sourceDigest = digestOfSources(folder);
   const { env, file, build } = options;
   const key =
     file === null || build === null || folder.problems.length > 0
       ? null
-      : digestOf(JSON.stringify([build, allowedPrograms(env), texts]));
+      : sha256Hex(JSON.stringify([build, allowedPrograms(env), sourceDigest]));
   if (file !== null && key !== null) {
-    const memo = recall(file);
-    if (isOf(memo, key) && isStillFound(memo.sought, folder.root, env))
-      return { inventory: memo.inventory, keep: () => undefined, folder, texts };
+    const cached = readCacheFile(file);
+    if (hasKey(cached, key) && lookupsStillMatch(cached.sought, folder.root, env))
+      return { inventory: cached.inventory, saveCache: () => undefined, folder, sourceDigest };
   }
-  const { loadFolder } = await import('./load.ts');
-  const { inventory, sought } = loadFolder(folder, env);
+  const { loadInventoryDirectory } = await import('./load.ts');
+  const { inventory, sought } = loadInventoryDirectory(folder, env);
   return {
     inventory,
     folder,
-    texts,
-    keep() {
-      if (file !== null && key !== null) remember(file, { key, sought, inventory } satisfies Memo);
+    sourceDigest,
+    saveCache() {
+      if (file !== null && key !== null)
+        writeCacheFile(file, { key, sought, inventory } satisfies CacheEntry);
     },
   };
 }
 
-function digestOfTexts({ root, sources }: Folder): string {
+function digestOfSources({ root, sources }: InventoryDirectory): string {
   const hash = createHash('sha256').update(JSON.stringify(root));
   for (const { file, text } of sources) hash.update(JSON.stringify([file, text.length])).update(text);
   return hash.digest('hex');
 }
 
 /** Whether all programs are still there. They may have gone, or have become links that lead elsewhere. */
-function isStillFound(sought: readonly Sought[], root: string, env: Env): boolean {
-  const finder = new Finder(root, allowedPrograms(env));
+function lookupsStillMatch(sought: readonly FileLookup[], root: string, env: Env): boolean {
+  const finder = new FileFinder(root, allowedPrograms(env));
   return sought.every(({ kind, written, found }) => isDeepStrictEqual(finder[kind](written), found));
 }
 
 /** Whether the memo has this key. Then this very code made it from these very files, and its digest shows that it is unchanged. */
-function isOf(memo: unknown, key: string): memo is Memo {
-  return typeof memo === 'object' && memo !== null && 'key' in memo && memo.key === key;
+function hasKey(cached: unknown, key: string): cached is CacheEntry {
+  return typeof cached === 'object' && cached !== null && 'key' in cached && cached.key === key;
 }

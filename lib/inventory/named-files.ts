@@ -1,22 +1,27 @@
 /** Finds the files that an inventory names: secrets, certificates and programs. Relative paths become absolute. */
 import { isAbsolute } from 'node:path';
-import type { Path } from './problems.ts';
-import type { Part } from './parts.ts';
-import type { Finder } from './programs.ts';
-import type { Report } from './report.ts';
+import type { YamlPath } from './problems.ts';
+import type { ParsedFile } from './parts.ts';
+import type { FileFinder } from './programs.ts';
+import type { ProblemCollector } from './report.ts';
 import type { FenceConfig, SwitchConfig } from '../model/fence.ts';
 import type { ProbeSpec } from '../model/probe.ts';
 import type { SecretRef, Tls } from '../model/references.ts';
 
-export interface Context {
-  readonly finder: Finder;
-  readonly report: Report;
+export interface ResolveContext {
+  readonly finder: FileFinder;
+  readonly report: ProblemCollector;
   /** Some file couldn't be read, so an entry that seems to be missing may be in there. */
   readonly incomplete: boolean;
 }
 
 /** Resolves a secret's path. A relative one is inside the inventory folder. */
-export function resolveSecret(ref: SecretRef, part: Part, path: Path, context: Context): SecretRef {
+export function resolveSecret(
+  ref: SecretRef,
+  part: ParsedFile,
+  path: YamlPath,
+  context: ResolveContext,
+): SecretRef {
   if (ref.kind !== 'file' || isAbsolute(ref.path)) return ref;
   const found = context.finder.place(ref.path);
   if ('path' in found) return { kind: 'file', path: found.path };
@@ -26,9 +31,9 @@ export function resolveSecret(ref: SecretRef, part: Part, path: Path, context: C
 
 export function resolveFences(
   fences: readonly FenceConfig[],
-  part: Part,
-  path: Path,
-  context: Context,
+  part: ParsedFile,
+  path: YamlPath,
+  context: ResolveContext,
 ): FenceConfig[] {
   return fences.map((fence, index): FenceConfig => {
     const here = [...path, index];
@@ -36,7 +41,7 @@ export function resolveFences(
       case 'all':
         return {
           ...fence,
-          of: fence.of.map((one, nth) => resolveSwitch(one, part, [...here, 'all', nth], context)),
+          of: fence.of.map((config, nth) => resolveSwitch(config, part, [...here, 'all', nth], context)),
         };
       case 'http':
       case 'agent':
@@ -51,7 +56,12 @@ export function resolveFences(
   });
 }
 
-function resolveSwitch(fence: SwitchConfig, part: Part, path: Path, context: Context): SwitchConfig {
+function resolveSwitch(
+  fence: SwitchConfig,
+  part: ParsedFile,
+  path: YamlPath,
+  context: ResolveContext,
+): SwitchConfig {
   const secret = (ref: SecretRef, ...below: string[]): SecretRef =>
     resolveSecret(ref, part, [...path, ...below], context);
   switch (fence.driver) {
@@ -91,7 +101,13 @@ function resolveSwitch(fence: SwitchConfig, part: Part, path: Path, context: Con
 }
 
 /** `what`: the server that the certificate belongs to. */
-export function resolveTls(what: string, tls: Tls, part: Part, path: Path, context: Context): Tls {
+export function resolveTls(
+  what: string,
+  tls: Tls,
+  part: ParsedFile,
+  path: YamlPath,
+  context: ResolveContext,
+): Tls {
   if (tls.kind === 'insecure') {
     context.report.warn(
       `${what}: its certificate is not checked (tls.insecure), so anyone in between can take the secret; use tls.fingerprint`,
@@ -107,9 +123,9 @@ export function resolveTls(what: string, tls: Tls, part: Part, path: Path, conte
 /** Returns the probes with the absolute paths of their programs and certificates, and reports those that can't be found. */
 export function resolvePrograms(
   probes: readonly ProbeSpec[],
-  part: Part,
+  part: ParsedFile,
   base: readonly string[],
-  context: Context,
+  context: ResolveContext,
 ): ProbeSpec[] {
   return probes.map((probe, index) => {
     if (probe.kind === 'http' && probe.tls !== undefined) {

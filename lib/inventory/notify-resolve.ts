@@ -1,20 +1,20 @@
 /** Puts the `notify:` and `heartbeat:` of all files together, and finds their programs and secrets. */
-import { resolveSecret, resolveTls, type Context } from './named-files.ts';
-import type { Part } from './parts.ts';
-import type { Path } from './problems.ts';
-import { whereIs } from './report.ts';
-import type { Listener, SecretRef, Tls, UrlRef } from '../model/references.ts';
-import type { Notify, NotifyTarget, NotifyVia } from '../model/notify.ts';
+import { resolveSecret, resolveTls, type ResolveContext } from './named-files.ts';
+import type { ParsedFile } from './parts.ts';
+import type { YamlPath } from './problems.ts';
+import { sourceLocation } from './report.ts';
+import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../model/references.ts';
+import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../model/notify.ts';
 
 /** Resolves who is told. It reports two entries of one name, and two files that differ in `repeat`. */
-export function resolveNotify(parts: readonly Part[], context: Context): Notify {
+export function resolveNotify(parts: readonly ParsedFile[], context: ResolveContext): NotifyConfig {
   const to: NotifyTarget[] = [];
   const names = new Map<string, string>();
   for (const part of parts)
     for (const [index, target] of (part.input.notify?.to ?? []).entries()) {
       const path = ['notify', 'to', index];
       const first = names.get(target.name);
-      if (first === undefined) names.set(target.name, whereIs(part, path));
+      if (first === undefined) names.set(target.name, sourceLocation(part, path));
       else
         context.report.add(
           part,
@@ -27,18 +27,28 @@ export function resolveNotify(parts: readonly Part[], context: Context): Notify 
   return { to, repeatMs: resolveRepeat(parts, context) };
 }
 
-function resolveRepeat(parts: readonly Part[], { report }: Context): number | null {
-  const saying = parts.filter((part) => part.input.notify?.repeat !== undefined);
-  const [first] = saying;
-  for (const part of saying.slice(1)) {
+function resolveRepeat(parts: readonly ParsedFile[], { report }: ResolveContext): number | null {
+  const definingFiles = parts.filter((part) => part.input.notify?.repeat !== undefined);
+  const [first] = definingFiles;
+  for (const part of definingFiles.slice(1)) {
     if (first === undefined || part.input.notify?.repeat === first.input.notify?.repeat) continue;
     const path = ['notify', 'repeat'];
-    report.add(part, path, `differs from ${whereIs(first, path)}`, 'it holds for all clusters: keep one');
+    report.add(
+      part,
+      path,
+      `differs from ${sourceLocation(first, path)}`,
+      'it holds for all clusters: keep one',
+    );
   }
   return first?.input.notify?.repeat ?? null;
 }
 
-function resolveVia(via: NotifyVia, part: Part, path: Path, context: Context): NotifyVia {
+function resolveVia(
+  via: NotifyChannel,
+  part: ParsedFile,
+  path: YamlPath,
+  context: ResolveContext,
+): NotifyChannel {
   const secret = (ref: SecretRef, ...below: string[]): SecretRef =>
     resolveSecret(ref, part, [...path, via.kind, ...below], context);
   const url = (ref: UrlRef): UrlRef => (ref.kind === 'url' ? ref : secret(ref, 'url'));
@@ -86,7 +96,10 @@ function resolveVia(via: NotifyVia, part: Part, path: Path, context: Context): N
 }
 
 /** Resolves the one `heartbeat:` of all files, and reports a second one. */
-export function resolveHeartbeat(parts: readonly Part[], context: Context): Listener | null {
+export function resolveHeartbeat(
+  parts: readonly ParsedFile[],
+  context: ResolveContext,
+): MonitorEndpoint | null {
   const [first, second] = parts.filter((part) => part.input.heartbeat !== undefined);
   const { url, tls } = first?.input.heartbeat ?? {};
   if (first === undefined || url === undefined) return null;
@@ -94,7 +107,7 @@ export function resolveHeartbeat(parts: readonly Part[], context: Context): List
     context.report.add(
       second,
       ['heartbeat'],
-      `is given in ${whereIs(first, ['heartbeat'])} already`,
+      `is given in ${sourceLocation(first, ['heartbeat'])} already`,
       'it holds for all clusters: keep one',
     );
   return {
@@ -106,9 +119,9 @@ export function resolveHeartbeat(parts: readonly Part[], context: Context): List
 function resolveServerTls(
   what: string,
   tls: Tls | undefined,
-  part: Part,
-  path: Path,
-  context: Context,
+  part: ParsedFile,
+  path: YamlPath,
+  context: ResolveContext,
 ): { readonly tls?: Tls } {
   return tls === undefined ? {} : { tls: resolveTls(what, tls, part, [...path, 'tls'], context) };
 }

@@ -3,64 +3,65 @@
  * other files: people get all problems of all files at once.
  */
 import { findLiteralSecrets } from './literals.ts';
-import { findingsOf, toProblems, type Finding } from './issues.ts';
-import { formatPath, type Path, type Problem } from './problems.ts';
+import { schemaFindings, toProblems, type SchemaFinding } from './issues.ts';
+import { formatPath, type YamlPath, type InventoryProblem } from './problems.ts';
 import { InventoryFile, type InventoryFileInput } from './schema/file.ts';
 import { isJsonMap, type Json, type JsonMap, type YamlFile } from './yaml.ts';
 
-export interface Part {
+export interface ParsedFile {
   readonly file: string;
   readonly yaml: YamlFile;
   /** The data as written, for checks over several files, even where the schema refuses it. */
   readonly data: JsonMap;
   readonly input: InventoryFileInput;
   /** The parts that had to be left out. */
-  readonly broken: readonly Path[];
+  readonly broken: readonly YamlPath[];
 }
 
-const MOST_ROUNDS = 200;
+const MAX_ROUNDS = 200;
 /** With more findings than this the file is no inventory. Nobody would read them, and the rest isn't checked. */
-const MOST_FINDINGS = 1000;
+const MAX_FINDINGS = 1000;
 
 /** Checks a file's data; `part` is undefined when nothing of it can be used. */
-export function readPart(
+export function parseInventoryFile(
   file: string,
   yaml: YamlFile,
   data: JsonMap,
-): { part: Part | undefined; problems: Problem[] } {
+): { part: ParsedFile | undefined; problems: InventoryProblem[] } {
   const rest = structuredClone(data);
-  const broken: Path[] = [];
-  let findings: Finding[] = [];
-  for (let round = 0; round < MOST_ROUNDS; round++) {
+  const broken: YamlPath[] = [];
+  let findings: SchemaFinding[] = [];
+  for (let round = 0; round < MAX_ROUNDS; round++) {
     const parsed = InventoryFile.safeParse(rest);
     if (parsed.success) {
-      const part: Part = { file, yaml, data, input: parsed.data, broken };
-      return { part, problems: toProblems(file, yaml, withSecrets(findings, data)) };
+      const part: ParsedFile = { file, yaml, data, input: parsed.data, broken };
+      return { part, problems: toProblems(file, yaml, withLiteralSecrets(findings, data)) };
     }
-    const found = findingsOf(parsed.error.issues, rest, MOST_FINDINGS + 1);
-    if (round === 0) findings = found.slice(0, MOST_FINDINGS);
-    if (found.length > MOST_FINDINGS) {
-      const fix = `mend the first ${MOST_FINDINGS}; the rest was not looked at`;
+    const found = schemaFindings(parsed.error.issues, rest, MAX_FINDINGS + 1);
+    if (round === 0) findings = found.slice(0, MAX_FINDINGS);
+    if (found.length > MAX_FINDINGS) {
+      const fix = `mend the first ${MAX_FINDINGS}; the rest was not looked at`;
       findings.push({ path: [], message: 'holds too many problems', fix, isKey: false });
       break;
     }
-    const removed: Path[] = [];
+    const removed: YamlPath[] = [];
     for (const finding of found) {
       // Two findings were in one list: the list is gone already, and its parent is not to blame.
-      if (removed.some((gone) => gone.every((step, index) => step === finding.path[index]))) continue;
-      const path = leaveOut(rest, finding);
+      if (removed.some((removedPath) => removedPath.every((step, index) => step === finding.path[index])))
+        continue;
+      const path = removeInvalid(rest, finding);
       if (path !== undefined) removed.push(path);
       // A mistyped key is not reported as missing, too.
-      if (finding.meant !== undefined) broken.push([...finding.path.slice(0, -1), finding.meant]);
+      if (finding.suggestion !== undefined) broken.push([...finding.path.slice(0, -1), finding.suggestion]);
     }
     if (removed.length === 0) break;
     broken.push(...removed);
   }
-  return { part: undefined, problems: toProblems(file, yaml, withSecrets(findings, data)) };
+  return { part: undefined, problems: toProblems(file, yaml, withLiteralSecrets(findings, data)) };
 }
 
 /** The schema already reports a literal in `token:`, and once is enough. */
-function withSecrets(findings: readonly Finding[], data: JsonMap): Finding[] {
+function withLiteralSecrets(findings: readonly SchemaFinding[], data: JsonMap): SchemaFinding[] {
   const reported = new Set(findings.map((finding) => formatPath(finding.path)));
   return [
     ...findings,
@@ -72,7 +73,7 @@ function withSecrets(findings: readonly Finding[], data: JsonMap): Finding[] {
  * Removes the part that a finding is about. From a list, this removes the whole list; if something is missing, it removes the
  * part that lacks it.
  */
-function leaveOut(data: JsonMap, finding: Finding): Path | undefined {
+function removeInvalid(data: JsonMap, finding: SchemaFinding): YamlPath | undefined {
   const firstIndex = finding.path.findIndex((step) => typeof step === 'number');
   const path = firstIndex === -1 ? finding.path : finding.path.slice(0, firstIndex);
   for (let length = path.length; length > 0; length--) {
@@ -86,7 +87,7 @@ function leaveOut(data: JsonMap, finding: Finding): Path | undefined {
   return undefined;
 }
 
-function mapAt(data: JsonMap, path: Path): JsonMap | undefined {
+function mapAt(data: JsonMap, path: YamlPath): JsonMap | undefined {
   let value: Json | undefined = data;
   for (const step of path) {
     if (!isJsonMap(value) || typeof step !== 'string' || !Object.hasOwn(value, step)) return undefined;
@@ -96,9 +97,9 @@ function mapAt(data: JsonMap, path: Path): JsonMap | undefined {
 }
 
 /** Whether something at, above or below the path was left out, so that its value can't be judged. */
-export function isBroken(part: Part, path: Path): boolean {
-  return part.broken.some((gone) => {
-    const shared = Math.min(gone.length, path.length);
-    return gone.slice(0, shared).every((step, index) => step === path[index]);
+export function wasRejected(part: ParsedFile, path: YamlPath): boolean {
+  return part.broken.some((removedPath) => {
+    const shared = Math.min(removedPath.length, path.length);
+    return removedPath.slice(0, shared).every((step, index) => step === path[index]);
   });
 }

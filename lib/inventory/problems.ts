@@ -2,7 +2,7 @@
 import { InputError } from '../errors.ts';
 import { printable } from '../text.ts';
 
-export interface Problem {
+export interface InventoryProblem {
   /** The file (or folder), named as seen from the person's working directory. */
   readonly file: string;
   /** From 1; 0 when the problem has no place inside the file. */
@@ -17,18 +17,18 @@ export interface Problem {
 }
 
 /** More lines than this help nobody; the rest is counted. */
-const MOST_LINES = 500;
+const MAX_LINES = 500;
 
 /** The inventory can't be used. Carries all problems of all files; the message lists them one per line. Exit 2. */
 export class InventoryError extends InputError {
-  readonly problems: readonly Problem[];
-  constructor(problems: readonly Problem[]) {
+  readonly problems: readonly InventoryProblem[];
+  constructor(problems: readonly InventoryProblem[]) {
     const sorted = problems.toSorted(
       (a, b) =>
         compareText(a.file, b.file) || a.line - b.line || a.col - b.col || compareText(a.path, b.path),
     );
-    const lines = sorted.slice(0, MOST_LINES).map(formatProblem);
-    if (sorted.length > MOST_LINES) lines.push(`… and ${sorted.length - MOST_LINES} more problems`);
+    const lines = sorted.slice(0, MAX_LINES).map(formatProblem);
+    if (sorted.length > MAX_LINES) lines.push(`… and ${sorted.length - MAX_LINES} more problems`);
     super(lines.join('\n'));
     this.problems = sorted;
   }
@@ -39,36 +39,36 @@ function compareText(a: string, b: string): number {
 }
 
 /** `file:line:col: path: what is wrong → what would be right`, on one line. */
-export function formatProblem({ file, line, col, path, message, fix }: Problem): string {
+export function formatProblem({ file, line, col, path, message, fix }: InventoryProblem): string {
   const place = line === 0 ? file : `${file}:${line}:${col}`;
   const wrong = [place, path, message].filter((part) => part !== '').join(': ');
   return printable(fix === '' ? wrong : `${wrong} → ${fix}`);
 }
 
 /** A value in quotes for a message, cut when long. */
-export function quoted(text: string): string {
+export function quoteValue(text: string): string {
   return `"${printable(text.length > 60 ? `${text.slice(0, 57)}…` : text)}"`;
 }
 
-export type Path = readonly (string | number)[];
+export type YamlPath = readonly (string | number)[];
 
 /** Writes a path: `containers.dns.checks[0].tcp`. Keys that are no plain words are quoted. */
-export function formatPath(path: Path): string {
+export function formatPath(path: YamlPath): string {
   return path
     .map((part, index) => {
       if (typeof part === 'number') return `[${part}]`;
-      if (!/^[\w/-]{1,80}$/.test(part)) return `[${quoted(part)}]`;
+      if (!/^[\w/-]{1,80}$/.test(part)) return `[${quoteValue(part)}]`;
       return index === 0 ? part : `.${part}`;
     })
     .join('');
 }
 
 /** The candidate that `word` was probably meant to be, or undefined. Case, `-` and `_` don't matter. */
-export function closest(word: string, candidates: readonly string[]): string | undefined {
-  const simple = (text: string): string => text.toLowerCase().replaceAll(/[-_]/g, '');
-  const wanted = simple(word.slice(0, 64));
+export function closestMatch(word: string, candidates: readonly string[]): string | undefined {
+  const normalize = (text: string): string => text.toLowerCase().replaceAll(/[-_]/g, '');
+  const wanted = normalize(word.slice(0, 64));
   const ranked = candidates
-    .map((candidate) => ({ candidate, distance: editDistance(wanted, simple(candidate)) }))
+    .map((candidate) => ({ candidate, distance: editDistance(wanted, normalize(candidate)) }))
     .toSorted((a, b) => a.distance - b.distance);
   const best = ranked[0];
   if (best === undefined) return undefined;

@@ -15,21 +15,21 @@ export function allowedPrograms(env: Readonly<Record<string, string | undefined>
   return (env[ALLOWED_HOOKS] ?? '').split(':').filter((path) => path !== '');
 }
 
-export type Found = { readonly path: string } | { readonly message: string; readonly fix: string };
+export type LookupResult = { readonly path: string } | { readonly message: string; readonly fix: string };
 
 /** A file that was looked for on this machine while an inventory was put together, and the result. */
-export interface Sought {
+export interface FileLookup {
   readonly kind: 'program' | 'place';
   readonly written: string;
-  readonly found: Found;
+  readonly found: LookupResult;
 }
 
 /**
  * Finds the files that an inventory names, and notes the results: if one changes, the same inventory may mean something else
  * (memo.ts).
  */
-export class Finder {
-  readonly sought: Sought[] = [];
+export class FileFinder {
+  readonly sought: FileLookup[] = [];
   readonly #root: string;
   readonly #allowed: readonly string[];
   constructor(root: string, allowed: readonly string[]) {
@@ -37,22 +37,22 @@ export class Finder {
     this.#allowed = allowed;
   }
 
-  program(written: string): Found {
+  program(written: string): LookupResult {
     return this.#note('program', written, findProgram(this.#root, this.#allowed, written));
   }
 
-  place(written: string): Found {
-    return this.#note('place', written, placeInside(this.#root, written));
+  place(written: string): LookupResult {
+    return this.#note('place', written, resolveInside(this.#root, written));
   }
 
-  #note(kind: Sought['kind'], written: string, found: Found): Found {
+  #note(kind: FileLookup['kind'], written: string, found: LookupResult): LookupResult {
     this.sought.push({ kind, written, found });
     return found;
   }
 }
 
 /** The absolute path of a program that may be run. `allowed`: absolute paths that the runner's owner allows. */
-function findProgram(root: string, allowed: readonly string[], written: string): Found {
+function findProgram(root: string, allowed: readonly string[], written: string): LookupResult {
   if (isAbsolute(written)) {
     if (!allowed.includes(normalize(written))) {
       return {
@@ -60,10 +60,10 @@ function findProgram(root: string, allowed: readonly string[], written: string):
         fix: "put it into the inventory folder, or allow it on the runner: PROXWARDEN_ALLOWED_HOOKS (paths separated by ':')",
       };
     }
-    return isProgram(normalize(written));
+    return checkExecutable(normalize(written));
   }
   const found = findInside(root, written);
-  return 'path' in found ? isProgram(found.path) : found;
+  return 'path' in found ? checkExecutable(found.path) : found;
 }
 
 /**
@@ -71,7 +71,10 @@ function findProgram(root: string, allowed: readonly string[], written: string):
  * above it, may have become a link that leads out of the inventory, or every user of the machine may be able to write it. If it
  * doesn't exist any more, the caller finds out when it runs it.
  */
-export function hindrance(path: string, env: Readonly<Record<string, string | undefined>>): string | null {
+export function whyUnsafeToRun(
+  path: string,
+  env: Readonly<Record<string, string | undefined>>,
+): string | null {
   try {
     const real = realpathSync(path);
     if (real !== path && !allowedPrograms(env).includes(path))
@@ -90,7 +93,7 @@ export function hindrance(path: string, env: Readonly<Record<string, string | un
 }
 
 /** The absolute path of an existing file inside the folder, with symbolic links followed. */
-function findInside(root: string, written: string): Found {
+function findInside(root: string, written: string): LookupResult {
   let path: string;
   try {
     path = realpathSync(join(root, written));
@@ -99,8 +102,13 @@ function findInside(root: string, written: string): Found {
       ? { message: 'does not exist', fix: 'paths are relative to the inventory folder' }
       : { message: `can't be reached (${errorCode(error)})`, fix: 'check the path and its permissions' };
   }
-  const inside = relative(root, path);
-  if (inside === '' || inside === '..' || inside.startsWith(`..${sep}`) || isAbsolute(inside)) {
+  const relativePath = relative(root, path);
+  if (
+    relativePath === '' ||
+    relativePath === '..' ||
+    relativePath.startsWith(`..${sep}`) ||
+    isAbsolute(relativePath)
+  ) {
     return {
       message: 'is outside of the inventory folder',
       fix: 'put the file itself into the inventory folder',
@@ -113,15 +121,15 @@ function findInside(root: string, written: string): Found {
  * Like findInside, for files that are on the runner and not in git (a token, a CA). They may be missing where the inventory is
  * only validated, and are looked for when they are used.
  */
-export function placeInside(root: string, written: string): Found {
+export function resolveInside(root: string, written: string): LookupResult {
   const path = join(root, written);
-  const inside = relative(root, path);
-  if (inside === '..' || inside.startsWith(`..${sep}`) || isAbsolute(inside))
+  const relativePath = relative(root, path);
+  if (relativePath === '..' || relativePath.startsWith(`..${sep}`) || isAbsolute(relativePath))
     return { message: 'is outside of the inventory folder', fix: 'name it by its absolute path' };
   return existsSync(path) ? findInside(root, written) : { path };
 }
 
-function isProgram(path: string): Found {
+function checkExecutable(path: string): LookupResult {
   try {
     const status = statSync(path);
     if (!status.isFile()) return { message: 'is not a regular file', fix: 'name an executable file' };

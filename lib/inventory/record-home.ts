@@ -2,21 +2,21 @@
 import { isMap, isPair, isScalar, parseDocument, type YAMLMap } from 'yaml';
 
 /** The new text; null if this is impossible (the entry is an alias, or has no vmid of its own). */
-export function withHome(text: string, container: string, node: string): string | null {
+export function withHomeNode(text: string, guest: string, node: string): string | null {
   const document = parseDocument(text);
-  const key = ['containers', 'guests'].find((one) => isMap(document.getIn([one, container], true))) ?? '';
-  const entry: unknown = document.getIn([key, container], true);
+  const key = ['containers', 'guests'].find((one) => isMap(document.getIn([one, guest], true))) ?? '';
+  const entry: unknown = document.getIn([key, guest], true);
   if (!isMap(entry)) return null;
   for (const word of [node, JSON.stringify(node)]) {
-    const changed = changedBy(text, entry, word);
-    if (changed !== null && parseDocument(changed).getIn([key, container, 'home']) === node) return changed;
+    const changed = setHome(text, entry, word);
+    if (changed !== null && parseDocument(changed).getIn([key, guest, 'home']) === node) return changed;
   }
   return null;
 }
 
-function changedBy(text: string, entry: YAMLMap, word: string): string | null {
-  const there = rangeOf(entry, 'home');
-  if (there !== null) return text.slice(0, there.from) + word + text.slice(there.to);
+function setHome(text: string, entry: YAMLMap, word: string): string | null {
+  const existing = rangeOf(entry, 'home');
+  if (existing !== null) return text.slice(0, existing.from) + word + text.slice(existing.to);
   const vmid = rangeOf(entry, 'vmid');
   if (vmid === null) return null;
   if (entry.flow === true) return `${text.slice(0, vmid.to)}, home: ${word}${text.slice(vmid.to)}`;

@@ -1,21 +1,26 @@
 /** Collects problems and warnings while the files are put together. */
-import { formatPath, type Path, type Problem } from './problems.ts';
-import { isBroken, type Part } from './parts.ts';
+import { formatPath, type YamlPath, type InventoryProblem } from './problems.ts';
+import { wasRejected, type ParsedFile } from './parts.ts';
 
-export class Report {
-  readonly problems: Problem[] = [];
+export class ProblemCollector {
+  readonly problems: InventoryProblem[] = [];
   readonly warnings: string[] = [];
 
   /** A problem at a value, or with `isKey` at its key. */
-  add(part: Part, path: Path, message: string, fix: string, isKey = false): void {
+  add(part: ParsedFile, path: YamlPath, message: string, fix: string, isKey = false): void {
     const place = isKey ? part.yaml.keyAt(path) : part.yaml.at(path);
     this.problems.push({ file: part.file, ...place, path: formatPath(path), message, fix });
   }
 
   /** Reports a missing value, but not if it was there and wrong, in any of the places where it may be given. */
-  missing(part: Part, path: Path, fix: string, elsewhere: readonly (readonly [Part, Path])[] = []): void {
-    const places: readonly (readonly [Part, Path])[] = [[part, path], ...elsewhere];
-    if (places.some(([where, at]) => isBroken(where, at))) return;
+  missing(
+    part: ParsedFile,
+    path: YamlPath,
+    fix: string,
+    elsewhere: readonly (readonly [ParsedFile, YamlPath])[] = [],
+  ): void {
+    const places: readonly (readonly [ParsedFile, YamlPath])[] = [[part, path], ...elsewhere];
+    if (places.some(([where, at]) => wasRejected(where, at))) return;
     this.add(part, path, 'is missing', fix);
   }
 
@@ -25,6 +30,6 @@ export class Report {
 }
 
 /** The place, `inventory/home.yaml:12`, for messages that point to it. */
-export function whereIs(part: Part, path: Path): string {
+export function sourceLocation(part: ParsedFile, path: YamlPath): string {
   return `${part.file}:${part.yaml.keyAt(path).line}`;
 }

@@ -1,67 +1,67 @@
 /** Tells whether broken files still say the same about a container as the last valid ones. Pure. */
-import { own } from '../lists.ts';
-import { canonical } from './digest.ts';
-import { isOf, writtenEntries } from './entries.ts';
-import type { Written } from './load.ts';
+import { getOwn } from '../lists.ts';
+import { canonicalJson } from './digest.ts';
+import { entryPathMatcher, rawGuestEntries } from './entries.ts';
+import type { RawFile } from './load.ts';
 import { isJsonMap, type JsonMap } from './yaml.ts';
 
 /** Keys that decide how a cluster is reached and judged. Its nodes are compared one by one. */
-const OF_CLUSTER = ['api', 'canaries', 'shell', 'orphans', 'lowerVotes'] as const;
+const CLUSTER_KEYS = ['api', 'canaries', 'shell', 'orphans', 'lowerVotes'] as const;
 
 /** The entries of the files as they are written, by their subject. Files with the same content, such as a copy, count once. */
-export class Said {
+export class RawInventoryIndex {
   /** Names of the files that can't be read. */
   readonly unreadable: readonly string[];
   readonly #files: readonly JsonMap[];
   /** By name: entries with everything that they inherit. */
   readonly #entries = new Map<string, Set<string>>();
 
-  constructor(written: readonly Written[]) {
-    const readable = written.flatMap((one) => {
-      const names = doubtful(one);
-      return one.data === undefined || names === null ? [] : [{ data: one.data, names }];
+  constructor(written: readonly RawFile[]) {
+    const readable = written.flatMap((file) => {
+      const names = ambiguousGuests(file);
+      return file.data === undefined || names === null ? [] : [{ data: file.data, names }];
     });
     this.unreadable = written
-      .filter((one) => one.data === undefined || doubtful(one) === null)
+      .filter((file) => file.data === undefined || ambiguousGuests(file) === null)
       .map(({ file }) => file);
     this.#files = readable.map(({ data }) => data);
     const hooks = this.#all(this.#files, 'hooks');
     const inherited = new Map<string, string>();
     for (const { data, names } of readable) {
-      const cluster = canonical(data['cluster']);
-      const mains = this.#files.filter(
-        (one) => one['api'] !== undefined && canonical(one['cluster']) === cluster,
+      const cluster = canonicalJson(data['cluster']);
+      const mainFiles = this.#files.filter(
+        (jsonMap) => jsonMap['api'] !== undefined && canonicalJson(jsonMap['cluster']) === cluster,
       );
-      const from = inherited.get(cluster) ?? this.#all(mains, 'defaults');
+      const from = inherited.get(cluster) ?? this.#all(mainFiles, 'defaults');
       inherited.set(cluster, from);
-      const around = [cluster, canonical(data['defaults']), from, hooks].join('\n');
-      for (const { name, entry } of writtenEntries(data)) {
-        const said = this.#entries.get(name) ?? new Set();
-        said.add(`${canonical(entry)}\n${around}`);
+      const inheritedText = [cluster, canonicalJson(data['defaults']), from, hooks].join('\n');
+      for (const { name, entry } of rawGuestEntries(data)) {
+        const variants = this.#entries.get(name) ?? new Set();
+        variants.add(`${canonicalJson(entry)}\n${inheritedText}`);
         // A name that a file gives twice has two entries, but the parser shows only the first.
-        if (names.has(name)) said.add('?');
-        this.#entries.set(name, said);
+        if (names.has(name)) variants.add('?');
+        this.#entries.set(name, variants);
       }
     }
   }
 
   /** Whether any readable file has an entry of this name. */
-  names(container: string): boolean {
-    return this.#entries.has(container);
+  hasEntry(guest: string): boolean {
+    return this.#entries.has(guest);
   }
 
   /** The one entry of that name; null: there is none, or several differ. */
-  entry(container: string): string | null {
-    const [only, second] = this.#entries.get(container) ?? [];
+  entry(guest: string): string | null {
+    const [only, second] = this.#entries.get(guest) ?? [];
     return only === undefined || second !== undefined ? null : only;
   }
 
   cluster(name: string): string {
-    return OF_CLUSTER.map((key) => this.#all(this.#of(name), key)).join('\n');
+    return CLUSTER_KEYS.map((key) => this.#all(this.#of(name), key)).join('\n');
   }
 
   node(cluster: string, node: string): string {
-    const all = this.#of(cluster).map(({ nodes }) => (isJsonMap(nodes) ? own(nodes, node) : undefined));
+    const all = this.#of(cluster).map(({ nodes }) => (isJsonMap(nodes) ? getOwn(nodes, node) : undefined));
     return distinct(all);
   }
 
@@ -75,15 +75,15 @@ export class Said {
 }
 
 function distinct(values: readonly unknown[]): string {
-  return [...new Set(values.filter((value) => value !== undefined).map((value) => canonical(value)))]
+  return [...new Set(values.filter((value) => value !== undefined).map((value) => canonicalJson(value)))]
     .toSorted()
     .join(' ');
 }
 
 /** Containers whose entries are ambiguous in YAML (a key is given twice); null: the whole file is. */
-function doubtful({ data, problems }: Written): Set<string> | null {
-  const within = writtenEntries(data).map(({ name }) => [name, isOf(name)] as const);
-  const found = problems.map(({ path }) => within.find(([, isOfIt]) => isOfIt(path))?.[0]);
+function ambiguousGuests({ data, problems }: RawFile): Set<string> | null {
+  const within = rawGuestEntries(data).map(({ name }) => [name, entryPathMatcher(name)] as const);
+  const found = problems.map(({ path }) => within.find(([, matchesPath]) => matchesPath(path))?.[0]);
   const known = found.filter((name) => name !== undefined);
   return known.length < found.length ? null : new Set(known);
 }

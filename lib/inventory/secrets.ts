@@ -1,12 +1,12 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
 import { InputError } from '../errors.ts';
-import { NotAFile, readRegularFile } from '../file.ts';
+import { NotAFileError, readRegularFile } from '../file.ts';
 import { registerSecret } from '../redact.ts';
 import { printable } from '../text.ts';
 import { errorCode } from './files.ts';
 import type { SecretRef } from '../model/references.ts';
 
-const MOST_BYTES = 4096;
+const MAX_SECRET_BYTES = 4096;
 
 /**
  * Reads the secret that `ref` points to, without line ends behind it, and registers it for redaction. Throws InputError naming
@@ -48,9 +48,9 @@ function fromFile(path: string): string {
     new InputError(`the secret file ${shown} ${why}`, { hint });
   let file: ReturnType<typeof readRegularFile>;
   try {
-    file = readRegularFile(path, { most: MOST_BYTES });
+    file = readRegularFile(path, { most: MAX_SECRET_BYTES });
   } catch (error) {
-    if (error instanceof NotAFile)
+    if (error instanceof NotAFileError)
       throw fail('is not a regular file', 'point the inventory to an ordinary file');
     const missing = errorCode(error) === 'ENOENT';
     throw missing
@@ -62,7 +62,8 @@ function fromFile(path: string): string {
   }
   const { bytes, mode } = file;
   if ((mode & 0o077) !== 0) throw fail('can be read by others than its owner', `chmod 600 ${shown}`);
-  if (bytes.length > MOST_BYTES) throw fail('is larger than 4 KiB', 'it should hold nothing but the secret');
+  if (bytes.length > MAX_SECRET_BYTES)
+    throw fail('is larger than 4 KiB', 'it should hold nothing but the secret');
   const value = withoutLineEnds(bytes.toString('utf8'));
   if (value === '') throw fail('is empty', 'write the secret into it, on one line');
   return value;

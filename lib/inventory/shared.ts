@@ -1,22 +1,22 @@
 /** Resolves settings of the whole inventory that may be in any file: limits and global hooks. */
-import type { Context } from './named-files.ts';
-import type { Part } from './parts.ts';
-import type { Path } from './problems.ts';
-import { whereIs } from './report.ts';
+import type { ResolveContext } from './named-files.ts';
+import type { ParsedFile } from './parts.ts';
+import type { YamlPath } from './problems.ts';
+import { sourceLocation } from './report.ts';
 import type { Limits } from '../model/inventory.ts';
 import type { Hook } from '../model/references.ts';
 
-type When = 'before' | 'after';
-const WHEN: readonly When[] = ['before', 'after'];
+type HookPhase = 'before' | 'after';
+const HOOK_PHASES: readonly HookPhase[] = ['before', 'after'];
 
 /** Resolves the limits of all files, and reports two files that differ. */
-export function resolveLimits(parts: readonly Part[], context: Context): Limits {
-  const pick = (key: keyof Limits, otherwise: number): number => {
-    const saying = parts.filter((part) => part.input.limits?.[key] !== undefined);
-    const first = saying[0];
-    for (const part of saying.slice(1)) {
+export function resolveLimits(parts: readonly ParsedFile[], context: ResolveContext): Limits {
+  const pick = (key: keyof Limits, fallback: number): number => {
+    const definingFiles = parts.filter((part) => part.input.limits?.[key] !== undefined);
+    const first = definingFiles[0];
+    for (const part of definingFiles.slice(1)) {
       if (first === undefined || part.input.limits?.[key] === first.input.limits?.[key]) continue;
-      const other = whereIs(first, ['limits', key]);
+      const other = sourceLocation(first, ['limits', key]);
       context.report.add(
         part,
         ['limits', key],
@@ -24,7 +24,7 @@ export function resolveLimits(parts: readonly Part[], context: Context): Limits 
         'limits hold for all clusters: keep one of them',
       );
     }
-    return first?.input.limits?.[key] ?? otherwise;
+    return first?.input.limits?.[key] ?? fallback;
   };
   return {
     failoversPerRun: pick('failoversPerRun', 3),
@@ -36,28 +36,28 @@ export function resolveLimits(parts: readonly Part[], context: Context): Limits 
 
 /** Finds the programs of hooks. Each list is checked once, so that a wrong default is one problem and not one per container. */
 export class HookLists {
-  readonly #context: Context;
+  readonly #context: ResolveContext;
   readonly #resolved = new Map<string, readonly Hook[]>();
-  readonly #global: Readonly<Record<When, readonly Hook[]>>;
+  readonly #global: Readonly<Record<HookPhase, readonly Hook[]>>;
 
-  constructor(parts: readonly Part[], context: Context) {
+  constructor(parts: readonly ParsedFile[], context: ResolveContext) {
     this.#context = context;
     this.#global = { before: this.#findGlobal(parts, 'before'), after: this.#findGlobal(parts, 'after') };
     // Defaults that every container overrides are checked too.
     for (const part of parts) {
-      for (const when of WHEN) {
+      for (const when of HOOK_PHASES) {
         this.resolve(part, ['defaults', 'hooks', when], part.input.defaults?.hooks?.[when] ?? []);
       }
     }
   }
 
   /** The hooks for all containers without their own. */
-  global(when: When): readonly Hook[] {
+  global(when: HookPhase): readonly Hook[] {
     return this.#global[when];
   }
 
   /** The hooks with absolute paths. */
-  resolve(part: Part, path: Path, given: readonly Hook[]): readonly Hook[] {
+  resolve(part: ParsedFile, path: YamlPath, given: readonly Hook[]): readonly Hook[] {
     const key = [part.file, ...path].join('\u0000');
     const known = this.#resolved.get(key);
     if (known !== undefined) return known;
@@ -72,16 +72,16 @@ export class HookLists {
     return hooks;
   }
 
-  #findGlobal(parts: readonly Part[], when: When): readonly Hook[] {
+  #findGlobal(parts: readonly ParsedFile[], when: HookPhase): readonly Hook[] {
     const path = ['hooks', when];
-    const saying = parts.filter((part) => part.input.hooks?.[when] !== undefined);
-    const lists = saying.map((part) => ({ part, given: part.input.hooks?.[when] ?? [] }));
+    const definingFiles = parts.filter((part) => part.input.hooks?.[when] !== undefined);
+    const lists = definingFiles.map((part) => ({ part, given: part.input.hooks?.[when] ?? [] }));
     const first = lists[0];
     if (first === undefined) return [];
     for (const { part, given } of lists.slice(1)) {
       this.resolve(part, path, given);
       if (JSON.stringify(given) === JSON.stringify(first.given)) continue;
-      const other = whereIs(first.part, path);
+      const other = sourceLocation(first.part, path);
       this.#context.report.add(
         part,
         path,

@@ -5,11 +5,11 @@ import type { YAMLError } from 'yaml';
  * Describes a syntax error and its fix. The parser's own message can contain pieces of the file, and so of a secret, so it is
  * only examined and never shown.
  */
-export function describeSyntax({ code, message: theirs }: Pick<YAMLError, 'code' | 'message'>): {
+export function describeSyntax({ code, message: parserMessage }: Pick<YAMLError, 'code' | 'message'>): {
   message: string;
   fix: string;
 } {
-  if (code === 'BAD_INDENT' && /^Flow (map|sequence) /.test(theirs))
+  if (code === 'BAD_INDENT' && /^Flow (map|sequence) /.test(parserMessage))
     return { message: 'is not YAML: a bracket above is still open', fix: 'close it with ] or }' };
   const [message, fix] = SYNTAX[code] ?? [
     'is not YAML',
@@ -44,7 +44,7 @@ const SYNTAX: Partial<Record<YAMLError['code'], readonly [string, string]>> = {
 };
 
 /** The position where brackets or indentation nest so deeply that the recursive parser would run out of stack, or undefined. */
-export function tooDeep(text: string): number | undefined {
+export function findExcessiveNesting(text: string): number | undefined {
   let depth = 0;
   for (let i = 0; i < text.length; i++) {
     const c = text[i];
@@ -58,10 +58,12 @@ export function tooDeep(text: string): number | undefined {
 }
 
 /** Characters that look like spaces but are none to YAML. They come from web pages and word processors. */
-const ODD = '\\u00a0\\u1680\\u2000-\\u200a\\u202f\\u205f\\u3000';
-const ODD_SPACE = new RegExp(`[${ODD}]`);
+const UNICODE_SPACES = '\\u00a0\\u1680\\u2000-\\u200a\\u202f\\u205f\\u3000';
+const UNICODE_SPACE = new RegExp(`[${UNICODE_SPACES}]`);
 /** Matches such a character where an ordinary space would have ended a key, a value or a line. */
-const MISSPACED = new RegExp(`^[${ODD}]|[${ODD}]$|:[${ODD}]|[${ODD}]#`);
+const MISSPACED = new RegExp(
+  `^[${UNICODE_SPACES}]|[${UNICODE_SPACES}]$|:[${UNICODE_SPACES}]|[${UNICODE_SPACES}]#`,
+);
 
 export const NO_BREAK_SPACE = {
   message: 'has a no-break space where YAML wants an ordinary one (it often comes with text from a web page)',
@@ -74,11 +76,11 @@ export function isMisspaced(plain: string): boolean {
 }
 
 /** Finds characters in broken YAML that a person can't see, or has copied by accident: their place, name and fix. */
-export function hiddenCauses(text: string): { offset: number; message: string; fix: string }[] {
+export function invisibleCharacterProblems(text: string): { offset: number; message: string; fix: string }[] {
   const causes = [];
   let start = 0;
   for (const line of text.split('\n')) {
-    const space = line.replace(/(^|\s)#.*/, '').search(ODD_SPACE);
+    const space = line.replace(/(^|\s)#.*/, '').search(UNICODE_SPACE);
     const tab = /^ *\t/.exec(line)?.[0].length;
     if (space !== -1) causes.push({ offset: start + space, ...NO_BREAK_SPACE });
     else if (tab !== undefined && line.trim() !== '')

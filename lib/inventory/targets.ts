@@ -1,15 +1,15 @@
 /** Resolves the `nodes:` of a container: the places where it may go. */
-import { closest, type Path } from './problems.ts';
-import type { Part } from './parts.ts';
-import type { Container, Target } from '../model/inventory.ts';
-import { type Layer, type Shared, defaultsUnknown } from './layers.ts';
-import { nodeAt } from '../model/node.ts';
+import { closestMatch, type YamlPath } from './problems.ts';
+import type { ParsedFile } from './parts.ts';
+import type { ProtectedGuest, Target } from '../model/inventory.ts';
+import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
+import { parseNodeKey } from '../model/node.ts';
 
 export function resolveTargets(
   cluster: string,
   mode: string,
-  layers: readonly Layer[],
-  shared: Shared,
+  layers: readonly SettingsLayer[],
+  shared: GuestResolveContext,
 ): Target[] {
   const { report } = shared.context;
   const from = layers.find((layer) => layer.settings.nodes !== undefined) ?? layers[0];
@@ -17,7 +17,9 @@ export function resolveTargets(
   if (from === undefined) return [];
   const base = [...from.path, 'nodes'];
   if (given.length === 0 && mode === 'protect' && !defaultsUnknown(cluster, shared)) {
-    const elsewhere = layers.slice(1).map((layer): [Part, Path] => [layer.part, [...layer.path, 'nodes']]);
+    const elsewhere = layers
+      .slice(1)
+      .map((layer): [ParsedFile, YamlPath] => [layer.part, [...layer.path, 'nodes']]);
     report.missing(from.part, base, 'add the nodes where it may go: nodes: [pve2, pve3]', elsewhere);
   }
   const seen = new Set<string>();
@@ -37,15 +39,15 @@ export function resolveTargets(
  * never fit is reported where it is written.
  */
 export function resolveStandby(
-  { cluster, nodes, failover }: Pick<Container, 'cluster' | 'nodes' | 'failover'>,
-  layers: readonly Layer[],
-  { context: { report } }: Shared,
-): Pick<Container, 'standby'> {
+  { cluster, nodes, failover }: Pick<ProtectedGuest, 'cluster' | 'nodes' | 'failover'>,
+  layers: readonly SettingsLayer[],
+  { context: { report } }: GuestResolveContext,
+): Pick<ProtectedGuest, 'standby'> {
   const at = layers.findIndex(({ settings }) => settings.standby !== undefined);
   const from = layers[at];
   const given = from?.settings.standby;
   if (from === undefined || given === undefined || given === 'off') return {};
-  const refuse = (message: string, fix: string): Pick<Container, 'standby'> => {
+  const refuse = (message: string, fix: string): Pick<ProtectedGuest, 'standby'> => {
     report.add(from.part, [...from.path, 'standby', 'node'], message, fix);
     return {};
   };
@@ -57,7 +59,7 @@ export function resolveStandby(
         )
       : {};
   const wanted = parseTarget(given.node, cluster);
-  const target = nodes.find((one) => one.cluster === wanted.cluster && one.node === wanted.node);
+  const target = nodes.find((node) => node.cluster === wanted.cluster && node.node === wanted.node);
   if (target !== undefined) return { standby: { target } };
   return at === 0 && nodes.length > 0
     ? refuse(
@@ -68,24 +70,24 @@ export function resolveStandby(
 }
 
 function parseTarget(text: string, cluster: string): Target {
-  return text.includes('/') ? nodeAt(text) : { cluster, node: text };
+  return text.includes('/') ? parseNodeKey(text) : { cluster, node: text };
 }
 
 function checkTarget(
   target: Target,
-  from: { cluster: string; part: Part; path: Path },
-  { context, clusters }: Shared,
+  from: { cluster: string; part: ParsedFile; path: YamlPath },
+  { context, clusters }: GuestResolveContext,
 ): void {
-  const known = clusters.mains.get(target.cluster);
+  const known = clusters.mainFiles.get(target.cluster);
   if (known === undefined) {
     // The container's own cluster is reported with its file, and other clusters may be in a file that can't be read.
     if (context.incomplete || target.cluster === from.cluster) return;
-    const names = [...clusters.mains.keys()].toSorted();
-    const meant = closest(target.cluster, names);
+    const names = [...clusters.mainFiles.keys()].toSorted();
+    const suggestion = closestMatch(target.cluster, names);
     const fix =
-      meant === undefined
+      suggestion === undefined
         ? `known here: ${names.join(', ') || 'none'}`
-        : `did you mean ${meant}/${target.node}?`;
+        : `did you mean ${suggestion}/${target.node}?`;
     context.report.add(from.part, from.path, `the cluster ${target.cluster} is not in the inventory`, fix);
     return;
   }

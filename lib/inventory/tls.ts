@@ -37,17 +37,17 @@ export const tls = f
       .describe('true: any certificate is accepted, and anyone in between gets the token or password.'),
   })
   .transform((given, context): Tls => {
-    const ways: Tls[] = [];
-    if (given.fingerprint !== undefined) ways.push({ kind: 'fingerprint', sha256: given.fingerprint });
-    if (given.ca !== undefined) ways.push({ kind: 'ca', path: given.ca });
-    if (given.insecure === true) ways.push({ kind: 'insecure' });
-    if (ways.length > 1)
+    const modes: Tls[] = [];
+    if (given.fingerprint !== undefined) modes.push({ kind: 'fingerprint', sha256: given.fingerprint });
+    if (given.ca !== undefined) modes.push({ kind: 'ca', path: given.ca });
+    if (given.insecure === true) modes.push({ kind: 'insecure' });
+    if (modes.length > 1)
       return f.refuse(
         context,
         'says several ways to check the certificate',
         'keep one of fingerprint, ca, insecure',
       );
-    return ways[0] ?? { kind: 'system' };
+    return modes[0] ?? { kind: 'system' };
   });
 
 /** The same beside an address that may have no certificate. */
@@ -58,7 +58,7 @@ export const serverTls = tls
   );
 
 /** The `tls` of a mapping with `url` and `tls`. It is refused if the address has no certificate to check. */
-export function tlsBeside(
+export function tlsForUrl(
   url: string | UrlRef,
   given: Tls | undefined,
   context: Parameters<typeof f.refuse>[0],

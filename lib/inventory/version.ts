@@ -8,13 +8,13 @@ import { InventoryError } from './problems.ts';
 import { sh, type Sh } from '../system/sh.ts';
 import { plainText } from '../text.ts';
 
-const LIMIT_MS = 30_000;
+const GIT_TIMEOUT_MS = 30_000;
 
 /**
  * Reads another version of the inventory folder `dir`: a folder, or the state of `dir` in a git ref. `flag`: the flag that
  * names it. Throws InputError when it doesn't exist, and the errors of `read`.
  */
-export async function readVersion<T>(
+export async function readInventoryVersion<T>(
   {
     version,
     flag,
@@ -26,20 +26,22 @@ export async function readVersion<T>(
   read: (folder: string) => T,
 ): Promise<T> {
   const folder = resolve(cwd, version);
-  return existsSync(folder) ? read(folder) : withVersion({ ref: version, flag, dir }, runtime, signal, read);
+  return existsSync(folder)
+    ? read(folder)
+    : withGitVersion({ ref: version, flag, dir }, runtime, signal, read);
 }
 
 /**
  * Puts the inventory folder `dir` as it was in `ref` (`origin/main`) into a temporary folder while `work` runs. Nothing in the
  * repository is changed. Throws InputError when git has no such version.
  */
-async function withVersion<T>(
+async function withGitVersion<T>(
   { ref, flag, dir }: { readonly ref: string; readonly flag: string; readonly dir: string },
   { env: { PATH = '', HOME = '' } }: Pick<Runtime, 'env'>,
   signal: AbortSignal,
   work: (folder: string) => T,
 ): Promise<T> {
-  const run = sh({ env: { PATH, HOME, LC_ALL: 'C' }, timeoutMs: LIMIT_MS, signal });
+  const run = sh({ env: { PATH, HOME, LC_ALL: 'C' }, timeoutMs: GIT_TIMEOUT_MS, signal });
   const $ = async (...line: Parameters<Sh>): Promise<string> => {
     const { stdout, failure } = await run(...line);
     if (failure === null) return stdout;
@@ -62,7 +64,7 @@ async function withVersion<T>(
     if (!(error instanceof InventoryError)) throw error;
     // Files are named as git does, since the temporary folder will be gone.
     const named = (file: string): string => file.replace(join(temporary, 'inventory'), `${plainText(ref)}:.`);
-    throw new InventoryError(error.problems.map((one) => ({ ...one, file: named(one.file) })));
+    throw new InventoryError(error.problems.map((problem) => ({ ...problem, file: named(problem.file) })));
   } finally {
     rmSync(temporary, { recursive: true, force: true });
   }

@@ -1,21 +1,21 @@
 /** Keeps names unique in the inventory, and vmids unique in their cluster, including those of future copies. */
-import { entryPath, writtenEntries } from './entries.ts';
-import { isBroken, type Part } from './parts.ts';
-import type { Path } from './problems.ts';
-import { whereIs, type Report } from './report.ts';
+import { entryPath, rawGuestEntries } from './entries.ts';
+import { wasRejected, type ParsedFile } from './parts.ts';
+import type { YamlPath } from './problems.ts';
+import { sourceLocation, type ProblemCollector } from './report.ts';
 import { isJsonMap } from './yaml.ts';
-import type { Container } from '../model/inventory.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
 import { derivedIndex, derivedVmids, POOL_STEP } from '../model/vmid-pool.ts';
 
 /**
  * In other clusters, copies get 10000101, 20000101, … so that they don't look like copies of a container there whose original
  * is 101, too.
  */
-const POOL_STEP_ELSEWHERE = 10_000_000;
+const REMOTE_POOL_STEP = 10_000_000;
 /** How many such vmids there are for each original's vmid. */
-const STEPS_ELSEWHERE = 99;
+const REMOTE_STEPS = 99;
 /** A cluster never keeps more copies of a container than this: each leaves its disks there until somebody cleans up. */
-const POOL_MOST_ELSEWHERE = 33;
+const MAX_REMOTE_POOL_SIZE = 33;
 const VMID_MAX = 999_999_999;
 
 interface Claim {
@@ -38,18 +38,18 @@ export class VmidClaims {
   readonly #sharers = new Map<number, number>();
   /** By cluster and original's vmid: how many of the steps there belong to copies of some container. */
   readonly #steps = new Map<string, number>();
-  readonly #report: Report;
-  constructor(report: Report) {
+  readonly #report: ProblemCollector;
+  constructor(report: ProblemCollector) {
     this.#report = report;
   }
 
   /** Claims the vmids of all originals, and reports vmids that are taken and names that are given twice. */
-  claimOriginals(parts: readonly Part[]): void {
+  claimOriginals(parts: readonly ParsedFile[]): void {
     const names = new Map<string, string>();
     for (const part of parts) {
-      for (const { name, entry, path } of writtenEntries(part.data)) {
+      for (const { name, entry, path } of rawGuestEntries(part.data)) {
         const first = names.get(name);
-        if (first === undefined) names.set(name, whereIs(part, path));
+        if (first === undefined) names.set(name, sourceLocation(part, path));
         else
           this.#report.add(
             part,
@@ -71,16 +71,16 @@ export class VmidClaims {
 
   /** Claims a container's vmids for copies: the given ones, or by default some that derive from its own vmid. */
   claimPool(
-    part: Part,
+    part: ParsedFile,
     name: string,
-    container: { vmid: number; vmids: readonly number[] | undefined; needed: boolean },
-  ): Pick<Container['failover'], 'vmids' | 'othersVmids'> {
-    const given: Path = [...entryPath(part, name), 'failover', 'vmids'];
-    const own: Path = [...entryPath(part, name), 'vmid'];
+    guest: { vmid: number; vmids: readonly number[] | undefined; needed: boolean },
+  ): Pick<ProtectedGuest['failover'], 'vmids' | 'othersVmids'> {
+    const given: YamlPath = [...entryPath(part, name), 'failover', 'vmids'];
+    const own: YamlPath = [...entryPath(part, name), 'vmid'];
     const none = { vmids: [] };
-    if (isBroken(part, given)) return none;
-    if (container.vmids !== undefined) {
-      for (const [index, vmid] of container.vmids.entries()) {
+    if (wasRejected(part, given)) return none;
+    if (guest.vmids !== undefined) {
+      for (const [index, vmid] of guest.vmids.entries()) {
         this.#claim(
           part,
           vmid,
@@ -89,11 +89,11 @@ export class VmidClaims {
           'give vmids that nothing else uses',
         );
       }
-      const { vmids } = container;
-      return { vmids, ...this.#leftOut(container.vmid, vmids) };
+      const { vmids } = guest;
+      return { vmids, ...this.#leftOut(guest.vmid, vmids) };
     }
-    if (container.vmid >= POOL_STEP) {
-      if (container.needed) {
+    if (guest.vmid >= POOL_STEP) {
+      if (guest.needed) {
         this.#report.add(
           part,
           own,
@@ -104,23 +104,23 @@ export class VmidClaims {
       return none;
     }
     // A second container with the same vmid has been reported already, and its pool would only repeat that.
-    if (this.#owners.get(`${part.input.cluster}/${container.vmid}`)?.owner !== name) return none;
-    const vmids = derivedVmids(container.vmid);
-    const others = [...(this.#written.get(container.vmid) ?? [])];
-    for (const vmid of vmids.filter((one) => others.includes(one))) {
+    if (this.#owners.get(`${part.input.cluster}/${guest.vmid}`)?.owner !== name) return none;
+    const vmids = derivedVmids(guest.vmid);
+    const others = [...(this.#written.get(guest.vmid) ?? [])];
+    for (const vmid of vmids.filter((candidate) => others.includes(candidate))) {
       const first = this.#ownerOf(part.input.cluster, vmid);
       if (first !== undefined)
         this.#reportTaken(part, vmid, first, own, 'give it vmids for copies of its own: failover.vmids');
     }
-    this.#derived.set(`${part.input.cluster}/${container.vmid}`, {
+    this.#derived.set(`${part.input.cluster}/${guest.vmid}`, {
       owner: `${name} (for copies)`,
-      where: whereIs(part, own),
+      where: sourceLocation(part, own),
     });
-    return { vmids, ...this.#leftOut(container.vmid, vmids) };
+    return { vmids, ...this.#leftOut(guest.vmid, vmids) };
   }
 
   /** Vmids that derive from an original's, but that some file gives to another container. */
-  #leftOut(original: number, vmids: readonly number[]): Pick<Container['failover'], 'othersVmids'> {
+  #leftOut(original: number, vmids: readonly number[]): Pick<ProtectedGuest['failover'], 'othersVmids'> {
     const others = [...(this.#written.get(original) ?? [])].filter((one) => !vmids.includes(one));
     return others.length === 0 ? {} : { othersVmids: others };
   }
@@ -130,41 +130,41 @@ export class VmidClaims {
    * nobody there has claimed. Only the latter are claimed, since its own may belong to a stranger there, and is then skipped.
    * Containers with the same vmid in clusters of their own get equal shares, whether they all move there or not.
    */
-  claimElsewhere(
+  claimInOtherCluster(
     cluster: string,
     name: string,
     { vmid, vmids }: { vmid: number; vmids: readonly number[] | undefined },
   ): readonly number[] {
     const place = `${cluster}/${vmid}`;
-    const begun = this.#steps.get(place) ?? 0;
+    const usedSteps = this.#steps.get(place) ?? 0;
     const others = Math.max(1, (this.#sharers.get(vmid) ?? 1) - 1);
-    const size = Math.max(1, Math.min(POOL_MOST_ELSEWHERE, Math.floor(STEPS_ELSEWHERE / others)));
-    const derived = Array.from({ length: size }, (_, index) => begun + index + 1)
-      .filter((step) => step <= STEPS_ELSEWHERE)
-      .map((step) => step * POOL_STEP_ELSEWHERE + vmid);
+    const size = Math.max(1, Math.min(MAX_REMOTE_POOL_SIZE, Math.floor(REMOTE_STEPS / others)));
+    const derived = Array.from({ length: size }, (_, index) => usedSteps + index + 1)
+      .filter((step) => step <= REMOTE_STEPS)
+      .map((step) => step * REMOTE_POOL_STEP + vmid);
     const isFree = (one: number): boolean => this.#isFree(cluster, one);
     const given = (vmids ?? []).filter(isFree);
     const pool = [...given, ...derived.filter((one) => one <= VMID_MAX && isFree(one))];
-    this.#steps.set(place, begun + size);
+    this.#steps.set(place, usedSteps + size);
     for (const one of given)
       this.#owners.set(`${cluster}/${one}`, { owner: `${name} (for copies)`, where: name });
     return [...new Set([...(isFree(vmid) ? [vmid] : []), ...pool])];
   }
 
   #isFree(cluster: string, vmid: number): boolean {
-    const step = Math.floor(vmid / POOL_STEP_ELSEWHERE);
-    const taken = this.#steps.get(`${cluster}/${vmid % POOL_STEP_ELSEWHERE}`) ?? 0;
+    const step = Math.floor(vmid / REMOTE_POOL_STEP);
+    const taken = this.#steps.get(`${cluster}/${vmid % REMOTE_POOL_STEP}`) ?? 0;
     return this.#ownerOf(cluster, vmid) === undefined && (step === 0 || step > taken);
   }
 
-  #claim(part: Part, vmid: number, owner: string, path: Path, fix: string): void {
+  #claim(part: ParsedFile, vmid: number, owner: string, path: YamlPath, fix: string): void {
     const first = this.#ownerOf(part.input.cluster, vmid);
     if (first === undefined)
-      this.#owners.set(`${part.input.cluster}/${vmid}`, { owner, where: whereIs(part, path) });
+      this.#owners.set(`${part.input.cluster}/${vmid}`, { owner, where: sourceLocation(part, path) });
     else this.#reportTaken(part, vmid, first, path, fix);
   }
 
-  #reportTaken(part: Part, vmid: number, { owner, where }: Claim, path: Path, fix: string): void {
+  #reportTaken(part: ParsedFile, vmid: number, { owner, where }: Claim, path: YamlPath, fix: string): void {
     this.#report.add(part, path, `vmid ${vmid} is already used by ${owner} in ${where}`, fix);
   }
 

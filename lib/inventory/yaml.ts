@@ -4,13 +4,19 @@
  */
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair } from 'yaml';
 import { hasUnprintable, isReserved } from '../text.ts';
-import { formatPath, quoted, type Path, type Problem } from './problems.ts';
-import { describeSyntax, hiddenCauses, isMisspaced, NO_BREAK_SPACE, tooDeep } from './syntax.ts';
+import { formatPath, quoteValue, type YamlPath, type InventoryProblem } from './problems.ts';
+import {
+  describeSyntax,
+  invisibleCharacterProblems,
+  isMisspaced,
+  NO_BREAK_SPACE,
+  findExcessiveNesting,
+} from './syntax.ts';
 
 export type Json = null | string | number | boolean | Json[] | { [key: string]: Json };
 export type JsonMap = { [key: string]: Json };
 
-interface Place {
+interface Position {
   readonly line: number;
   readonly col: number;
 }
@@ -18,55 +24,55 @@ interface Place {
 export interface YamlFile {
   /** Undefined when there is no usable content (no YAML, or empty). */
   readonly data: JsonMap | undefined;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly InventoryProblem[];
   /** The place of a scalar, of the key of a larger value, or of the nearest parent of a missing value. */
-  at(path: Path): Place;
+  at(path: YamlPath): Position;
   /** Place of the key itself. */
-  keyAt(path: Path): Place;
+  keyAt(path: YamlPath): Position;
   /** How many values the file has, with aliases followed. */
   readonly nodes: number;
 }
 
 /** Aliases multiply values, so the limits hold for the file after they have been followed. */
-const MOST_ALIASES = 100;
+const MAX_ALIASES = 100;
 /** The limit of values in a whole inventory, which allows thousands of containers. */
-export const MOST_NODES = 250_000;
-const DEEPEST = 32;
+export const MAX_YAML_NODES = 250_000;
+const MAX_DEPTH = 32;
 /** After a single wrong bracket, the parser complains about everything behind it. */
-const MOST_SYNTAX_PROBLEMS = 3;
-const MOST_PROBLEMS = 200;
+const MAX_SYNTAX_PROBLEMS = 3;
+const MAX_PROBLEMS = 200;
 
-type Report = (offset: number, path: Path, message: string, fix: string) => void;
+type ReportProblem = (offset: number, path: YamlPath, message: string, fix: string) => void;
 
 /** Reads one YAML document. Never throws: all of its errors are in `problems`. `most`: the largest number of values. */
-export function readYaml(file: string, written: string, most = MOST_NODES): YamlFile {
+export function readYaml(file: string, written: string, maxNodes = MAX_YAML_NODES): YamlFile {
   // In YAML a single CR ends a line as well, but not for its parser.
   const text = written.replaceAll(/\r(?!\n)/g, '\n');
   const lines = new LineCounter();
-  const problems: Problem[] = [];
-  const places = new Places(lines);
-  const report: Report = (offset, path, message, fix) => {
-    problems.push({ file, ...places.place(offset), path: formatPath(path), message, fix });
-    if (problems.length >= MOST_PROBLEMS) throw new LimitReached();
+  const problems: InventoryProblem[] = [];
+  const positions = new PositionIndex(lines);
+  const report: ReportProblem = (offset, path, message, fix) => {
+    problems.push({ file, ...positions.place(offset), path: formatPath(path), message, fix });
+    if (problems.length >= MAX_PROBLEMS) throw new LimitReached();
   };
-  const walker = new Walker(places, report, most);
+  const walker = new Walker(positions, report, maxNodes);
   const data = parse(text, lines, walker, report);
   return {
     data,
     problems,
-    at: (path) => places.at(path),
-    keyAt: (path) => places.keyAt(path),
+    at: (path) => positions.at(path),
+    keyAt: (path) => positions.keyAt(path),
     nodes: walker.nodes,
   };
 }
 
-function parse(text: string, lines: LineCounter, walker: Walker, report: Report): JsonMap | undefined {
-  const deep = tooDeep(text);
+function parse(text: string, lines: LineCounter, walker: Walker, report: ReportProblem): JsonMap | undefined {
+  const deep = findExcessiveNesting(text);
   if (deep !== undefined) {
     lines.addNewLine(0);
     for (let at = text.indexOf('\n'); at !== -1 && at < deep; at = text.indexOf('\n', at + 1))
       lines.addNewLine(at + 1);
-    report(deep, [], 'is nested too deeply', `use at most ${DEEPEST} levels`);
+    report(deep, [], 'is nested too deeply', `use at most ${MAX_DEPTH} levels`);
     return undefined;
   }
   let document;
@@ -83,10 +89,10 @@ function parse(text: string, lines: LineCounter, walker: Walker, report: Report)
   }
   const root = document.contents;
   if (document.errors.length > 0 || isScalar(root)) {
-    const hidden = hiddenCauses(text);
+    const hidden = invisibleCharacterProblems(text);
     const errors = document.errors.map((error) => ({ offset: error.pos[0], ...describeSyntax(error) }));
     const found = hidden.length > 0 ? hidden : errors;
-    for (const { offset, message, fix } of found.slice(0, MOST_SYNTAX_PROBLEMS))
+    for (const { offset, message, fix } of found.slice(0, MAX_SYNTAX_PROBLEMS))
       report(offset, [], message, fix);
     if (found.length > 0) return undefined;
   }
@@ -108,7 +114,7 @@ export function isJsonMap(value: Json | undefined): value is JsonMap {
 }
 
 /** Remembers where each path of the data was written. */
-class Places {
+class PositionIndex {
   readonly #lines: LineCounter;
   readonly #values = new Map<string, number>();
   readonly #keys = new Map<string, number>();
@@ -116,25 +122,25 @@ class Places {
     this.#lines = lines;
   }
 
-  place(offset: number): Place {
+  place(offset: number): Position {
     const { line, col } = this.#lines.linePos(offset);
     return { line: Math.max(1, line), col: Math.max(1, col) };
   }
 
-  note(path: Path, keyOffset: number, valueOffset: number): void {
+  note(path: YamlPath, keyOffset: number, valueOffset: number): void {
     this.#keys.set(path.join('\u0000'), keyOffset);
     this.#values.set(path.join('\u0000'), valueOffset);
   }
 
-  at(path: Path): Place {
+  at(path: YamlPath): Position {
     return this.#find(this.#values, path);
   }
 
-  keyAt(path: Path): Place {
+  keyAt(path: YamlPath): Position {
     return this.#find(this.#keys, path);
   }
 
-  #find(table: ReadonlyMap<string, number>, path: Path): Place {
+  #find(table: ReadonlyMap<string, number>, path: YamlPath): Position {
     for (let length = path.length; length > 0; length--) {
       const offset = table.get(path.slice(0, length).join('\u0000'));
       if (offset !== undefined) return this.place(offset);
@@ -147,20 +153,20 @@ class Places {
 class LimitReached extends Error {}
 
 class Walker {
-  readonly #places: Places;
-  readonly #report: Report;
+  readonly #places: PositionIndex;
+  readonly #report: ReportProblem;
   readonly #anchors = new Map<string, Node>();
   readonly #open = new Set<Node>();
   readonly #most: number;
   #aliases = 0;
   nodes = 0;
-  constructor(places: Places, report: Report, most: number) {
-    this.#places = places;
+  constructor(positions: PositionIndex, report: ReportProblem, maxNodes: number) {
+    this.#places = positions;
     this.#report = report;
-    this.#most = most;
+    this.#most = maxNodes;
   }
 
-  walk(root: Node, path: Path): Json | undefined {
+  walk(root: Node, path: YamlPath): Json | undefined {
     try {
       return this.#value(root, path, 0);
     } catch (error) {
@@ -169,22 +175,22 @@ class Walker {
     }
   }
 
-  #stop(offset: number, path: Path, message: string, fix: string): never {
+  #stop(offset: number, path: YamlPath, message: string, fix: string): never {
     this.#report(offset, path, message, fix);
     throw new LimitReached();
   }
 
-  #value(node: Node | null, path: Path, fallback: number): Json {
+  #value(node: Node | null, path: YamlPath, fallback: number): Json {
     const offset = node?.range?.[0] ?? fallback;
     if (++this.nodes > this.#most)
       this.#stop(
         offset,
         path,
-        `is where the inventory holds more than ${MOST_NODES} values`,
+        `is where the inventory holds more than ${MAX_YAML_NODES} values`,
         'split it into several inventories',
       );
-    if (path.length > DEEPEST)
-      this.#stop(offset, path.slice(0, 3), 'is nested too deeply', `use at most ${DEEPEST} levels`);
+    if (path.length > MAX_DEPTH)
+      this.#stop(offset, path.slice(0, 3), 'is nested too deeply', `use at most ${MAX_DEPTH} levels`);
     if (node === null) return null;
     if (isAlias(node)) return this.#alias(node.source, offset, path);
     this.#spaces(node, offset, path);
@@ -202,12 +208,12 @@ class Walker {
     }
   }
 
-  #alias(name: string, offset: number, path: Path): Json {
-    if (++this.#aliases > MOST_ALIASES) {
+  #alias(name: string, offset: number, path: YamlPath): Json {
+    if (++this.#aliases > MAX_ALIASES) {
       this.#stop(
         offset,
         path,
-        `uses more than ${MOST_ALIASES} aliases`,
+        `uses more than ${MAX_ALIASES} aliases`,
         'use `defaults` for what they have in common',
       );
     }
@@ -218,14 +224,14 @@ class Walker {
     return this.#value(target, path, offset);
   }
 
-  #item(item: unknown, path: Path, fallback: number): Json {
+  #item(item: unknown, path: YamlPath, fallback: number): Json {
     const node = isNodeLike(item) ? item : null;
     const offset = node?.range?.[0] ?? fallback;
     this.#places.note(path, offset, offset);
     return this.#value(node, path, offset);
   }
 
-  #map(items: readonly Pair[], path: Path, fallback: number): JsonMap {
+  #map(items: readonly Pair[], path: YamlPath, fallback: number): JsonMap {
     const result: JsonMap = {};
     for (const { key: keyNode, value } of items) {
       const offset = isNodeLike(keyNode) ? (keyNode.range?.[0] ?? fallback) : fallback;
@@ -246,7 +252,7 @@ class Walker {
     return result;
   }
 
-  #key(node: unknown, offset: number, path: Path): string | undefined {
+  #key(node: unknown, offset: number, path: YamlPath): string | undefined {
     if (!isScalar(node) || node.value === null || typeof node.value === 'object') {
       this.#report(offset, path, 'has a key that is not plain text', 'write `key: value`');
       return undefined;
@@ -263,22 +269,27 @@ class Walker {
       return undefined;
     }
     if (isReserved(key)) {
-      this.#report(offset, path, `has the key ${quoted(key)}, which is reserved`, 'choose another name');
+      this.#report(offset, path, `has the key ${quoteValue(key)}, which is reserved`, 'choose another name');
       return undefined;
     }
     if (hasUnprintable(key)) {
-      this.#report(offset, path, `has the key ${quoted(key)} with control characters in it`, 'remove them');
+      this.#report(
+        offset,
+        path,
+        `has the key ${quoteValue(key)} with control characters in it`,
+        'remove them',
+      );
       return undefined;
     }
     return key;
   }
 
-  #spaces(node: Node, offset: number, path: Path): void {
+  #spaces(node: Node, offset: number, path: YamlPath): void {
     if (isScalar(node) && node.type === 'PLAIN' && isMisspaced(node.source ?? ''))
       this.#report(offset, path, NO_BREAK_SPACE.message, NO_BREAK_SPACE.fix);
   }
 
-  #scalar(value: unknown, path: Path, offset: number): Json {
+  #scalar(value: unknown, path: YamlPath, offset: number): Json {
     if (typeof value === 'string') {
       if (hasUnprintable(value, '\n\t')) {
         this.#report(offset, path, 'contains control characters', 'write printable text');

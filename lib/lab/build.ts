@@ -140,7 +140,7 @@ function contentOf(spec: GuestSpec): DiskContent {
 
 function addBackup(world: World, backup: BackupSpec): void {
   const { cfs, core, storages, spec } = world;
-  const guest = guestsOf(spec).find((one) => one.vmid === backup.vmid);
+  const guest = guestsOf(spec).find((guestSpec) => guestSpec.vmid === backup.vmid);
   const kind = guest?.kind ?? 'lxc';
   const node = guest?.node ?? spec.nodes[0]?.name ?? '';
   const storage = storages.demand(backup.storage, node);

@@ -1,6 +1,6 @@
 import { serve } from './api/daemons.ts';
 import type { Checker } from './checker.ts';
-import { startAsked, stopAsked } from './cluster/ha-asked.ts';
+import { requestStart, requestStop } from './cluster/ha-asked.ts';
 import type { Nodes } from './cluster/nodes.ts';
 import { parseConfigPath } from './guests/kind.ts';
 import { pct, type PctEnd } from './guests/pct.ts';
@@ -190,11 +190,11 @@ export class Lab implements LabControl {
   }
 
   async startByHand(vmid: number, node = this.#ownerOf(vmid)): Promise<void> {
-    await succeeded(startAsked(this.#world, { node, vmid, owner: 'root@pam', who: 'hand' }));
+    await succeeded(requestStart(this.#world, { node, vmid, owner: 'root@pam', who: 'hand' }));
   }
 
   async stopByHand(vmid: number, node = this.#ownerOf(vmid)): Promise<void> {
-    await succeeded(stopAsked(this.#world, { node, vmid, owner: 'root@pam', who: 'hand' }));
+    await succeeded(requestStop(this.#world, { node, vmid, owner: 'root@pam', who: 'hand' }));
   }
 
   /** Changes a guest's config file, as root does with an editor. */

@@ -10,7 +10,7 @@ import type {
   RunningCopy,
   Violation,
 } from './types.ts';
-import type { Shelves } from './storage/shelf.ts';
+import type { SharedArchives } from './storage/shelf.ts';
 
 /** Opens one lab for each world. The labs know nothing of each other, but see the same backups, and one object controls them all. */
 export function openLabs(
@@ -18,18 +18,18 @@ export function openLabs(
   options: Pick<LabOptions, 'clock' | 'speed' | 'randomHex'>,
 ): LabControl {
   if (world === undefined) throw new Error('a lab needs a world');
-  const shelves: Shelves = new Map();
+  const shelves: SharedArchives = new Map();
   const first = new Lab({ ...options, world, shelves });
   if (more.length === 0) return first;
   const { checker } = first;
-  return new Neighbours(
+  return new MultiLab(
     first,
     more.map((other) => new Lab({ ...options, world: other, shelves, checker })),
   );
 }
 
 /** The labs share a checker, so each reports all violations. */
-class Neighbours implements LabControl {
+class MultiLab implements LabControl {
   readonly #labs: readonly LabControl[];
   readonly #first: LabControl;
 
@@ -153,7 +153,7 @@ class Neighbours implements LabControl {
   }
 
   #having(vmid: number, node?: string): LabControl {
-    const has = (lab: LabControl): boolean => lab.status().containers.some((one) => one.vmid === vmid);
+    const has = (lab: LabControl): boolean => lab.status().containers.some((guest) => guest.vmid === vmid);
     return this.#at(node).find(has) ?? this.#first;
   }
 }

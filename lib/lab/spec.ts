@@ -65,8 +65,8 @@ export type GuestSpec = VmSpec & { readonly kind: Kind };
 /** The guests of a world: containers first. */
 export function guestsOf({ containers, vms = [] }: Pick<WorldSpec, 'containers' | 'vms'>): GuestSpec[] {
   return [
-    ...containers.map((one) => ({ ...one, kind: 'lxc' as const })),
-    ...vms.map((one) => ({ ...one, kind: 'qemu' as const })),
+    ...containers.map((guest) => ({ ...guest, kind: 'lxc' as const })),
+    ...vms.map((vm) => ({ ...vm, kind: 'qemu' as const })),
   ];
 }
 

@@ -26,13 +26,13 @@ export function statusOf({ cfs, checker, guests, nodes, storages }: World): LabS
         tags: (values.get('tags') ?? '').split(';').filter((tag) => tag !== ''),
       };
     }),
-    backups: storages.archives.map((one) => ({
-      volid: one.volid,
-      vmid: one.vmid,
-      at: one.at,
-      size: one.size,
-      protected: one.protected,
-      verification: one.verification,
+    backups: storages.archives.map((archive) => ({
+      volid: archive.volid,
+      vmid: archive.vmid,
+      at: archive.at,
+      size: archive.size,
+      protected: archive.protected,
+      verification: archive.verification,
     })),
     violations: checker.violations,
   };

@@ -8,7 +8,7 @@ import type { Checker } from './checker.ts';
 import type { Kind } from './guests/kind.ts';
 import type { QuickOrder, QuickResult } from './guests/shell.ts';
 import type { ServiceSpec, WorldSpec } from './spec.ts';
-import type { Shelves } from './storage/shelf.ts';
+import type { SharedArchives } from './storage/shelf.ts';
 
 export interface LabRequest {
   readonly method: string;
@@ -64,7 +64,7 @@ export interface LabOptions {
   /** The folder for guests' config files (like /etc/pve), so that they can be moved by hand. Default: they are kept in memory. */
   readonly configDir?: string;
   /** Storages that several labs share. Default: the lab's storages are its own. */
-  readonly shelves?: Shelves;
+  readonly shelves?: SharedArchives;
   /** A checker that watches several labs together. Default: the lab's own. */
   readonly checker?: Checker;
 }

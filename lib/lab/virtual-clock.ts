@@ -48,7 +48,7 @@ export class VirtualClock implements Clock {
       this.#activity += 1;
       const aborted = (): void => {
         this.#activity += 1;
-        this.#timers = this.#timers.filter((one) => one !== timer);
+        this.#timers = this.#timers.filter((candidate) => candidate !== timer);
         reject(abortReason(signal));
       };
       const timer: Timer = {

@@ -2,7 +2,7 @@
 import type { ClusterView } from './observation.ts';
 
 /** Whether the node's API has answered a call through the cluster, so that it can be asked about its guests. */
-export function apiAnswers(view: Pick<ClusterView, 'nodes'> | undefined, node: string): boolean {
+export function apiResponds(view: Pick<ClusterView, 'nodes'> | undefined, node: string): boolean {
   return view?.nodes.find((n) => n.name === node)?.apiAnswers === true;
 }
 
@@ -10,6 +10,6 @@ export function apiAnswers(view: Pick<ClusterView, 'nodes'> | undefined, node: s
  * Whether the node can be told to stop and to back up: its API answers, or it is an endpoint with a quorate view
  * itself.
  */
-export function isAlive(view: ClusterView, node: string): boolean {
-  return apiAnswers(view, node) || view.endpoints.some((e) => e.ok && e.node === node && e.quorate);
+export function isNodeOnline(view: ClusterView, node: string): boolean {
+  return apiResponds(view, node) || view.endpoints.some((e) => e.ok && e.node === node && e.quorate);
 }

@@ -8,8 +8,8 @@ export const HOLD_SECONDS = 15;
 /** What a root shell prints on a node that has the hold. */
 export const HOLD_INSTALLED = 'boot hold: installed';
 
-const DIRECTORY = 'systemd/system/pve-guests.service.d';
-export const HOLD_FILE = `${DIRECTORY}/proxwarden-boot-hold.conf`;
+const DROP_IN_DIRECTORY = 'systemd/system/pve-guests.service.d';
+export const HOLD_FILE = `${DROP_IN_DIRECTORY}/proxwarden-boot-hold.conf`;
 
 /**
  * Contains no quotes, since it is quoted once for systemd and once for a shell. Quorum is read as `startall` reads it, from the
@@ -29,12 +29,12 @@ const SCRIPT = [
 ].join(' ');
 
 /** With `-`, a failure of the hold never keeps guests stopped. The unit's own ExecStartPre stays, and runs first. */
-const LINES = ['[Service]', `ExecStartPre=-/bin/sh -c "${SCRIPT.replaceAll('$', '$$$$')}"`];
+const DROP_IN_LINES = ['[Service]', `ExecStartPre=-/bin/sh -c "${SCRIPT.replaceAll('$', '$$$$')}"`];
 
 /** The shell command that installs the hold on a node. `etc`: a shell word for /etc. */
 export function installHoldCommand(etc = '/etc'): string {
-  const lines = LINES.map((line) => `'${line}'`).join(' ');
-  return `mkdir -p ${etc}/${DIRECTORY} && printf '%s\\n' ${lines} >${etc}/${HOLD_FILE} && systemctl daemon-reload`;
+  const lines = DROP_IN_LINES.map((line) => `'${line}'`).join(' ');
+  return `mkdir -p ${etc}/${DROP_IN_DIRECTORY} && printf '%s\\n' ${lines} >${etc}/${HOLD_FILE} && systemctl daemon-reload`;
 }
 
 export function removeHoldCommand(etc = '/etc'): string {

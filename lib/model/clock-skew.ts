@@ -2,4 +2,4 @@
  * Runners on several machines may share a state, so a time in it may be ahead of this machine's clock by as much as
  * their clocks differ. A time that is further ahead was written before a clock was set back.
  */
-export const SKEW_MS = 5_000;
+export const MAX_CLOCK_SKEW_MS = 5_000;

@@ -3,10 +3,10 @@ import * as z from 'zod';
 import type { GateName } from './gate-rules.ts';
 import { GuestKind } from './guest-kind.ts';
 import type { INTERNAL } from './internal.ts';
-import { LeftAlone } from './left-alone.ts';
+import { SurvivingNode } from './left-alone.ts';
 
 /** A copy of a container in a cluster. */
-export const Incarnation = z.object({
+export const Copy = z.object({
   cluster: z.string(),
   node: z.string(),
   vmid: z.number().int(),
@@ -31,7 +31,7 @@ export const Incarnation = z.object({
    */
   kept: z.literal(true).optional(),
 });
-export type Incarnation = z.infer<typeof Incarnation>;
+export type Copy = z.infer<typeof Copy>;
 
 export const Verdict = z.object({
   kind: z.enum(['healthy', 'unhealthy', 'stopped-by-hand', 'inconclusive']),
@@ -77,16 +77,16 @@ export interface Gate extends z.infer<typeof StoredGate> {
   gate: GateName;
   readonly [INTERNAL]?: {
     /** For a failed `proof`: the copy that is not proven off, and the result without its evidence. */
-    readonly unproven?: { readonly copy: Incarnation; readonly summary: string };
+    readonly unproven?: { readonly copy: Copy; readonly summary: string };
     /** For a failed `backup`: the backup that an operator could accept, as `flip` advises. */
-    readonly acceptable?: NonNullable<Request['backup']>;
+    readonly acceptable?: NonNullable<FailoverRequest['backup']>;
     /** The evidence for alerts, if it differs: proof levels are only for `decide --explain`. */
     readonly plainEvidence?: string;
   };
 }
 
 /** The room that a copy takes on its target, and the storage that its backup is read from. */
-export const Takes = z.object({
+export const ResourceDemand = z.object({
   /** Bytes; null: not known. */
   memory: z.number().nullable(),
   /** Bytes that the container used when it was last seen to run; null or undefined: not known. */
@@ -103,7 +103,7 @@ export const Takes = z.object({
   /** Storage of the backups, in the source's cluster. */
   backups: z.string(),
 });
-export type Takes = z.infer<typeof Takes>;
+export type ResourceDemand = z.infer<typeof ResourceDemand>;
 
 /**
  * A container that comes home gets its own vmid again, if that is free or belongs to a retired copy that holds
@@ -111,7 +111,7 @@ export type Takes = z.infer<typeof Takes>;
  */
 export const OwnVmid = z.object({
   /** The retired copy that is replaced; null: the vmid is free. */
-  over: Incarnation.nullable(),
+  over: Copy.nullable(),
 });
 export type OwnVmid = z.infer<typeof OwnVmid>;
 
@@ -119,7 +119,7 @@ export type OwnVmid = z.infer<typeof OwnVmid>;
 export const FailoverAction = z.object({
   container: z.string(),
   mode: z.enum(['automatic', 'by-hand', 'planned']),
-  from: Incarnation,
+  from: Copy,
   target: z.object({ cluster: z.string(), node: z.string() }),
   /** Further targets, tried in order when the first fails. */
   alternatives: z.array(z.object({ cluster: z.string(), node: z.string() })),
@@ -133,7 +133,7 @@ export const FailoverAction = z.object({
   /** Nodes (`cluster/node`) that will be powered off first; empty: the proof is there already. */
   fence: z.array(z.string()),
   /** `node` has no quorum without `other`, and gets it when the votes that it expects are lowered. */
-  lowerVotes: LeftAlone.optional(),
+  lowerVotes: SurvivingNode.optional(),
   /** How the original is kept from starting again. */
   retire: z.enum([
     'onboot-off',
@@ -148,7 +148,7 @@ export const FailoverAction = z.object({
   /** A planned move of a stopped container: restored, not started. Who stopped it decides whether it may be started later. */
   stopped: z.enum(['by-hand', 'by-itself']).optional(),
   /** The view is outdated and lacks `from`. It takes this older copy for the current one, so that is stopped first. */
-  stopsOlder: Incarnation.optional(),
+  stopsOlder: Copy.optional(),
   /** `vmid` is the container's own. */
   ownVmid: OwnVmid.optional(),
   /**
@@ -160,9 +160,9 @@ export const FailoverAction = z.object({
    * A copy with that vmid, kept by an earlier failover: it is started if it holds `volid`, else it makes room.
    * Absent: there is none.
    */
-  kept: Incarnation.optional(),
+  kept: Copy.optional(),
   /** Reserved while the failover is under way. Journals of an earlier version lack it. */
-  takes: Takes.optional(),
+  takes: ResourceDemand.optional(),
   /** A person asked for several failovers at once, so this one waits for its turn as automatic ones do. */
   inTurn: z.literal(true).optional(),
 });
@@ -174,7 +174,7 @@ const StoredDecision = z.object({
   /** The reason, in a sentence. */
   why: z.string(),
   verdict: Verdict,
-  current: Incarnation.nullable(),
+  current: Copy.nullable(),
   gates: z.array(StoredGate),
   /** Rejected nodes and backups, each with its reason. */
   rejected: z.array(z.object({ what: z.string(), why: z.string() })),
@@ -192,7 +192,7 @@ export interface Decision extends StoredDecision {
  * A person's request for a failover. It stands in for the verdict, the counts and the automatic gates, never for the
  * other gates.
  */
-export const Request = z.object({
+export const FailoverRequest = z.object({
   container: z.string(),
   mode: z.enum(['by-hand', 'planned']),
   to: z.object({ cluster: z.string(), node: z.string() }).optional(),
@@ -202,7 +202,7 @@ export const Request = z.object({
   /** The person who asks knows that everything is paused. */
   despitePause: z.boolean().optional(),
 });
-export type Request = z.infer<typeof Request>;
+export type FailoverRequest = z.infer<typeof FailoverRequest>;
 
 export const Plan = z.object({
   version: z.literal(1),
@@ -216,8 +216,8 @@ export const Plan = z.object({
    * The request that the plan was made for; undefined: the plan has the actions that are due by themselves. An older
    * version takes every plan for one of those, and so finds this one stale.
    */
-  request: Request.optional(),
+  request: FailoverRequest.optional(),
   /** The requests of a plan for several containers. */
-  requests: z.array(Request).optional(),
+  requests: z.array(FailoverRequest).optional(),
 });
 export type Plan = z.infer<typeof Plan>;

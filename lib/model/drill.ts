@@ -32,7 +32,7 @@ export const DrillResult = z.object({
 export type DrillResult = z.infer<typeof DrillResult>;
 
 /** The results of a container's tests that matter. */
-export interface Drilled {
+export interface DrillHistory {
   readonly last: DrillResult;
   /** The last test that the container passed; null: it has never passed one. */
   readonly passed: DrillResult | null;
@@ -41,16 +41,16 @@ export interface Drilled {
 export const DRILL_TAG = 'proxwarden-drill';
 
 /** Test copies and standbys get the vmids 999000000 to 999999999. A standby keeps its vmid when it takes over: see role.ts. */
-const FIRST = 999 * POOL_STEP;
+const FIRST_DRILL_VMID = 999 * POOL_STEP;
 const PREFIX = 'proxwarden-drill:';
 
 export function isDrillVmid(vmid: number): boolean {
-  return vmid >= FIRST && vmid < FIRST + POOL_STEP;
+  return vmid >= FIRST_DRILL_VMID && vmid < FIRST_DRILL_VMID + POOL_STEP;
 }
 
 /** The vmid in that range that ends like `number`. */
-export function inDrillRange(number: number): number {
-  return FIRST + (number % POOL_STEP);
+export function toDrillRange(number: number): number {
+  return FIRST_DRILL_VMID + (number % POOL_STEP);
 }
 
 /**
@@ -59,7 +59,7 @@ export function inDrillRange(number: number): number {
 export function drillVmid(vmid: number, taken: readonly number[]): number | null {
   const there = new Set(taken.filter(isDrillVmid));
   for (let step = 0; step < POOL_STEP; step += 1) {
-    const one = inDrillRange(vmid + step);
+    const one = toDrillRange(vmid + step);
     if (!there.has(one)) return one;
   }
   return null;
@@ -90,8 +90,8 @@ export function isDrillOf(description: string, operation: string): boolean {
  * Says what a test copy is. `until`: the copy stays until then, so that people can look into it (epoch ms); null: it
  * doesn't stay.
  */
-export function testCopyText(container: string, until: number | null): string {
-  return `a test copy of ${container}${until === null ? '' : ` that stays until ${new Date(until).toISOString()}`}`;
+export function testCopyText(guest: string, until: number | null): string {
+  return `a test copy of ${guest}${until === null ? '' : ` that stays until ${new Date(until).toISOString()}`}`;
 }
 
 export interface DrillNotes {

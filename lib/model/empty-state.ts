@@ -1,8 +1,8 @@
 /** The state before anything is known. It is separate from the schemas, since most runs create a state but check none. */
-import type { ContainerState, State } from './state.ts';
+import type { GuestState, State } from './state.ts';
 
 /** The author of a pause that no person has begun: ProxWarden found that the state was lost. */
-export const ITSELF = 'ProxWarden';
+export const SYSTEM_AUTHOR = 'ProxWarden';
 
 export function emptyState(): State {
   return {
@@ -33,7 +33,7 @@ export function emptyState(): State {
   };
 }
 
-export function emptyContainerState(): ContainerState {
+export function emptyGuestState(): GuestState {
   return {
     failures: 0,
     successes: 0,

@@ -160,8 +160,8 @@ export function isTransition(event: Event): boolean {
   }
 }
 
-export interface Teller {
-  tell(event: Event): void;
+export interface Reporter {
+  report(event: Event): void;
   /** Waits until everything is on the screen. */
   end(): Promise<void>;
 }

@@ -97,26 +97,26 @@ export function switchesPower(
 }
 
 /** Whether one of the drivers can switch a node's power on again, for `fence on`. */
-export function switchesOn(configs: readonly FenceConfig[]): boolean {
+export function canPowerOn(configs: readonly FenceConfig[]): boolean {
   const can = (config: SwitchConfig): boolean => config.driver !== 'http' || config.on !== undefined;
   return configs.some(
     (config) => switchesPower(config) && (config.driver === 'all' ? config.of.every(can) : can(config)),
   );
 }
 
-type Read = Pick<FenceStatus, 'driver' | 'power' | 'detail'>;
+type PowerReading = Pick<FenceStatus, 'driver' | 'power' | 'detail'>;
 
 /**
  * Returns the read that proves a node off: one fence says off, and none says on. Two that contradict each other prove
  * nothing: a second supply may feed the node, or one of them is somebody else's.
  */
-export function offAmong<T extends Read>(reads: readonly T[]): T | null {
+export function findOffReading<T extends PowerReading>(reads: readonly T[]): T | null {
   if (reads.some((read) => read.power === 'on')) return null;
   return reads.find((read) => read.power === 'off') ?? null;
 }
 
 /** Names a contradiction: `http says off (ison=false), redfish says on (PowerState=On)`; null: there is none. */
-export function contradiction(reads: readonly Read[]): string | null {
+export function fenceContradiction(reads: readonly PowerReading[]): string | null {
   const off = reads.find((read) => read.power === 'off');
   const on = reads.find((read) => read.power === 'on');
   if (off === undefined || on === undefined) return null;
@@ -124,7 +124,7 @@ export function contradiction(reads: readonly Read[]): string | null {
 }
 
 /** Identifies the devices behind a fence, so that two nodes on the same device are noticed. */
-export function devicesOf(fence: FenceConfig): string[] {
+export function fenceDeviceIds(fence: FenceConfig): string[] {
   switch (fence.driver) {
     case 'http':
       return [`${fence.off.url}${fence.off.body === undefined ? '' : ` ${fence.off.body}`}`];
@@ -135,7 +135,7 @@ export function devicesOf(fence: FenceConfig): string[] {
     case 'redfish':
       return [`${fence.url} ${fence.system ?? ''}`.trimEnd()];
     case 'all':
-      return fence.of.flatMap(devicesOf);
+      return fence.of.flatMap(fenceDeviceIds);
     case 'ha-watchdog':
     case 'pve':
     case 'ssh':

@@ -7,7 +7,7 @@ import type { GuestKind } from './guest-kind-schema.ts';
 export { GuestKind } from './guest-kind-schema.ts';
 
 /** A guest as far as its names go. */
-export interface Guest {
+export interface GuestRef {
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
 }
@@ -18,22 +18,22 @@ const KINDS = {
 } as const;
 
 /** `CT 101`, `VM 201`. */
-export function ctOrVm({ vmid, type = 'lxc' }: Guest): string {
+export function guestLabel({ vmid, type = 'lxc' }: GuestRef): string {
   return `${KINDS[type].word} ${vmid}`;
 }
 
 /** The word for a list of guests: "container" as long as all of them are containers. */
-export function wordFor(guests: readonly Pick<Guest, 'type'>[]): 'container' | 'guest' {
+export function guestNoun(guests: readonly Pick<GuestRef, 'type'>[]): 'container' | 'guest' {
   return guests.some(({ type }) => type === 'qemu') ? 'guest' : 'container';
 }
 
 /** Its name for the HA manager: `ct:101`, `vm:201`. */
-export function haSid({ vmid, type = 'lxc' }: Guest): string {
+export function haSid({ vmid, type = 'lxc' }: GuestRef): string {
   return `${KINDS[type].ha}:${vmid}`;
 }
 
 /** The command that root types on the guest's node: `pct unlock 101`, `qm set 201 --onboot 1`. */
-export function pctOrQm({ vmid, type = 'lxc' }: Guest, verb: string, options?: string): string {
+export function guestCommand({ vmid, type = 'lxc' }: GuestRef, verb: string, options?: string): string {
   return `${KINDS[type].program} ${verb} ${vmid}${options === undefined ? '' : ` ${options}`}`;
 }
 
@@ -51,7 +51,7 @@ export type TaskVerb =
   | 'dump';
 
 /** The type of the task for that verb: `vzstart`, `qmrestore`; a backup is a `vzdump` for both kinds. */
-export function taskType({ type = 'lxc' }: Pick<Guest, 'type'>, verb: TaskVerb): string {
+export function taskType({ type = 'lxc' }: Pick<GuestRef, 'type'>, verb: TaskVerb): string {
   return verb === 'dump' ? 'vzdump' : `${KINDS[type].tasks}${verb}`;
 }
 
@@ -67,21 +67,21 @@ export function isTask<T extends { readonly type: string }>(
 }
 
 /** The path of the guest's config below /etc/pve. */
-export function configPath(node: string, { vmid, type = 'lxc' }: Guest): string {
+export function configPath(node: string, { vmid, type = 'lxc' }: GuestRef): string {
   return `nodes/${node}/${KINDS[type].configs}/${vmid}.conf`;
 }
 
 /** The `type` to store for a guest: nothing for a container, as in all files of earlier versions. */
-export function kindOnly({ type }: Pick<Guest, 'type'>): { readonly type?: 'qemu' } {
+export function storedKind({ type }: Pick<GuestRef, 'type'>): { readonly type?: 'qemu' } {
   return type === 'qemu' ? { type } : {};
 }
 
 /** Whether an entry of the HA manager, or a member of its rules, is about the guest that has this vmid. */
-export function isAbout(sid: string, vmid: number): boolean {
+export function isHaSidOf(sid: string, vmid: number): boolean {
   return sid === `ct:${vmid}` || sid === `vm:${vmid}`;
 }
 
 /** The content type that a storage has to allow for the guest's disks. */
-export function diskContent({ type = 'lxc' }: Pick<Guest, 'type'>): string {
+export function diskContent({ type = 'lxc' }: Pick<GuestRef, 'type'>): string {
   return KINDS[type].content;
 }

@@ -2,7 +2,7 @@
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
 import { ArchivedConfig } from './guest-config.ts';
-import { StandbySeen } from './standby.ts';
+import { ObservedStandby } from './standby.ts';
 
 export const GuestView = z.object({
   vmid: z.number().int(),
@@ -79,6 +79,6 @@ export const GuestDetail = z.object({
   /** Bytes that a virtual machine has read from its disks and written to them since its QEMU was started. */
   diskBytes: z.number().optional(),
   /** The guest waits as a standby. */
-  standby: StandbySeen.optional(),
+  standby: ObservedStandby.optional(),
 });
 export type GuestDetail = z.infer<typeof GuestDetail>;

@@ -26,7 +26,7 @@ export const HaRule = z.object({
 export type HaRule = z.infer<typeof HaRule>;
 
 /** The last status that the node's LRM wrote about itself. It stays as it was when the node falls silent. */
-export const LrmWord = z.object({
+export const LrmStatus = z.object({
   node: z.string(),
   /** `active`, `wait_for_agent_lock` … */
   state: z.string(),
@@ -35,4 +35,4 @@ export const LrmWord = z.object({
   /** When the LRM wrote this, in seconds by the node's clock. */
   timestamp: z.number(),
 });
-export type LrmWord = z.infer<typeof LrmWord>;
+export type LrmStatus = z.infer<typeof LrmStatus>;

@@ -1,7 +1,7 @@
 import type { FenceConfig } from './fence.ts';
-import type { Notify } from './notify.ts';
+import type { NotifyConfig } from './notify.ts';
 import type { ProbeSpec } from './probe.ts';
-import type { Listener, SecretRef, Hook, Tls } from './references.ts';
+import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
 
 /** The default of `backup.maxAge`. */
 export const DEFAULT_MAX_AGE_MS = 24 * 3_600_000;
@@ -17,12 +17,12 @@ export type Credentials =
  * How a copy is ended that runs on a node without a config there: by a person, by lxc-stop over a root shell, or by a
  * reboot.
  */
-export type OrphanWay = 'tell' | 'stop' | 'reboot';
+export type OrphanPolicy = 'tell' | 'stop' | 'reboot';
 
 export interface NodeConfig {
   readonly fence: readonly FenceConfig[];
   /** Undefined: the cluster's setting. */
-  readonly orphans?: OrphanWay | undefined;
+  readonly orphans?: OrphanPolicy | undefined;
 }
 
 /** How a command is run as root on a node of the cluster. */
@@ -52,7 +52,7 @@ export interface Cluster {
   /** Null: none, so `restoreVia: shell` and `identity: same-vmid` are not possible. */
   readonly shell: ShellConfig | null;
   /** For nodes that have no setting of their own. Undefined: tell. */
-  readonly orphans?: Exclude<OrphanWay, 'reboot'> | undefined;
+  readonly orphans?: Exclude<OrphanPolicy, 'reboot'> | undefined;
   /** When one of two nodes is proven off, the other one goes on alone. Undefined: a person decides. */
   readonly lowerVotes?: 'after-fence' | undefined;
 }
@@ -64,7 +64,7 @@ export interface Target {
 }
 
 /** The settings that differ for a container's copies in another cluster. */
-interface Elsewhere {
+interface RemoteClusterSettings {
   /** The vmids that copies may take there, in order. */
   readonly vmids: readonly number[];
   /** The name of `backup.storage` there. */
@@ -78,7 +78,7 @@ interface Elsewhere {
 export type RequiredProof = 'fenced' | 'stopped' | 'offline-accepted';
 
 /** How many backups are kept, as PVE's `prune-backups` counts. At least one of them is above 0. */
-export interface KeepPolicy {
+export interface RetentionPolicy {
   readonly last: number;
   readonly hourly: number;
   readonly daily: number;
@@ -87,7 +87,7 @@ export interface KeepPolicy {
   readonly yearly: number;
 }
 
-export interface Container {
+export interface ProtectedGuest {
   readonly name: string;
   readonly file: string;
   readonly line: number;
@@ -143,7 +143,7 @@ export interface Container {
     /** auto: snapshot where all of the container's volumes can, else suspend. */
     readonly mode: 'auto' | 'snapshot' | 'suspend' | 'stop';
     /** The backups that `backup prune` keeps; null: it removes nothing. */
-    readonly keep: KeepPolicy | null;
+    readonly keep: RetentionPolicy | null;
   };
   readonly failover: {
     readonly auto: boolean;
@@ -187,7 +187,7 @@ export interface Container {
     readonly restart: number;
   };
   /** By cluster, for each other cluster that `nodes` names. */
-  readonly elsewhere: Readonly<Record<string, Elsewhere>>;
+  readonly elsewhere: Readonly<Record<string, RemoteClusterSettings>>;
   readonly hooks: { readonly before: readonly Hook[]; readonly after: readonly Hook[] };
 }
 
@@ -207,20 +207,20 @@ export interface Inventory {
   /** SHA-256 of the resolved inventory; changes whenever anything in it does. */
   readonly digest: string;
   readonly clusters: Readonly<Record<string, Cluster>>;
-  readonly containers: Readonly<Record<string, Container>>;
+  readonly guests: Readonly<Record<string, ProtectedGuest>>;
   readonly limits: Limits;
   /** Groups of containers of which no two are put on the same node: names by group. */
   readonly keepApart: Readonly<Record<string, readonly string[]>>;
-  readonly notify: Notify;
+  readonly notify: NotifyConfig;
   /** Told of every run of check-and-failover, so that its listener notices when the runs stop. */
-  readonly heartbeat: Listener | null;
+  readonly heartbeat: MonitorEndpoint | null;
   /** Sentences about things that are allowed but unwise (insecure TLS, a proof that no node can give). */
   readonly warnings: readonly string[];
   /** The files are broken, and this run uses the last valid ones. Undefined: the files are valid. */
-  readonly standIn?: StandIn | undefined;
+  readonly standIn?: InventoryFallback | undefined;
 }
 
-export interface StandIn {
+export interface InventoryFallback {
   /** Identifies the files, the places of their errors and the guests that are only watched, whatever the messages say. */
   readonly fingerprint: string;
   /** The errors, with file and line. */

@@ -3,18 +3,18 @@ import * as z from 'zod';
 import { GuestKind } from './guest-kind.ts';
 
 /** The node that is left has no quorum until the votes that it expects are lowered. */
-export const LeftAlone = z.object({
+export const SurvivingNode = z.object({
   node: z.string(),
   /** The silent node. */
   other: z.string(),
   /** When `node` was started, epoch ms by its own clock. */
   bootedAt: z.number(),
 });
-export type LeftAlone = z.infer<typeof LeftAlone>;
+export type SurvivingNode = z.infer<typeof SurvivingNode>;
 
 /** A guest that starts with its node. */
-export const Autostart = z.object({ type: GuestKind, vmid: z.number().int(), name: z.string() });
-export type Autostart = z.infer<typeof Autostart>;
+export const AutostartGuest = z.object({ type: GuestKind, vmid: z.number().int(), name: z.string() });
+export type AutostartGuest = z.infer<typeof AutostartGuest>;
 
 /** A node that has booted without the other one, as its root shell describes it. Its API may not be up yet. */
 export const BootedAlone = z.object({
@@ -28,7 +28,7 @@ export const BootedAlone = z.object({
   /** Who votes beside the two nodes, by corosync's configuration. */
   votes: z.enum(['nodes', 'two-node', 'device']),
   /** The guests that start there once the node has quorum. Observations of an earlier version lack them. */
-  guests: z.array(Autostart).default([]),
+  guests: z.array(AutostartGuest).default([]),
   /** Their names, for messages: `CT 101 (web)`. */
   starts: z.array(z.string()),
   /** Something answers a ping at the other node's address. */
@@ -50,7 +50,7 @@ export const OffSince = z.object({
 export type OffSince = z.infer<typeof OffSince>;
 
 /** A node's root shell prints this when it is greeted, if a QDevice is set up and corosync-qdevice does not run. */
-export const DEAF = 'corosync-qdevice: ended';
+export const QDEVICE_STOPPED_MARKER = 'corosync-qdevice: ended';
 
 /**
  * Two readings of a node's start time, by its own clock, are the same start if they differ by less than this. A boot

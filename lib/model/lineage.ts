@@ -6,7 +6,7 @@
  * else belongs to somebody's restore of our copy, which is not ours. The node is only where the copy was last seen.
  */
 import * as z from 'zod';
-import { hasPrefix, readLine, replaceLine, writeLine } from './notes-line.ts';
+import { hasPrefix, parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
 import { ONBOOT_PREFIX } from './onboot-note.ts';
 import { formatStandby, STANDBY_PREFIX, type Standby } from './standby.ts';
 
@@ -62,13 +62,13 @@ const PREFIX = 'proxwarden-lineage:';
 const DESCRIPTION_MAX = 8000;
 
 /** The tag of guests whose configs are worth reading. It is a hint, never a proof. */
-export const TAG = 'proxwarden';
+export const PROXWARDEN_TAG = 'proxwarden';
 
 /**
  * The tag of an original that a copy has taken over from. A token may not be allowed to set it, so the notes say the
  * same.
  */
-export const RETIRED_TAG = `${TAG}-retired`;
+export const RETIRED_TAG = `${PROXWARDEN_TAG}-retired`;
 
 /** Whether a guest is marked as taken over from: by its tag, or by the sentence in its notes. */
 export function isRetired({
@@ -103,7 +103,7 @@ const FIELDS = [
 
 /** Writes the line: `proxwarden-lineage: container=dns cluster=home …`. */
 export function formatLineage(line: Lineage): string {
-  return writeLine(
+  return formatNotesLine(
     PREFIX,
     FIELDS.map((field) => [field, line[field]]),
   );
@@ -111,7 +111,7 @@ export function formatLineage(line: Lineage): string {
 
 /** The lineage line in a description, or null when there is none or it is not well-formed. Two lines count as none. */
 export function parseLineage(description: string): Lineage | null {
-  const values = readLine(description, PREFIX);
+  const values = parseNotesLine(description, PREFIX);
   if (values === null) return null;
   const parsed = Lineage.safeParse({
     ...Object.fromEntries(values),
@@ -127,7 +127,7 @@ export function parseLineage(description: string): Lineage | null {
 
 /** Returns the description with this line, which replaces an older one. */
 export function withLineage(description: string, line: Lineage): string {
-  return replaceLine(description, PREFIX, formatLineage(line));
+  return replaceNotesLine(description, PREFIX, formatLineage(line));
 }
 
 /** Returns a person's own text, without our lines and the sentence above them. */
@@ -137,13 +137,13 @@ export function withoutLineage(description: string): string {
     .filter(
       (text) =>
         ![PREFIX, STANDBY_PREFIX, ONBOOT_PREFIX].some((one) => hasPrefix(text, one)) &&
-        !text.startsWith(SENTENCE),
+        !text.startsWith(SUMMARY_PREFIX),
     )
     .join('\n')
     .trim();
 }
 
-const SENTENCE = 'ProxWarden:';
+const SUMMARY_PREFIX = 'ProxWarden:';
 
 /**
  * The description of a copy, a standby or a retired original: a sentence for people, the line for machines (if any), then the
@@ -155,7 +155,7 @@ export function composeDescription(parts: {
   previous: string;
 }): string {
   const head = [
-    `${SENTENCE} ${parts.sentence}`,
+    `${SUMMARY_PREFIX} ${parts.sentence}`,
     ...(parts.line === null
       ? []
       : ['epoch' in parts.line ? formatLineage(parts.line) : formatStandby(parts.line)]),
@@ -168,7 +168,10 @@ export function composeDescription(parts: {
  * Whether a line was written for the guest in whose notes it was found. A copy stays the same copy when it is migrated.
  * The exception is a copy that still waits for its start: only the task list of its first node can show that it is unused.
  */
-export function isAtHome(line: Lineage, place: { cluster: string; node: string; vmid: number }): boolean {
+export function lineageMatchesGuest(
+  line: Lineage,
+  place: { cluster: string; node: string; vmid: number },
+): boolean {
   const waits = line.phase === 'restored' && line.epoch > 0;
   return line.cluster === place.cluster && line.vmid === place.vmid && (line.node === place.node || !waits);
 }

@@ -3,13 +3,13 @@ import type { ClusterView, GuestDetail, GuestView, Observation } from './observa
 import { POOL_STEP } from './vmid-pool.ts';
 
 /** Up to this length, a search through a list is faster than an index. */
-const SHORT = 32;
+const LINEAR_SEARCH_MAX = 32;
 
 /**
  * Finds the elements of a list by vmid. The index is kept with the list and rebuilt when the list has grown; lists of
  * a view never lose or exchange elements.
  */
-class ByVmid<T extends { readonly vmid: number }> {
+class VmidIndex<T extends { readonly vmid: number }> {
   readonly #keyOf: (vmid: number) => number;
   readonly #indices = new WeakMap<
     readonly T[],
@@ -22,7 +22,7 @@ class ByVmid<T extends { readonly vmid: number }> {
 
   at(list: readonly T[], vmid: number): readonly T[] {
     const key = this.#keyOf(vmid);
-    if (list.length <= SHORT) return list.filter((one) => this.#keyOf(one.vmid) === key);
+    if (list.length <= LINEAR_SEARCH_MAX) return list.filter((one) => this.#keyOf(one.vmid) === key);
     let index = this.#indices.get(list);
     if (index?.length !== list.length) {
       const byVmid = new Map<number, T[]>();
@@ -39,12 +39,12 @@ class ByVmid<T extends { readonly vmid: number }> {
   }
 }
 
-const guests = new ByVmid<GuestView>();
-const details = new ByVmid<GuestDetail>();
-const lineages = new ByVmid<ClusterView['lineages'][number]>();
-const original = (vmid: number): number => vmid % POOL_STEP;
-const alikeGuests = new ByVmid<GuestView>(original);
-const alikeDetails = new ByVmid<GuestDetail>(original);
+const guests = new VmidIndex<GuestView>();
+const details = new VmidIndex<GuestDetail>();
+const lineages = new VmidIndex<ClusterView['lineages'][number]>();
+const originalVmid = (vmid: number): number => vmid % POOL_STEP;
+const guestsByOriginalVmid = new VmidIndex<GuestView>(originalVmid);
+const detailsByOriginalVmid = new VmidIndex<GuestDetail>(originalVmid);
 
 /** Guests with this vmid: at most one, unless the list is of two moments. */
 export function guestsAt(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
@@ -57,13 +57,16 @@ export function detailsAt(view: Pick<ClusterView, 'details'>, vmid: number): rea
 }
 
 /** Guests whose vmids derive from the same original vmid as this one, the original included. */
-export function guestsLike(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
-  return alikeGuests.at(view.guests, vmid);
+export function guestsInVmidFamily(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
+  return guestsByOriginalVmid.at(view.guests, vmid);
 }
 
 /** The details that were read of guests whose vmids derive from the same original vmid as this one. */
-export function detailsLike(view: Pick<ClusterView, 'details'>, vmid: number): readonly GuestDetail[] {
-  return alikeDetails.at(view.details, vmid);
+export function detailsInVmidFamily(
+  view: Pick<ClusterView, 'details'>,
+  vmid: number,
+): readonly GuestDetail[] {
+  return detailsByOriginalVmid.at(view.details, vmid);
 }
 
 /** The details that were read of the guest at this place; undefined: nothing was read. */
@@ -87,19 +90,19 @@ export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): C
   return [...lineages.at(view.lineages, vmid)];
 }
 
-type Listing = Pick<ClusterView, 'guests'> | undefined;
-type Listed = Pick<GuestView, 'node' | 'vmid'>;
+type GuestList = Pick<ClusterView, 'guests'> | undefined;
+type ListedGuest = Pick<GuestView, 'node' | 'vmid'>;
 
 /** Bytes of memory that a guest uses, by the cluster's list; null: it does not run, or the list doesn't say. */
-export function memoryUsedBy(view: Listing, guest: Listed): number | null {
-  return runningIn(view, guest)?.memUsed ?? null;
+export function memoryUsedBy(view: GuestList, guest: ListedGuest): number | null {
+  return findRunningGuest(view, guest)?.memUsed ?? null;
 }
 
 /** The same for a container's root disk. The list has 0 for every VM. */
-export function diskUsedBy(view: Listing, guest: Listed): number | null {
-  return runningIn(view, guest)?.diskUsed || null;
+export function diskUsedBy(view: GuestList, guest: ListedGuest): number | null {
+  return findRunningGuest(view, guest)?.diskUsed || null;
 }
 
-function runningIn(view: Listing, { node, vmid }: Listed): GuestView | undefined {
-  return view && guestsAt(view, vmid).find((one) => one.node === node && one.status === 'running');
+function findRunningGuest(view: GuestList, { node, vmid }: ListedGuest): GuestView | undefined {
+  return view && guestsAt(view, vmid).find((guest) => guest.node === node && guest.status === 'running');
 }

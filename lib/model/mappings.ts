@@ -2,7 +2,7 @@
  * Resource mappings: a cluster's names for devices and folders of its nodes. Restoring a guest that uses one needs a privilege
  * for it.
  */
-import { own } from '../lists.ts';
+import { getOwn } from '../lists.ts';
 
 /** The path of the privileges and the option with the name, by key of the config. */
 const KINDS: Readonly<Record<string, readonly [where: string, option: string]>> = {
@@ -12,11 +12,11 @@ const KINDS: Readonly<Record<string, readonly [where: string, option: string]>> 
 };
 
 /** Whether a virtual machine's device is a USB stick of its node. No copy gets that, since only root may restore it. */
-export function isStick(device: { readonly key: string; readonly path: string }): boolean {
-  return isUsb(device) && mappingPath(device) === null;
+export function isHostUsbDevice(device: { readonly key: string; readonly path: string }): boolean {
+  return isUsbKey(device) && mappingPath(device) === null;
 }
 
-export function isUsb({ key }: { readonly key: string }): boolean {
+export function isUsbKey({ key }: { readonly key: string }): boolean {
   return key.startsWith('usb');
 }
 
@@ -29,7 +29,7 @@ export const RANDOM_DEVICE = '/dev/hwrng';
  */
 export function mappingPath({ key, path }: { readonly key: string; readonly path: string }): string | null {
   if (key.startsWith('rng') && path === RANDOM_DEVICE) return '/mapping/hwrng';
-  const [where, option = ''] = own(KINDS, key.replace(/\d+$/, '')) ?? [];
+  const [where, option = ''] = getOwn(KINDS, key.replace(/\d+$/, '')) ?? [];
   if (where === undefined) return null;
   const parts = path.split(',');
   const named = parts.find((part) => part.startsWith(option))?.slice(option.length);

@@ -3,13 +3,16 @@
 export type Nets = Readonly<Record<string, string>>;
 
 /** Sets the link of each card down, so that not a frame leaves the copy. */
-export function cutOff(nets: Nets): Record<string, string> {
-  return changed(nets, (parts) => [...parts.filter((part) => !part.startsWith('link_down=')), 'link_down=1']);
+export function withLinksDown(nets: Nets): Record<string, string> {
+  return mapNetOptions(nets, (parts) => [
+    ...parts.filter((part) => !part.startsWith('link_down=')),
+    'link_down=1',
+  ]);
 }
 
 /** Removes the MAC addresses, so that Proxmox VE makes new ones. */
 export function withoutMacs(nets: Nets): Record<string, string> {
-  return changed(nets, (parts) =>
+  return mapNetOptions(nets, (parts) =>
     parts
       .filter((part) => !/^(?:hwaddr|macaddr)=/.test(part))
       // `virtio=BC:24:11:00:02:01`: a virtual machine's card has its model as the key.
@@ -18,11 +21,11 @@ export function withoutMacs(nets: Nets): Record<string, string> {
 }
 
 /** The first card that is not cut off; null: all are. */
-export function connected(nets: Nets): string | null {
+export function firstConnectedNet(nets: Nets): string | null {
   return Object.entries(nets).find(([, value]) => !value.split(',').includes('link_down=1'))?.[0] ?? null;
 }
 
-function changed(nets: Nets, by: (parts: string[]) => string[]): Record<string, string> {
+function mapNetOptions(nets: Nets, by: (parts: string[]) => string[]): Record<string, string> {
   return Object.fromEntries(
     Object.entries(nets).map(([key, value]) => [key, by(value.split(',')).join(',')]),
   );

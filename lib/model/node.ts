@@ -3,13 +3,13 @@ import type { FenceConfig } from './fence.ts';
 import type { Inventory, Target } from './inventory.ts';
 import { hostIn } from '../url.ts';
 
-export function nodeAt(key: string): Target {
+export function parseNodeKey(key: string): Target {
   const slash = key.indexOf('/');
   return { cluster: key.slice(0, slash), node: key.slice(slash + 1) };
 }
 
 /** Whether an endpoint of the API is that node: by its address, or by its name. */
-export function isNodeAt(
+export function isEndpointOfNode(
   { name, ip }: { readonly name: string; readonly ip?: string | null | undefined },
   endpoint: string,
 ): boolean {

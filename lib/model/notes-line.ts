@@ -5,7 +5,7 @@
 import { hasUnprintable, isReserved } from '../text.ts';
 
 /** Writes such a line. Values that are undefined are left out. */
-export function writeLine(
+export function formatNotesLine(
   prefix: string,
   values: readonly (readonly [name: string, value: string | number | undefined])[],
 ): string {
@@ -20,7 +20,7 @@ export function hasPrefix(text: string, prefix: string): boolean {
 }
 
 /** The values of the one line with this prefix; null: there is none, it is not well-formed, or there are two. */
-export function readLine(description: string, prefix: string): Map<string, string> | null {
+export function parseNotesLine(description: string, prefix: string): Map<string, string> | null {
   const [text, second] = description.split(/\r?\n/).filter((line) => hasPrefix(line, prefix));
   if (text === undefined || second !== undefined) return null;
   const values = new Map<string, string>();
@@ -37,7 +37,7 @@ export function readLine(description: string, prefix: string): Map<string, strin
 }
 
 /** Returns the description with `line`, which replaces the one with this prefix. */
-export function replaceLine(description: string, prefix: string, line: string): string {
+export function replaceNotesLine(description: string, prefix: string, line: string): string {
   return description
     .split(/\r?\n/)
     .map((text) => (hasPrefix(text, prefix) ? line : text))

@@ -6,13 +6,13 @@ import type { SecretRef, Hook, Tls, UrlRef } from './references.ts';
 export type Topic = 'down' | 'up' | 'failover' | 'restart' | 'returned' | 'needs-person' | 'brake';
 
 /** How its server's certificate is checked; undefined: by the system's roots. */
-interface Server {
+interface TlsOptions {
   readonly tls?: Tls | undefined;
 }
 
 /** A way to tell people. `exec`: the program's path is absolute. */
-export type NotifyVia =
-  | (Server & {
+export type NotifyChannel =
+  | (TlsOptions & {
       readonly kind: 'email';
       readonly server: {
         readonly host: string;
@@ -26,16 +26,16 @@ export type NotifyVia =
       readonly from: string;
       readonly to: readonly string[];
     })
-  | (Server & { readonly kind: 'ntfy'; readonly url: UrlRef; readonly token?: SecretRef })
+  | (TlsOptions & { readonly kind: 'ntfy'; readonly url: UrlRef; readonly token?: SecretRef })
   | { readonly kind: 'slack' | 'discord'; readonly url: SecretRef }
-  | (Server & {
+  | (TlsOptions & {
       readonly kind: 'telegram';
       readonly url: string;
       readonly token: SecretRef;
       readonly chat: string;
     })
-  | (Server & { readonly kind: 'gotify'; readonly url: string; readonly token: SecretRef })
-  | (Server & {
+  | (TlsOptions & { readonly kind: 'gotify'; readonly url: string; readonly token: SecretRef })
+  | (TlsOptions & {
       readonly kind: 'webhook';
       readonly url: UrlRef;
       readonly method: 'POST' | 'PUT';
@@ -49,10 +49,10 @@ export interface NotifyTarget {
   /** Unique. */
   readonly name: string;
   readonly topics: readonly Topic[];
-  readonly via: NotifyVia;
+  readonly via: NotifyChannel;
 }
 
-export interface Notify {
+export interface NotifyConfig {
   readonly to: readonly NotifyTarget[];
   /** The message is repeated after this time as long as a person is needed; null: less and less often. */
   readonly repeatMs: number | null;

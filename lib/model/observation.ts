@@ -4,14 +4,14 @@
  */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
-import { BootedAlone, LeftAlone } from './left-alone.ts';
+import { BootedAlone, SurvivingNode } from './left-alone.ts';
 import { Bridge } from './guest-config.ts';
 import { Lineage } from './lineage.ts';
-import { StandbySeen } from './standby.ts';
+import { ObservedStandby } from './standby.ts';
 import { StorageView, BackupView } from './storage.ts';
-import { HaEntry, HaGroup, HaRule, LrmWord } from './ha.ts';
+import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
 import { GuestView, GuestDetail } from './guest-seen.ts';
-import { Outdated } from './outdated.ts';
+import { OutdatedEntry } from './outdated.ts';
 
 export { GuestView, GuestDetail };
 
@@ -164,11 +164,11 @@ export const ClusterView = z.object({
    */
   via: z.string().nullable(),
   /** The cluster is not quorate, but all that is listed is as it was with quorum. */
-  leftAlone: LeftAlone.optional(),
+  leftAlone: SurvivingNode.optional(),
   /** With `via: null`: one of two nodes has booted, and waits for the other one. */
   bootedAlone: BootedAlone.optional(),
   /** Current copies that the state has recorded and this view lacks; absent: none. */
-  outdated: z.array(Outdated).optional(),
+  outdated: z.array(OutdatedEntry).optional(),
   /** Whether a QDevice votes. Read only while one of an even number of nodes is offline. */
   hasQdevice: z.boolean().optional(),
   /** The runner is on one of two nodes, the other node is silent, and no QDevice says which of them is dead. */
@@ -196,7 +196,7 @@ export const ClusterView = z.object({
    * epoch ms by its own clock.
    */
   lrms: z
-    .object({ masterAt: z.number().nullable(), words: z.array(LrmWord) })
+    .object({ masterAt: z.number().nullable(), words: z.array(LrmStatus) })
     .nullable()
     .default(null),
   /** Whether the token may write HA entries (Sys.Console on `/`); null: not read. */
@@ -221,7 +221,7 @@ export const ClusterView = z.object({
   unread: z.array(z.object({ node: z.string(), vmid: z.number().int() })),
   details: z.array(GuestDetail),
   /** Standbys on nodes that answer, of containers that are in trouble or looked at closely; undefined: not read. */
-  standbys: z.array(StandbySeen).optional(),
+  standbys: z.array(ObservedStandby).optional(),
   fences: z.array(FenceStatus),
   /** Tasks of the nodes that failing containers are on; undefined: not read. */
   powerTasks: z.array(PowerTask).optional(),

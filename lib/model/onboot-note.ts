@@ -3,7 +3,7 @@
  * onboot from before and the operations that rely on the change. It is removed when the onboot is given back, or the
  * original is retired.
  */
-import { hasPrefix, readLine, writeLine } from './notes-line.ts';
+import { hasPrefix, parseNotesLine, formatNotesLine } from './notes-line.ts';
 
 /** The beginning of the line as it stands in the file: Proxmox VE may have encoded the colon after it. */
 export const ONBOOT_MARK = 'proxwarden-onboot';
@@ -17,12 +17,12 @@ export interface OnbootNote {
 }
 
 /** Separates the operations. No operation's id contains it, and no encoding of the line changes it. */
-const BETWEEN = '_';
+const ID_SEPARATOR = '_';
 
 export function formatOnbootNote({ was, by }: OnbootNote): string {
-  return writeLine(ONBOOT_PREFIX, [
+  return formatNotesLine(ONBOOT_PREFIX, [
     ['was', Number(was)],
-    ['by', by.join(BETWEEN)],
+    ['by', by.join(ID_SEPARATOR)],
   ]);
 }
 
@@ -34,8 +34,8 @@ export function withOnbootNote(description: string, note: OnbootNote | null): st
 
 /** Reads the note; null: there is none, or it is not well-formed. */
 export function parseOnbootNote(description: string): OnbootNote | null {
-  const values = readLine(description, ONBOOT_PREFIX);
+  const values = parseNotesLine(description, ONBOOT_PREFIX);
   const [was, by] = [values?.get('was'), values?.get('by')];
   if (by === undefined || (was !== '0' && was !== '1')) return null;
-  return { was: was === '1', by: by.split(BETWEEN).filter((one) => one !== '') };
+  return { was: was === '1', by: by.split(ID_SEPARATOR).filter((one) => one !== '') };
 }

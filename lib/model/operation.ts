@@ -1,7 +1,7 @@
 /** An operation as its journal has it, and as people are told of it. */
 import * as z from 'zod';
-import { FailoverAction, Incarnation } from './decision.ts';
-import { ctOrVm, GuestKind } from './guest-kind.ts';
+import { FailoverAction, Copy } from './decision.ts';
+import { guestLabel, GuestKind } from './guest-kind.ts';
 import { DrillResult } from './drill.ts';
 import { Rehearsal } from './rehearsal.ts';
 
@@ -46,7 +46,7 @@ export type TaskRecord = z.infer<typeof TaskRecord>;
 
 /** `vzdump of CT 101 on pve1`. */
 export function taskName({ type, vmid, guest, node }: TaskRecord): string {
-  return `${type} of ${ctOrVm({ vmid, type: guest })} on ${node}`;
+  return `${type} of ${guestLabel({ vmid, type: guest })} on ${node}`;
 }
 
 export const StepRecord = z.object({
@@ -66,11 +66,11 @@ export const StepRecord = z.object({
 export type StepRecord = z.infer<typeof StepRecord>;
 
 /** Why something is being taken back. `cause` decides what comes next, also after a cut. */
-export const Cause = z.object({
+export const RollbackCause = z.object({
   cause: z.string(),
   kind: z.enum(['cancelled', 'blocked', 'failed', 'answers', 'person']),
 });
-export type Cause = z.infer<typeof Cause>;
+export type RollbackCause = z.infer<typeof RollbackCause>;
 
 export const Operation = z.object({
   /**
@@ -179,13 +179,13 @@ export const Operation = z.object({
      * For a failover that was undone after copies had been started: the original, with an epoch above theirs. Null:
      * not so.
      */
-    back: Incarnation.nullable().default(null),
+    back: Copy.nullable().default(null),
     /** The incarnation that is started or restarted in place. */
-    inPlace: Incarnation.nullable(),
+    inPlace: Copy.nullable(),
     /** Why the operation is being undone; null: it goes forward. */
-    undoing: Cause.nullable(),
+    undoing: RollbackCause.nullable(),
     /** Why the present attempt has failed, while its copy is being cleared away; null: it hasn't failed. */
-    failed: Cause.nullable().default(null),
+    failed: RollbackCause.nullable().default(null),
     /**
      * How long the operation should take, by earlier ones, and whether the service answers by then; absent: nobody
      * knows.

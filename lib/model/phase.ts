@@ -3,7 +3,7 @@
  * its step names and five fields of its data, so the journals of every release have one. Only this file writes the status and
  * those fields. A transition changes the operation in memory, and the caller saves the journal.
  */
-import type { Cause, Operation, StepRecord } from './operation.ts';
+import type { RollbackCause, Operation, StepRecord } from './operation.ts';
 
 /** The phases before the start of a copy is requested, in order. */
 const BEFORE_START = ['preparing', 'stopping', 'restoring', 'restored'] as const;
@@ -102,7 +102,7 @@ export function hasRequestedStart(op: Operation): boolean {
  * Afterwards (a node powered off, a source stopped, a restore begun) a half-done operation would be worse than either end, so it
  * continues. An operation that an operator has requested always continues.
  */
-export function pastSafeStep(op: Pick<Operation, 'kind' | 'action' | 'steps'>): boolean {
+export function isPastSafeRollback(op: Pick<Operation, 'kind' | 'action' | 'steps'>): boolean {
   const isAutomatic = isInPlace(op) || (op.kind === 'failover' && op.action?.mode === 'automatic');
   return !isAutomatic || phaseBySteps(op) !== 'preparing';
 }
@@ -135,7 +135,7 @@ export function markVerified({ data }: Operation, now: number): void {
 }
 
 /** The attempt on the current target has failed. Its copy is stopped or removed next. */
-export function failAttempt({ data }: Operation, cause: Cause): void {
+export function failAttempt({ data }: Operation, cause: RollbackCause): void {
   data.failed = cause;
 }
 
@@ -156,7 +156,7 @@ export function closeAttempt(
 }
 
 /** From now on the operation is only rolled back. A resumed rollback keeps its first cause. */
-export function beginRollback({ data }: Operation, cause: Cause): void {
+export function beginRollback({ data }: Operation, cause: RollbackCause): void {
   data.undoing ??= cause;
 }
 

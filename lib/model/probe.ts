@@ -1,6 +1,6 @@
 /** Questions to a service, an address or a guest. */
 import { hostIn } from '../url.ts';
-import type { Guest } from './guest-kind.ts';
+import type { GuestRef } from './guest-kind.ts';
 import type { Target } from './inventory.ts';
 import type { Tls } from './references.ts';
 
@@ -47,7 +47,7 @@ export type ProbeSpec =
       /** The container that the check belongs to. */
       readonly container: string;
       /** The copy that is asked; undefined: the current one. */
-      readonly at?: (Target & Guest) | undefined;
+      readonly at?: (Target & GuestRef) | undefined;
     })
   | (ProbeCommon & { readonly kind: 'exec'; readonly path: string; readonly args: readonly string[] });
 
@@ -55,7 +55,7 @@ export type ProbeSpec =
 export type GuestProbe = Extract<ProbeSpec, { readonly container: string }>;
 
 /** The host that a probe asks, by name or address. That of an exec check is not known, and what the API is asked has none. */
-export function hostOf(spec: ProbeSpec): string {
+export function probeHost(spec: ProbeSpec): string {
   switch (spec.kind) {
     case 'tcp':
     case 'ups':

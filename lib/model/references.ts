@@ -24,7 +24,7 @@ export type Tls =
   | { readonly kind: 'insecure' };
 
 /** A monitor that hears of every run; `tls` undefined: its certificate is checked by the system's roots. */
-export type Listener = UrlRef & { readonly tls?: Tls | undefined };
+export type MonitorEndpoint = UrlRef & { readonly tls?: Tls | undefined };
 
 export interface Hook {
   readonly path: string;

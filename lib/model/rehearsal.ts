@@ -1,6 +1,6 @@
 /** A rehearsal of a node's death. Its journal keeps this, so that any later run can put everything back. */
 import * as z from 'zod';
-import { ctOrVm, GuestKind } from './guest-kind.ts';
+import { guestLabel, GuestKind } from './guest-kind.ts';
 
 export const Rehearsal = z.object({
   cluster: z.string(),
@@ -32,10 +32,10 @@ export type Rehearsal = z.infer<typeof Rehearsal>;
 export type RunningGuest = Rehearsal['guests'][number];
 
 /** The name of the rehearsal's own container; the names of an inventory have no capitals. */
-export const REHEARSAL = 'Rehearsal';
+export const REHEARSAL_GUEST_NAME = 'Rehearsal';
 
 /** `CT 101 (web)`. */
-export function guestName(guest: Pick<RunningGuest, 'type' | 'vmid' | 'name'>): string {
+export function labelWithName(guest: Pick<RunningGuest, 'type' | 'vmid' | 'name'>): string {
   const { name } = guest;
-  return `${ctOrVm(guest)}${name === '' ? '' : ` (${name})`}`;
+  return `${guestLabel(guest)}${name === '' ? '' : ` (${name})`}`;
 }

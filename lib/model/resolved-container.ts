@@ -1,7 +1,7 @@
 /** Reads a resolved container back from JSON: operation journals keep the entry that they started with. */
 import * as z from 'zod';
 import { GuestKind } from './guest-kind.ts';
-import type { Container } from './inventory.ts';
+import type { ProtectedGuest } from './inventory.ts';
 
 const common = { label: z.string(), timeoutMs: z.number(), attempts: z.int() };
 const optionalText = z.string().optional();
@@ -48,12 +48,12 @@ const Probe = z.discriminatedUnion('kind', [
 
 const Target = z.object({ cluster: z.string(), node: z.string() });
 
-const KEPT = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
+const RETENTION_KEYS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
 
 const Hook = z.object({ path: z.string(), args: z.array(z.string()), timeoutMs: z.number() });
 
 /** Parses a Container that `JSON.stringify` wrote. Keys of a newer version are dropped. */
-export const ResolvedContainer: z.ZodType<Container> = z.object({
+export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
   name: z.string(),
   file: z.string(),
   line: z.int(),
@@ -89,7 +89,7 @@ export const ResolvedContainer: z.ZodType<Container> = z.object({
     requireVerified: z.boolean(),
     mode: z.enum(['auto', 'snapshot', 'suspend', 'stop']),
     // Journals of an earlier version lack it.
-    keep: z.record(z.enum(KEPT), z.int()).nullable().default(null),
+    keep: z.record(z.enum(RETENTION_KEYS), z.int()).nullable().default(null),
   }),
   failover: z.object({
     auto: z.boolean(),

@@ -6,7 +6,7 @@ import type { ShellConfig, Tls } from './inventory.ts';
 import type { Lease } from './operation.ts';
 
 /** How many probes of a kind run at the same time: tcp, http and dns are `sockets`. */
-export interface Slots {
+export interface ProbeConcurrency {
   /** Counts only young probes; one that hangs frees its slot. */
   readonly sockets: number;
   readonly pings: number;
@@ -30,11 +30,11 @@ export interface Runtime {
   certificate(
     endpoint: string,
     options: { ca?: string | undefined; signal?: AbortSignal | undefined },
-  ): Promise<ShownCertificate>;
+  ): Promise<PeerCertificateInfo>;
   /** Runs one probe, all its attempts included; never rejects except when `signal` aborts. */
   probe(spec: ProbeSpec, signal?: AbortSignal): Promise<ProbeResult>;
   /** How many probes of a kind this machine can run at once, if that differs from the usual (prober.ts). */
-  slots?(): Promise<Partial<Slots>>;
+  slots?(): Promise<Partial<ProbeConcurrency>>;
   /** Runs a hook: an executable with an argument array, no shell. */
   exec(request: ExecRequest): Promise<ExecResult>;
   /** Hands a mail to its server; rejects when the server has not taken it within `limitMs`. */
@@ -62,7 +62,7 @@ export interface Runtime {
   };
 }
 
-export interface ShownCertificate {
+export interface PeerCertificateInfo {
   /** SHA-256, upper case with colons. */
   readonly sha256: string;
   readonly subject: string;
@@ -91,7 +91,7 @@ export interface MailRequest {
 }
 
 /** `send`: base64; empty: only a connection is wanted. `name`: the name to ask TLS for; empty: none. */
-export type CopyQuestion =
+export type InGuestProbe =
   | {
       readonly how: 'tcp' | 'tls' | 'udp';
       readonly host: string;
@@ -104,7 +104,7 @@ export type CopyQuestion =
   | { readonly how: 'exec'; readonly path: string; readonly args: readonly string[] };
 
 /** An order for a root shell on a node. Paths without a leading slash are below /etc/pve. */
-export type ShellOrder =
+export type ShellCommand =
   /** A `pct` command that may take long. `args`: the words after `pct`; `paths` must exist on the node. */
   | { readonly kind: 'pct'; readonly args: readonly string[]; readonly paths: readonly string[] }
   /** Prints the SHA-1 of a config, then the config. */
@@ -153,7 +153,7 @@ export type ShellOrder =
    */
   | { readonly kind: 'lower-votes'; readonly bootedAt: number }
   /** Asks a test copy (`drill`) from inside its network, and prints `open` or `closed WHY`, then the answer in base64. */
-  | { readonly kind: 'ask-copy'; readonly vmid: number; readonly ask: CopyQuestion }
+  | { readonly kind: 'ask-copy'; readonly vmid: number; readonly ask: InGuestProbe }
   /**
    * Does the same for a virtual machine that can't be asked in any other way: takes its network cards off their bridges, into
    * their own network, and asks at the copy's real address. `addresses`: the IP addresses that the copy may have.
@@ -162,7 +162,7 @@ export type ShellOrder =
       readonly kind: 'ask-vm';
       readonly vmid: number;
       readonly addresses: readonly string[];
-      readonly ask: CopyQuestion;
+      readonly ask: InGuestProbe;
     }
   /** Removes that network once the virtual machine is stopped. */
   | { readonly kind: 'forget-vm'; readonly vmid: number }
@@ -182,7 +182,7 @@ export interface ShellRequest {
   readonly node: string;
   /** The address or name at which ssh reaches the node. */
   readonly host: string;
-  readonly order: ShellOrder;
+  readonly order: ShellCommand;
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -5,8 +5,8 @@
  */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
-import { inDrillRange } from './drill.ts';
-import { readLine, replaceLine, writeLine } from './notes-line.ts';
+import { toDrillRange } from './drill.ts';
+import { parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
 
 /** The content of the line in a standby's notes. */
 export const Standby = z.object({
@@ -37,7 +37,7 @@ export const Standby = z.object({
 export type Standby = z.infer<typeof Standby>;
 
 /** A standby as its own node has described it. */
-export const StandbySeen = Standby.extend({
+export const ObservedStandby = Standby.extend({
   readAt: z.number(),
   /** `stopped`, `running` …; null: the node did not say. */
   status: z.string().nullable(),
@@ -53,7 +53,7 @@ export const StandbySeen = Standby.extend({
    */
   startedSinceRestore: z.boolean().nullable(),
 });
-export type StandbySeen = z.infer<typeof StandbySeen>;
+export type ObservedStandby = z.infer<typeof ObservedStandby>;
 
 /** The tag of a standby. A token may not be allowed to set it, so the standby line says the same. */
 export const STANDBY_TAG = 'proxwarden-standby';
@@ -72,7 +72,7 @@ const FIELDS = [
 ] as const;
 
 export function formatStandby(line: Standby): string {
-  return writeLine(STANDBY_PREFIX, [
+  return formatNotesLine(STANDBY_PREFIX, [
     ...FIELDS.map((field) => [field, line[field]] as const),
     ...Object.entries(line.nets),
   ]);
@@ -80,7 +80,7 @@ export function formatStandby(line: Standby): string {
 
 /** The standby line in a description, or null when there is none or it is not well-formed. Two lines count as none. */
 export function parseStandby(description: string): Standby | null {
-  const values = readLine(description, STANDBY_PREFIX);
+  const values = parseNotesLine(description, STANDBY_PREFIX);
   if (values === null) return null;
   const parsed = Standby.safeParse({
     ...Object.fromEntries(values),
@@ -93,8 +93,8 @@ export function parseStandby(description: string): Standby | null {
 }
 
 /** Returns the description with a line that calls this start (a UPID) a test. */
-export function withTest(description: string, line: Standby, tested: string): string {
-  return replaceLine(description, STANDBY_PREFIX, formatStandby({ ...line, tested }));
+export function withTestStart(description: string, line: Standby, tested: string): string {
+  return replaceNotesLine(description, STANDBY_PREFIX, formatStandby({ ...line, tested }));
 }
 
 export const STANDBY_STEP = 100_000;
@@ -104,7 +104,7 @@ export const STANDBY_STEP = 100_000;
  * others are there in case somebody has taken these.
  */
 export function standbyVmids(vmid: number): readonly number[] {
-  return Array.from({ length: 9 }, (_, turn) => inDrillRange(vmid + (turn + 1) * STANDBY_STEP));
+  return Array.from({ length: 9 }, (_, turn) => toDrillRange(vmid + (turn + 1) * STANDBY_STEP));
 }
 
 /** The vmid for the next standby; null: none is free. */

@@ -1,7 +1,7 @@
 /** How long the service of a container needs after a start, and whether it has just been started. */
 import * as z from 'zod';
 
-export const Starts = z.object({
+export const StartHistory = z.object({
   /**
    * The first and the last start since the service last answered, epoch ms; absent: it answers, or has not been
    * started since.
@@ -11,4 +11,4 @@ export const Starts = z.object({
   /** Milliseconds from each of the latest starts until the service answered. */
   took: z.array(z.number()),
 });
-export type Starts = z.infer<typeof Starts>;
+export type StartHistory = z.infer<typeof StartHistory>;

@@ -1,30 +1,30 @@
 /** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
-import { Attempt } from './attempt.ts';
+import { AbandonedCopy } from './attempt.ts';
 import { plainText } from '../text.ts';
-import { Incarnation, Verdict } from './decision.ts';
+import { Copy, Verdict } from './decision.ts';
 import { OffSince } from './left-alone.ts';
 import { Lineage } from './lineage.ts';
 import { Outage } from './outage.ts';
 import { MissedBy } from './outdated.ts';
-import { Outside } from './outside.ts';
-import { Starts } from './starts.ts';
+import { NetworkPosition } from './outside.ts';
+import { StartHistory } from './starts.ts';
 import { Streak } from './streak.ts';
 
-export { emptyContainerState, emptyState, ITSELF } from './empty-state.ts';
+export { emptyGuestState, emptyState, SYSTEM_AUTHOR } from './empty-state.ts';
 
 /** A copy that need not be read in every run. Its node has reported its tags and its lineage line (null: an original has none). */
-export const Resting = z.object({
+export const CachedCopy = z.object({
   readAt: z.number(),
   type: GuestKind.optional(),
   tags: z.array(z.string()),
   line: Lineage.nullable(),
 });
-export type Resting = z.infer<typeof Resting>;
+export type CachedCopy = z.infer<typeof CachedCopy>;
 
 /** The last backup from before an outage, which ProxWarden protects from being pruned. */
-export const KeptBackup = z.object({
+export const PreOutageBackup = z.object({
   cluster: z.string(),
   volid: z.string(),
   /** Why the backup could not be protected, and whether its storage would delete it after the next backup. */
@@ -35,9 +35,9 @@ export const KeptBackup = z.object({
   /** Nobody needs the backup any more, so the next run lifts its protection. */
   released: z.literal(true).optional(),
 });
-export type KeptBackup = z.infer<typeof KeptBackup>;
+export type PreOutageBackup = z.infer<typeof PreOutageBackup>;
 
-export const ContainerState = z.object({
+export const GuestState = z.object({
   /** Consecutive unhealthy (healthy) runs, each at least half an interval apart. */
   failures: z.number().int().min(0),
   successes: z.number().int().min(0),
@@ -46,7 +46,7 @@ export const ContainerState = z.object({
   /** Absent: not known. */
   streak: Streak.optional(),
   /** Absent: no start has been seen to take time. */
-  starts: Starts.optional(),
+  starts: StartHistory.optional(),
   /** Since when the service has been out, including runs that could not say why; null: it answers, or is meant to be down. */
   firstFailureAt: z.number().nullable(),
   lastHealthyAt: z.number().nullable(),
@@ -82,14 +82,14 @@ export const ContainerState = z.object({
     .nullable(),
   /** How many failovers in a row failed and were undone, and when the last one ended; null: none. */
   undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
-  current: Incarnation.nullable(),
+  current: Copy.nullable(),
   /** Read it with `missedBy()`, which also works after an earlier version has dropped it. */
   missedBy: MissedBy.optional(),
   /** While the current copy's config is lost: the file in which it was saved. */
   savedConfig: z.string().optional(),
   /** Copies that operations gave up and could not delete. Read both fields with `attemptsOf`. */
-  attempt: Attempt.nullable().default(null),
-  earlierAttempts: z.array(Attempt).optional(),
+  attempt: AbandonedCopy.nullable().default(null),
+  earlierAttempts: z.array(AbandonedCopy).optional(),
   /** Whether a backup job covers the current copy, when this was last checked; a problem, and how to solve it. */
   coverage: z
     .object({ vmid: z.number().int(), at: z.number(), problem: z.string().nullable() })
@@ -98,15 +98,15 @@ export const ContainerState = z.object({
   /** By `cluster/node/vmid` of a copy: when its node last said onboot=0. Copies with onboot=1 are missing. */
   onbootOff: z.record(z.string(), z.number()).default({}),
   /** By `cluster/node/vmid`: older copies that need not be read in every run. */
-  resting: z.record(z.string(), Resting).default({}),
+  resting: z.record(z.string(), CachedCopy).default({}),
   /** The same for the current copy, by the same key; an original is never read in a run that finds it healthy. */
-  running: z.record(z.string(), Resting).default({}),
+  running: z.record(z.string(), CachedCopy).default({}),
   /** When the container's older copies were last checked for removal (`cleanup`). */
   clearedAt: z.number().nullable().default(null),
   /** When people were last told of copies that only a person may delete. */
   keptToldAt: z.number().nullable().default(null),
   /** Backups from before an outage, oldest first; absent: none. */
-  kept: z.array(KeptBackup).optional(),
+  kept: z.array(PreOutageBackup).optional(),
   /** The container had onboot=1 before a failover, and has not been seen with it since. */
   onbootOwed: z.boolean().default(false),
   /** Facts about the current incarnation, read from its config while its node answered. */
@@ -128,7 +128,7 @@ export const ContainerState = z.object({
     })
     .nullable(),
 });
-export type ContainerState = z.infer<typeof ContainerState>;
+export type GuestState = z.infer<typeof GuestState>;
 
 /** The last `stopall` of a node: somebody has shut it down or rebooted it, or has stopped its containers in bulk. */
 export const NodeStop = z.object({
@@ -149,14 +149,14 @@ const REASON_MAX = 300;
 export const Reason = z.string().overwrite((text) => plainText(text, REASON_MAX));
 
 /** A person's order to do nothing. It holds as long as it is in the state; decide/brakes.ts says when it is removed. */
-export const Brake = z.object({
+export const Suspension = z.object({
   since: z.number(),
   /** null: until a person ends it. */
   until: z.number().nullable(),
   by: z.string(),
   reason: Reason,
 });
-export type Brake = z.infer<typeof Brake>;
+export type Suspension = z.infer<typeof Suspension>;
 
 export const State = z.object({
   version: z.literal(1),
@@ -169,7 +169,7 @@ export const State = z.object({
   runners: z.record(z.string(), z.number()).default({}),
   /** Since when the whole view has been inconclusive, and whether people have been told. */
   inconclusive: z.object({ since: z.number(), told: z.boolean() }).nullable(),
-  containers: z.record(z.string(), ContainerState),
+  containers: z.record(z.string(), GuestState),
   /** A cluster as it was last seen. Once it is silent, nothing else is known about it. */
   clusters: z
     .record(
@@ -206,7 +206,7 @@ export const State = z.object({
   /** By canary: when its UPS last said that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
   /** By cluster whose canaries are all on the internet: whether the cluster proves that the local network works (act/run/outside.ts). */
-  outside: z.record(z.string(), Outside).optional(),
+  outside: z.record(z.string(), NetworkPosition).optional(),
   /** Canaries whose names led to the internet when a name server last answered. */
   namesOutside: z.array(z.string()).optional(),
   /** By `cluster/node`: the node's Proxmox VE version, its time zone, and when it said so. A dead node can't be asked any more. */
@@ -268,9 +268,9 @@ export const State = z.object({
   /** By name: containers for which a person has typed `forget`, with their highest epoch at that time. */
   forgotten: z.record(z.string(), z.object({ at: z.number(), epoch: z.number().int() })).default({}),
   /** While everything is paused, ProxWarden does nothing automatically. */
-  paused: Brake.nullable().default(null),
+  paused: Suspension.nullable().default(null),
   /** Maintenance, by a container's name or `cluster/node`. */
-  maintenance: z.record(z.string(), Brake).default({}),
+  maintenance: z.record(z.string(), Suspension).default({}),
   /** By archive (a volid without its storage): backups in which two restores have broken off, and why. */
   damagedBackups: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
   /** By archive: the nodes (`cluster/node`) that failed twice to read it while no other node or backup could be tried. */

@@ -1,9 +1,9 @@
 /** The room that copies take on nodes and storages while they are being made. */
-import type { Takes } from './decision.ts';
+import type { ResourceDemand } from './decision.ts';
 import type { Target } from './inventory.ts';
 
 /** A copy that is being made. */
-export interface UnderWay {
+export interface PendingCopy {
   readonly operation: string;
   readonly container: string;
   readonly target: Target;
@@ -16,7 +16,7 @@ export interface UnderWay {
   /** `cluster/storage` that the backup is on. */
   readonly backups: string | null;
   /** Null: a restore to look into, or a journal of an earlier version. */
-  readonly takes: Takes | null;
+  readonly takes: ResourceDemand | null;
 }
 
 /** Bytes that are reserved on nodes and storages. The keys are those of decide/target/reservations.ts. */

@@ -1,7 +1,7 @@
 /** The view of a cluster of which no quorate endpoint answers: it is empty. */
 import type { ClusterView } from './observation.ts';
 
-export const UNSEEN = {
+export const EMPTY_VIEW = {
   via: null,
   version: null,
   quorate: false,

@@ -16,12 +16,12 @@ export function isVolid(text: string): boolean {
  * The kind of guest that was backed up: `vzdump-qemu-201-….vma.zst`, `pbs:backup/vm/201/…`; all else counts as a
  * container.
  */
-export function kindOf(volid: string): GuestKind {
+export function guestKindOfVolid(volid: string): GuestKind {
   return /:(?:backup\/)?(?:vm\/|.*vzdump-qemu-)\d/.test(volid) ? 'qemu' : 'lxc';
 }
 
 /** Whether a volid names a snapshot on a Proxmox Backup Server: `pbs:backup/ct/101/2026-11-22T20:16:47Z`. */
-export function isSnapshot(volid: string): boolean {
+export function isPbsSnapshot(volid: string): boolean {
   return /^[^:]+:backup\/(?:ct|vm)\/\d+\/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/.test(volid);
 }
 
@@ -38,12 +38,12 @@ export function archiveOf(volid: string): string {
 }
 
 /** The volid of the same archive on a storage that another cluster calls `storage`. */
-export function volidOn(storage: string, volid: string): string {
+export function volidOnStorage(storage: string, volid: string): string {
   return `${storage}:${archiveOf(volid)}`;
 }
 
 /** The vmid of the guest that was backed up, as the backup's name says; null: the name says none. */
-export function vmidOf(volid: string): number | null {
+export function vmidOfVolid(volid: string): number | null {
   const [, vmid] = /:(?:backup\/)?(?:(?:ct|vm)\/|.*vzdump-(?:lxc|qemu)-)(\d{1,9})[/-]/.exec(volid) ?? [];
   return vmid === undefined ? null : Number(vmid);
 }

@@ -1,8 +1,8 @@
 /** Adds details to a cluster's view, for containers that are in trouble or have more than one copy. Reads only. */
-import { kindOnly } from '../model/guest-kind.ts';
-import { apiAnswers } from '../model/alive.ts';
+import { storedKind } from '../model/guest-kind.ts';
+import { apiResponds } from '../model/alive.ts';
 import pLimit from 'p-limit';
-import { flagsOf, machineOf } from '../decide/target/hardware.ts';
+import { requiredCpuFlags, versionedMachineType } from '../decide/target/hardware.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import { detailOf, lineagesAt } from '../model/lookup.ts';
 import { parseLineage } from '../model/lineage.ts';
@@ -12,7 +12,7 @@ import type { CallOptions } from '../pve/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /** How long a look waits for a node to say whether a container runs. One that is starting would make the whole look too old. */
-const STATUS_MS = 4_000;
+const STATUS_TIMEOUT_MS = 4_000;
 
 /** Adds what is read of single guests from their own nodes. Guests whose node does not answer are left out. */
 export async function addDetails(
@@ -21,7 +21,7 @@ export async function addDetails(
   { api, signal }: ViewDeps,
 ): Promise<void> {
   const limit = pLimit(CONCURRENCY);
-  const missing = wanted.filter((w) => detailOf(view, w) === undefined && apiAnswers(view, w.node));
+  const missing = wanted.filter((w) => detailOf(view, w) === undefined && apiResponds(view, w.node));
   const unique = new Map(missing.map((w) => [`${w.node}/${w.vmid}`, w]));
   // The line of a resting copy is known already. If the copy is read now, its new line replaces the old one.
   const old = new Map(
@@ -32,11 +32,11 @@ export async function addDetails(
     [...unique.values()].map(({ node, vmid }) =>
       limit(async () => {
         try {
-          const detail = await api.guestDetail(node, vmid, { signal, statusMs: STATUS_MS });
+          const detail = await api.guestDetail(node, vmid, { signal, statusMs: STATUS_TIMEOUT_MS });
           view.details.push(detail);
           replaced.add(old.get(`${node}/${vmid}`));
           const line = parseLineage(detail.description);
-          if (line !== null) view.lineages.push({ node, vmid, ...kindOnly(detail), line });
+          if (line !== null) view.lineages.push({ node, vmid, ...storedKind(detail), line });
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
           view.problems.push(`guest ${vmid} on ${node}: ${messageOf(error)}`);
@@ -57,12 +57,12 @@ export async function addPowerTasks(
 ): Promise<void> {
   if (nodes.size === 0) return;
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
-  const answers = (name: string): boolean => apiAnswers(view, name);
-  const silent = [...nodes].filter((name) => !answers(name));
+  const responds = (name: string): boolean => apiResponds(view, name);
+  const unresponsive = [...nodes].filter((name) => !responds(name));
   const reads = [
-    ...[...nodes].filter(answers).map((name) => api.nodePowerTasks(name, options)),
+    ...[...nodes].filter(responds).map((name) => api.nodePowerTasks(name, options)),
     // A silent node can't be asked, but the cluster still lists its last tasks.
-    ...(silent.length === 0 ? [] : [api.powerTasks(options)]),
+    ...(unresponsive.length === 0 ? [] : [api.powerTasks(options)]),
   ];
   const lists = await Promise.all(
     reads.map(async (read) => {
@@ -76,7 +76,7 @@ export async function addPowerTasks(
     }),
   );
   view.powerTasks = lists.flatMap((list, index) =>
-    index < nodes.size - silent.length ? list : list.filter((task) => silent.includes(task.node)),
+    index < nodes.size - unresponsive.length ? list : list.filter((task) => unresponsive.includes(task.node)),
   );
 }
 
@@ -84,19 +84,19 @@ export async function addPowerTasks(
  * Adds the special rights of the token, to write HA entries (the guard) and to restore privileged containers, and the nodes
  * where a root shell can help.
  */
-export async function addRights(view: ClusterView, { api, cluster, signal }: ViewDeps): Promise<void> {
+export async function addPrivileges(view: ClusterView, { api, cluster, signal }: ViewDeps): Promise<void> {
   if (cluster.shell !== null)
     view.offByShell = Object.entries(cluster.nodes).flatMap(([name, { fence }]) =>
       fence.length === 0 ? [] : [name],
     );
   try {
-    const held = await api.permissions({ signal });
-    view.mayGuard = held['/']?.includes('Sys.Console') ?? false;
+    const granted = await api.permissions({ signal });
+    view.mayGuard = granted['/']?.includes('Sys.Console') ?? false;
     // Before 9 a token needs no such right to restore a privileged container (PROXMOX.md).
     const versions = [view.version, ...view.nodes.map(({ version }) => version?.text)];
-    const asked = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
-    view.maySysModify = !asked || held['/']?.includes('Sys.Modify') === true;
-    view.mayNameDisks = held['/vms']?.includes('VM.Config.Disk') ?? false;
+    const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
+    view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
+    view.mayNameDisks = granted['/vms']?.includes('VM.Config.Disk') ?? false;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     view.problems.push(`privileges: ${messageOf(error)}`);
@@ -132,7 +132,7 @@ export async function addVersions(
 }
 
 /** Adds the time when each node was started. If it can't be read, it stays unknown. */
-export async function addBoots(view: ClusterView, { api, signal }: ViewDeps): Promise<void> {
+export async function addBootTimes(view: ClusterView, { api, signal }: ViewDeps): Promise<void> {
   await Promise.all(
     view.nodes.map(async (node) => {
       if (node.apiAnswers !== true) return;
@@ -181,7 +181,9 @@ async function addSizes(
 ): Promise<void> {
   if (node.memTotal === null || node.memUsed === null)
     ({ total: node.memTotal, used: node.memUsed } = await api.inspect.memory(node.name, options));
-  const local = view.storages.filter((one) => one.node === node.name && one.active && !one.shared);
+  const local = view.storages.filter(
+    (storage) => storage.node === node.name && storage.active && !storage.shared,
+  );
   for (const storage of local.filter(({ total, used }) => total === null || used === null))
     Object.assign(storage, await api.storageStatus(node.name, storage.storage, options));
 }
@@ -197,8 +199,8 @@ export async function addHardware(
   { api, signal }: ViewDeps,
 ): Promise<void> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
-  const namesMachine = configs.some(({ vm }) => machineOf(vm) !== null);
-  const needsFlags = configs.some(({ vm }) => flagsOf(vm).length > 0);
+  const namesMachine = configs.some(({ vm }) => versionedMachineType(vm) !== null);
+  const needsFlags = configs.some(({ vm }) => requiredCpuFlags(vm).length > 0);
   const known = async (read: Promise<string[]>): Promise<string[] | undefined> => {
     try {
       return await read;

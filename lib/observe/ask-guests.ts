@@ -1,26 +1,26 @@
 /** Lets `runtime.probe` ask guest agents, and whether a guest runs. A cluster's API answers both, and no address does. */
 import { FailedError } from '../errors.ts';
-import type { Container } from '../model/inventory.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
 import type { GuestProbe } from '../model/probe.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state.ts';
 import type { PveApi } from '../pve/api.ts';
 
 /** A node reports a silent agent after three seconds. If the endpoint itself is silent, this leaves time for the others. */
-const ENDPOINT_MS = 4_000;
+const ENDPOINT_TIMEOUT_MS = 4_000;
 
-export type AsksGuests = Pick<PveApi, 'agent' | 'inspect' | 'resources'>;
+export type GuestProbeApi = Pick<PveApi, 'agent' | 'inspect' | 'resources'>;
 
-interface Known {
-  readonly apis: ReadonlyMap<string, AsksGuests>;
-  readonly containers: Readonly<Record<string, Pick<Container, 'cluster' | 'vmid'>>>;
+interface GuestProbeDeps {
+  readonly apis: ReadonlyMap<string, GuestProbeApi>;
+  readonly guests: Readonly<Record<string, Pick<ProtectedGuest, 'cluster' | 'vmid'>>>;
   readonly state: { readonly read: () => Pick<State, 'containers'> };
 }
 
-export function withGuests(runtime: Runtime, { apis, containers, state }: Known): Runtime {
+export function withGuestProbes(runtime: Runtime, { apis, guests, state }: GuestProbeDeps): Runtime {
   const find = async ({ container, at }: GuestProbe, signal: AbortSignal) => {
     const known = at ?? state.read().containers[container]?.current ?? null;
-    const copy = known ?? containers[container];
+    const copy = known ?? guests[container];
     const api = copy === undefined ? undefined : apis.get(copy.cluster);
     if (copy === undefined || api === undefined)
       throw new FailedError(`${container} is in no cluster that is known`);
@@ -42,13 +42,13 @@ export function withGuests(runtime: Runtime, { apis, containers, state }: Known)
           clock: runtime.clock,
           exec: (request) => runtime.exec(request),
           path: '',
-          async pingAgent(asked, inner) {
-            const { api, guest } = await find(asked, inner);
-            await api.agent.ping(guest.node, guest.vmid, { signal: inner, timeoutMs: ENDPOINT_MS });
+          async pingAgent(guestProbe, inner) {
+            const { api, guest } = await find(guestProbe, inner);
+            await api.agent.ping(guest.node, guest.vmid, { signal: inner, timeoutMs: ENDPOINT_TIMEOUT_MS });
           },
-          async stateOf(asked, inner) {
-            const { api, guest } = await find(asked, inner);
-            return api.inspect.stateOf(guest, { signal: inner, timeoutMs: ENDPOINT_MS });
+          async stateOf(guestProbe, inner) {
+            const { api, guest } = await find(guestProbe, inner);
+            return api.inspect.stateOf(guest, { signal: inner, timeoutMs: ENDPOINT_TIMEOUT_MS });
           },
         },
         signal,

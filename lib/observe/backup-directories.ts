@@ -9,7 +9,7 @@ import type { CallOptions } from '../pve/transport.ts';
 export async function backupDirectories(
   cluster: string,
   api: PveReads,
-  { containers }: Pick<Inventory, 'containers'>,
+  { guests }: Pick<Inventory, 'guests'>,
   options: CallOptions,
 ): Promise<BackupDirectory[]> {
   const [resources, definitions, allJobs] = await Promise.all([
@@ -17,24 +17,24 @@ export async function backupDirectories(
     api.inspect.storages(options),
     api.inspect.backupJobs(options),
   ]);
-  const listed = Object.values(containers).filter((one) => one.cluster === cluster);
+  const listed = Object.values(guests).filter((guest) => guest.cluster === cluster);
   // A copy from another cluster may keep its vmid. It is the same guest, and belongs in the same directory.
-  const residents = resources.guests.filter(
-    (guest) => roleOf(guest) !== 'copy' || listed.some((one) => one.vmid === guest.vmid),
+  const ownGuests = resources.guests.filter(
+    (guest) => roleOf(guest) !== 'copy' || listed.some((candidate) => candidate.vmid === guest.vmid),
   );
   const found = await Promise.all(
     definitions.map(async (storage): Promise<BackupDirectory[]> => {
       const id = storage.storage;
       const jobs = allJobs.filter((job) => job.enabled && job.storage === id);
-      const guests = residents.filter(
+      const listedGuests = ownGuests.filter(
         ({ vmid }) =>
           jobs.some((job) => job.guests.includes(vmid)) ||
-          listed.some((one) => one.vmid === vmid && one.backup.storage === id),
+          listed.some((guest) => guest.vmid === vmid && guest.backup.storage === id),
       );
-      const node = resources.storages.find((one) => one.storage === id && one.active)?.node;
-      if (guests.length === 0 || node === undefined) return [];
+      const node = resources.storages.find((candidate) => candidate.storage === id && candidate.active)?.node;
+      if (listedGuests.length === 0 || node === undefined) return [];
       const backups = await api.backups(node, id, options);
-      return [{ cluster, storage, guests, jobs: jobs.map((job) => job.id), backups }];
+      return [{ cluster, storage, guests: listedGuests, jobs: jobs.map((job) => job.id), backups }];
     }),
   );
   return found.flat();

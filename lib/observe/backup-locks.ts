@@ -5,18 +5,18 @@ import type { ClusterView, GuestDetail } from '../model/observation.ts';
 import type { ViewDeps } from './view.ts';
 
 /** An open console is a task of the guest, but holds no lock. */
-const CONSOLE = /proxy$/;
+const CONSOLE_TASK = /proxy$/;
 
 /** Adds the backup locks of the guests in `details`. If they can't be read, they stay unknown. */
 export async function addBackupLocks(view: ClusterView, deps: ViewDeps): Promise<void> {
   const locked = view.details.filter(({ lock }) => mayBeBackupLock(lock));
   if (locked.length === 0) return;
-  const found = await Promise.all(locked.map((detail) => look(detail, deps)));
+  const found = await Promise.all(locked.map((detail) => readBackupLock(detail, deps)));
   view.backupLocks = found.filter((one) => one !== null);
 }
 
 /** Reads twice. A guest that is locked before and after a moment without any task has a lock that was left behind. */
-async function look(
+async function readBackupLock(
   detail: GuestDetail,
   { api, signal }: ViewDeps,
 ): Promise<NonNullable<ClusterView['backupLocks']>[number] | null> {
@@ -33,7 +33,7 @@ async function look(
       if (!isLockedForBackup(snapshots) && !isGone) return null;
     }
     if (isBackingUp) return { node, vmid, cut: false };
-    if (running.some((task) => task.id === String(vmid) && !CONSOLE.test(task.type))) return null;
+    if (running.some((task) => task.id === String(vmid) && !CONSOLE_TASK.test(task.type))) return null;
     const after = await api.guestDetail(node, vmid, { signal });
     return { node, vmid, cut: after.lock === lock };
   } catch (error) {

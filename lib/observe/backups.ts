@@ -1,41 +1,41 @@
 /** Lists the backups on a storage, through a living node that sees it, and reads the configs inside the newest ones. Reads only. */
-import { apiAnswers } from '../model/alive.ts';
+import { apiResponds } from '../model/alive.ts';
 import pLimit from 'p-limit';
-import { damageIn } from '../decide/backups/damaged.ts';
+import { parseDamageMark } from '../decide/backups/damaged.ts';
 import { clusterClock } from '../decide/backups/clocks.ts';
-import { madeAt } from '../decide/backups/made-at.ts';
-import { keyProblem } from '../decide/backups/encryption.ts';
+import { backupCreatedAt } from '../decide/backups/made-at.ts';
+import { encryptionKeyProblem } from '../decide/backups/encryption.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { BackupView, StorageDefinition } from '../model/storage.ts';
 import type { State } from '../model/state.ts';
-import { archiveOf, isSnapshot } from '../model/volid.ts';
-import { otherMacs } from '../decide/backups/identity.ts';
+import { archiveOf, isPbsSnapshot } from '../model/volid.ts';
+import { macMismatch } from '../decide/backups/identity.ts';
 import { messageOf, PveError, rethrowUnlessRequestFailed } from '../errors.ts';
-import { isSilence } from '../pve/failure.ts';
+import { isNoResponse } from '../pve/failure.ts';
 import type { PveReads, TaskListEntry } from '../pve/api.ts';
 import { groupBy } from '../lists.ts';
 import { listed as inWords } from '../text.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
 /** Makes `Promise.any` go on to the next node. Each node's own error is kept beside it. */
-const NONE = new Error('no list');
+const LISTING_FAILED = new Error('no list');
 /** How many archives of a vmid are read at once, newest first, and how many at most while none of them is the container's. */
-const ARCHIVES_READ = 10;
+const ARCHIVE_BATCH_SIZE = 10;
 const ARCHIVES_MAX = 50;
 const CONCURRENCY = 4;
 /** If a storage fails on this many nodes, it is not tried on the others. */
-const NODES_ASKED = 3;
+const MAX_NODES_TRIED = 3;
 /**
  * How long a backup server with thousands of snapshots may take to list them. Nothing can be done without a backup, so
  * ProxWarden waits.
  */
-const SLOW_MS = 60_000;
+const SLOW_LISTING_TIMEOUT_MS = 60_000;
 /** The start of a task and the time of its backup come from the same clock, and may differ by this much. */
 const TASK_SLACK_MS = 5_000;
 
-export interface StoreInput {
+export interface BackupStorageInput {
   readonly api: Pick<PveReads, 'backups' | 'archivedConfig' | 'runningTasks'> & {
-    readonly inspect: Pick<PveReads['inspect'], 'storages' | 'leftOut' | 'nodeTime'>;
+    readonly inspect: Pick<PveReads['inspect'], 'storages' | 'excludedPaths' | 'nodeTime'>;
   };
   readonly view: ClusterView;
   readonly storage: string;
@@ -48,7 +48,7 @@ export interface StoreInput {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface StoreRead {
+export interface BackupStorageResult {
   readonly backups: BackupView[];
   /** The node that gave the list; null: none did. */
   readonly node: string | null;
@@ -57,28 +57,35 @@ export interface StoreRead {
 }
 
 /** The backups of the wanted vmids, in one listing. */
-export async function readStore(input: StoreInput): Promise<StoreRead> {
+export async function readBackupStorage(input: BackupStorageInput): Promise<BackupStorageResult> {
   const { api, view, storage, wanted, signal } = input;
-  const { nodes, others } = nodesThatSee(view, storage);
+  const { nodes, others } = nodesWithStorage(view, storage);
   if (nodes.length === 0) {
     const why = others.length === 0 ? '' : ` (${others.join('; ')})`;
     const problem = `no node${clusterSuffix(view.cluster)} that answers sees the backup storage ${storage}${why}`;
     return { backups: [], node: null, problem };
   }
-  const [aheads] = await Promise.all([clocksOf(input), addLeftOut(input)]);
+  const [clockOffsets] = await Promise.all([readClockOffsets(input), addExcludedPaths(input)]);
   try {
-    const { node, listed } = await listThrough(api, nodes, storage, signal, { patient: true });
-    const dated = listed.map((b) => ({ ...b, at: madeAt(b, view, node) }));
+    const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true });
+    const dated = listed.map((b) => ({ ...b, at: backupCreatedAt(b, view, node) }));
     const clock = clusterClock(
-      aheads,
+      clockOffsets,
       dated.map(({ at }) => at),
       view.at,
     );
-    const ours = dated
+    const relevant = dated
       .filter((b) => wanted.has(b.vmid))
       .map((b) => (clock === null ? b : { ...b, clock }))
-      .map((b) => ({ ...b, damaged: damageIn(b.notes) ?? input.damaged[archiveOf(b.volid)]?.why ?? null }));
-    return { backups: await lookInside(input, node, await markRunning(input, ours)), node, problem: null };
+      .map((b) => ({
+        ...b,
+        damaged: parseDamageMark(b.notes) ?? input.damaged[archiveOf(b.volid)]?.why ?? null,
+      }));
+    return {
+      backups: await readArchivedConfigs(input, node, await markRunning(input, relevant)),
+      node,
+      problem: null,
+    };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     const problem = [messageOf(error), ...others].join('; ');
@@ -87,10 +94,10 @@ export async function readStore(input: StoreInput): Promise<StoreRead> {
 }
 
 /** How far (ms) the clocks of some nodes that answer are ahead of this machine's. */
-async function clocksOf({ api, view, signal }: StoreInput): Promise<number[]> {
-  const alive = view.nodes.filter(({ name }) => apiAnswers(view, name)).slice(0, NODES_ASKED);
-  const aheads = await Promise.all(
-    alive.map(async ({ name }) => {
+async function readClockOffsets({ api, view, signal }: BackupStorageInput): Promise<number[]> {
+  const responding = view.nodes.filter(({ name }) => apiResponds(view, name)).slice(0, MAX_NODES_TRIED);
+  const clockOffsets = await Promise.all(
+    responding.map(async ({ name }) => {
       try {
         return [(await api.inspect.nodeTime(name, { signal })) - view.at];
       } catch (error) {
@@ -99,21 +106,21 @@ async function clocksOf({ api, view, signal }: StoreInput): Promise<number[]> {
       }
     }),
   );
-  return aheads.flat();
+  return clockOffsets.flat();
 }
 
 /**
  * Adds the paths that the nodes of the wanted guests leave out of every backup, since a fresh backup would lack them. If they
  * can't be read, they stay unknown.
  */
-async function addLeftOut({ api, view, storage, wanted, signal }: StoreInput): Promise<void> {
+async function addExcludedPaths({ api, view, storage, wanted, signal }: BackupStorageInput): Promise<void> {
   const homes = new Set(view.guests.filter((g) => wanted.has(g.vmid)).map((g) => g.node));
   await Promise.all(
     view.nodes
       .filter((node) => homes.has(node.name) && node.apiAnswers === true && node.leftOut === undefined)
       .map(async (node) => {
         try {
-          node.leftOut = await api.inspect.leftOut(node.name, storage, { signal });
+          node.leftOut = await api.inspect.excludedPaths(node.name, storage, { signal });
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
         }
@@ -125,17 +132,20 @@ async function addLeftOut({ api, view, storage, wanted, signal }: StoreInput): P
  * Lists a storage through the first of `nodes` that answers. `patient`: if all of them are slow, it waits for one. Throws
  * PveError with the answers of all nodes.
  */
-export async function listThrough(
+export async function listBackupsViaNodes(
   api: Pick<PveReads, 'backups'>,
   nodes: readonly string[],
   storage: string,
   signal: AbortSignal | undefined,
   { patient = false }: { readonly patient?: boolean } = {},
 ): Promise<{ node: string; listed: BackupView[] }> {
-  type Found = { node: string; listed: BackupView[] };
+  type Listing = { node: string; listed: BackupView[] };
   const failures = new Map<string, PveError>();
-  const tried = nodes.slice(0, NODES_ASKED);
-  const ask = async (node: string, limits: { readonly timeoutMs?: number } = {}): Promise<Found | null> => {
+  const tried = nodes.slice(0, MAX_NODES_TRIED);
+  const listVia = async (
+    node: string,
+    limits: { readonly timeoutMs?: number } = {},
+  ): Promise<Listing | null> => {
     try {
       return { node, listed: await api.backups(node, storage, { signal, ...limits }) };
     } catch (error) {
@@ -145,11 +155,14 @@ export async function listThrough(
     }
   };
   for (const node of tried) {
-    const found = await ask(node);
+    const found = await listVia(node);
     if (found !== null) return found;
-    if (!patient || !isSilence(failures.get(node))) continue;
+    if (!patient || !isNoResponse(failures.get(node))) continue;
     // A node hangs, or the storage is slow everywhere, so the first list that comes is taken.
-    const late = tried.map(async (one) => (await ask(one, { timeoutMs: SLOW_MS })) ?? Promise.reject(NONE));
+    const late = tried.map(
+      async (one) =>
+        (await listVia(one, { timeoutMs: SLOW_LISTING_TIMEOUT_MS })) ?? Promise.reject(LISTING_FAILED),
+    );
     const first = await Promise.any(late).catch(() => null);
     signal?.throwIfAborted();
     if (first !== null) return first;
@@ -160,7 +173,7 @@ export async function listThrough(
   if (failures.size === 1) throw failure;
   const reasons = groupBy(failures, ([, error]) => messageOf(error));
   const text = [...reasons]
-    .map(([reason, those]) => `${reason} (through ${inWords(those.map(([node]) => node))})`)
+    .map(([reason, group]) => `${reason} (through ${inWords(group.map(([node]) => node))})`)
     .join('; ');
   throw new PveError(text, {
     outcome: failure.outcome,
@@ -171,14 +184,14 @@ export async function listThrough(
 }
 
 /** The nodes that answer and on which the storage is active, and why the others don't count. */
-export function nodesThatSee(view: ClusterView, storage: string): { nodes: string[]; others: string[] } {
+export function nodesWithStorage(view: ClusterView, storage: string): { nodes: string[]; others: string[] } {
   const nodes: string[] = [];
   const others: string[] = [];
   for (const { name, online } of view.nodes) {
-    const there = view.storages.find((s) => s.node === name && s.storage === storage);
-    if (!online || !apiAnswers(view, name)) others.push(`${name} does not answer`);
-    else if (there === undefined) others.push(`it is not set up for ${name}`);
-    else if (!there.active) others.push(`it is not active on ${name}`);
+    const storageView = view.storages.find((s) => s.node === name && s.storage === storage);
+    if (!online || !apiResponds(view, name)) others.push(`${name} does not answer`);
+    else if (storageView === undefined) others.push(`it is not set up for ${name}`);
+    else if (!storageView.active) others.push(`it is not active on ${name}`);
     else nodes.push(name);
   }
   return { nodes, others };
@@ -189,15 +202,15 @@ export function nodesThatSee(view: ClusterView, storage: string): { nodes: strin
  * silent node nothing is known, and a snapshot whose writer died has no manifest.)
  */
 async function markRunning(
-  { api, view, signal }: StoreInput,
+  { api, view, signal }: BackupStorageInput,
   listed: readonly BackupView[],
 ): Promise<BackupView[]> {
   const running = new Map<string, readonly TaskListEntry[]>();
-  for (const vmid of new Set(listed.filter((b) => isSnapshot(b.volid)).map((b) => b.vmid))) {
+  for (const vmid of new Set(listed.filter((b) => isPbsSnapshot(b.volid)).map((b) => b.vmid))) {
     const node = view.guests.find((g) => g.vmid === vmid)?.node;
     if (node === undefined || running.has(node)) continue;
-    if (!apiAnswers(view, node)) continue;
-    running.set(node, await runningDumps(api, node, signal));
+    if (!apiResponds(view, node)) continue;
+    running.set(node, await runningBackupTasks(api, node, signal));
   }
   return listed.map((backup) => {
     const guest = view.guests.find((g) => g.vmid === backup.vmid);
@@ -210,15 +223,15 @@ async function markRunning(
         (t.id === String(backup.vmid) ||
           (t.id === '' && (view.details.some(locked) || view.guests.some(locked)))),
     );
-    return task === undefined || !isSnapshot(backup.volid)
+    return task === undefined || !isPbsSnapshot(backup.volid)
       ? backup
       : { ...backup, unfinished: `a vzdump of it runs on ${task.node}` };
   });
 }
 
 /** The running backups, as a second opinion beside the manifest. Without an answer there is none. */
-async function runningDumps(
-  api: StoreInput['api'],
+async function runningBackupTasks(
+  api: BackupStorageInput['api'],
   node: string,
   signal: AbortSignal | undefined,
 ): Promise<readonly TaskListEntry[]> {
@@ -230,23 +243,25 @@ async function runningDumps(
   }
 }
 
-async function lookInside(
-  input: StoreInput,
+async function readArchivedConfigs(
+  input: BackupStorageInput,
   node: string,
   listed: readonly BackupView[],
 ): Promise<BackupView[]> {
   const newestFirst = listed.toSorted((a, b) => b.at - a.at);
-  const keys = new Keys(input);
+  const keys = new EncryptionKeys(input);
   const limit = pLimit(CONCURRENCY);
   const read = [...input.wanted].map(async ([vmid, macs]): Promise<BackupView[]> => {
     const all = newestFirst.filter((b) => b.vmid === vmid);
-    const most = input.all === true ? all.length : ARCHIVES_MAX;
+    const maxArchives = input.all === true ? all.length : ARCHIVES_MAX;
     const done: BackupView[] = [];
     // Several clusters may share a datastore, so the newest backups of a vmid may all belong to another cluster.
-    while (done.length < Math.min(all.length, most)) {
-      const batch = all.slice(done.length, Math.min(done.length + ARCHIVES_READ, most));
-      done.push(...(await Promise.all(batch.map((b) => limit(() => archivedOf(input, node, b, keys))))));
-      if (input.all !== true && (macs.length === 0 || done.some((b) => isOf(b, macs)))) break;
+    while (done.length < Math.min(all.length, maxArchives)) {
+      const batch = all.slice(done.length, Math.min(done.length + ARCHIVE_BATCH_SIZE, maxArchives));
+      done.push(
+        ...(await Promise.all(batch.map((b) => limit(() => withArchivedConfig(input, node, b, keys))))),
+      );
+      if (input.all !== true && (macs.length === 0 || done.some((b) => matchesGuest(b, macs)))) break;
     }
     const rest = all
       .slice(done.length)
@@ -256,15 +271,15 @@ async function lookInside(
   return (await Promise.all(read)).flat();
 }
 
-function isOf({ archived, verification }: BackupView, macs: readonly string[]): boolean {
-  return archived !== null && verification !== 'failed' && otherMacs(archived.macs, macs) === null;
+function matchesGuest({ archived, verification }: BackupView, macs: readonly string[]): boolean {
+  return archived !== null && verification !== 'failed' && macMismatch(archived.macs, macs) === null;
 }
 
-async function archivedOf(
-  { api, signal }: StoreInput,
+async function withArchivedConfig(
+  { api, signal }: BackupStorageInput,
   node: string,
   entry: BackupView,
-  keys: Keys,
+  keys: EncryptionKeys,
 ): Promise<BackupView> {
   if (entry.unfinished !== null) return entry;
   try {
@@ -280,11 +295,11 @@ async function archivedOf(
 }
 
 /** The storages' encryption keys, read only when an encrypted backup can't be read. */
-class Keys {
-  readonly #input: StoreInput;
+class EncryptionKeys {
+  readonly #input: BackupStorageInput;
   #read: Promise<readonly StorageDefinition[]> | null = null;
 
-  constructor(input: StoreInput) {
+  constructor(input: BackupStorageInput) {
     this.#input = input;
   }
 
@@ -293,7 +308,7 @@ class Keys {
     try {
       this.#read ??= api.inspect.storages({ signal });
       const definition = (await this.#read).find((d) => d.storage === storage);
-      return definition === undefined ? null : keyProblem(encrypted, definition);
+      return definition === undefined ? null : encryptionKeyProblem(encrypted, definition);
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       return null;

@@ -3,38 +3,40 @@
  * minutes (PROXMOX.md, “Quorum”), so root asks it. Reads only.
  */
 import * as z from 'zod';
-import { otherOf, readsOf, whyNotAgain } from '../decide/alone-again.ts';
-import { newestConfigs, oldConfigs } from '../decide/nodes/left-alone.ts';
+import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../decide/alone-again.ts';
+import { newestConfigsText, outdatedConfigsText } from '../decide/nodes/left-alone.ts';
 import { SAME_BOOT_MS, type BootedAlone } from '../model/left-alone.ts';
-import { isNodeAt } from '../model/node.ts';
+import { isEndpointOfNode } from '../model/node.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
-import { guestName } from '../model/rehearsal.ts';
+import { labelWithName } from '../model/rehearsal.ts';
 import type { State } from '../model/state.ts';
 import { listed } from '../text.ts';
 import { hostIn } from '../url.ts';
-import { saidBy, startsOn, type Asking, type Reached } from './ask-root.ts';
+import { shellOutput, readAutostartGuests, type ShellReadDeps, type NodeAddress } from './ask-root.ts';
 import { addFences } from './fences.ts';
 import type { ObserveInput } from './input.ts';
 import { pingNode } from './node-ping.ts';
 import type { ViewDeps } from './view.ts';
 
 /** The shell's answer: `booted 1766000000`, `up 61`, `votes nodes`, a line each. */
-const Boot = z.object({
+const BootReply = z.object({
   booted: z.coerce.number().int().positive(),
   up: z.coerce.number().int().min(0),
   votes: z.enum(['nodes', 'two-node', 'device']),
 });
 
 /** Returns `blind` with the answers of such a node, if there is one; else `blind` as it is. */
-export async function bootedAlone(
-  blind: ClusterView,
-  deps: Asking,
+export async function viewOfLoneBootedNode(
+  unreachableView: ClusterView,
+  deps: ShellReadDeps,
   { clusters }: Pick<State, 'clusters'>,
 ): Promise<ClusterView> {
-  const known = clusters[blind.cluster];
+  const known = clusters[unreachableView.cluster];
   const nodes = known?.nodes ?? [];
-  const powered = blind.endpoints.flatMap(({ endpoint, ok, failure, silent }) => {
-    const node = nodes.find((one) => isNodeAt(one, endpoint) || one.endpoint === endpoint);
+  const powered = unreachableView.endpoints.flatMap(({ endpoint, ok, failure, silent }) => {
+    const node = nodes.find(
+      (candidate) => isEndpointOfNode(candidate, endpoint) || candidate.endpoint === endpoint,
+    );
     // Behind a forwarded port, ssh could reach another machine.
     const host = node?.endpoint === endpoint ? node.ip : hostIn(endpoint);
     return node !== undefined && host !== null && (ok || (failure === 'network' && silent !== true))
@@ -43,34 +45,35 @@ export async function bootedAlone(
   });
   const [up, second] = powered;
   const other = nodes.find(({ name }) => name !== up?.name);
-  if (known === undefined || nodes.length !== 2 || up === undefined || other === undefined) return blind;
+  if (known === undefined || nodes.length !== 2 || up === undefined || other === undefined)
+    return unreachableView;
   if (second !== undefined) {
     const both = listed([up.name, second.name]);
     const why =
       "they are still booting, or they have booted and don't hear each other (look at the cable between them)";
-    return { ...blind, problems: [`${both} refuse connections: ${why}`] };
+    return { ...unreachableView, problems: [`${both} refuse connections: ${why}`] };
   }
   const at = { node: up.name, host: up.host };
-  const [guests, boot] = await Promise.all([startsOn(deps, at), bootOf(deps, at)]);
+  const [guests, boot] = await Promise.all([readAutostartGuests(deps, at), readBoot(deps, at)]);
   const before = known.quorum?.booted[up.name] ?? -Infinity;
   // If the node has run since, its API may only be restarting, after an update or with a new certificate.
   const hasBooted = boot === undefined || Math.abs(boot.booted * 1000 - before) > SAME_BOOT_MS;
-  if (!hasBooted) return blind;
+  if (!hasBooted) return unreachableView;
   const alone = `${up.name} has booted and has no quorum without ${other.name}`;
   if (guests === null)
     return {
-      ...blind,
+      ...unreachableView,
       problems: [`${up.name} refuses connections, as a node does that has booted without quorum`],
     };
-  const starts = guests.map(guestName);
-  if (otherOf(known) !== other.name)
-    return { ...blind, problems: [`${alone}, ${oldConfigs(up.name, starts)}`] };
-  const problems = [`${alone}, ${newestConfigs(up.name, other.name, starts)}`];
-  if (boot === undefined) return { ...blind, problems };
+  const starts = guests.map(labelWithName);
+  if (missingPeerOf(known) !== other.name)
+    return { ...unreachableView, problems: [`${alone}, ${outdatedConfigsText(up.name, starts)}`] };
+  const problems = [`${alone}, ${newestConfigsText(up.name, other.name, starts)}`];
+  if (boot === undefined) return { ...unreachableView, problems };
   const otherAnswers = (await pingNode(deps.runtime, other.ip, deps.signal)) === true;
   const { booted, up: seconds, votes } = boot;
   return {
-    ...blind,
+    ...unreachableView,
     problems,
     bootedAlone: {
       ...at,
@@ -86,10 +89,14 @@ export async function bootedAlone(
   };
 }
 
-async function bootOf(deps: Asking, at: Reached): Promise<z.infer<typeof Boot> | undefined> {
-  const said = await saidBy(deps, at, { kind: 'ask-boot' });
-  return Boot.safeParse(Object.fromEntries((said ?? '').split('\n').map((line) => line.trim().split(' '))))
-    .data;
+async function readBoot(
+  deps: ShellReadDeps,
+  at: NodeAddress,
+): Promise<z.infer<typeof BootReply> | undefined> {
+  const output = await shellOutput(deps, at, { kind: 'ask-boot' });
+  return BootReply.safeParse(
+    Object.fromEntries((output ?? '').split('\n').map((line) => line.trim().split(' '))),
+  ).data;
 }
 
 /**
@@ -110,11 +117,11 @@ export async function addOtherNode(
       if (view === undefined || d.cluster.lowerVotes === undefined) return;
       const { bootedAlone: alone, nodes, quorate } = view;
       const [off] = nodes.length === 2 && quorate ? nodes.filter(({ online }) => !online) : [];
-      const other = off?.name ?? (view.via === null ? otherOf(state.clusters[name]) : null);
+      const other = off?.name ?? (view.via === null ? missingPeerOf(state.clusters[name]) : null);
       if (other === null) return;
       await addPower(view, alone === undefined ? [other] : [other, alone.node], state, d);
       if (alone === undefined) return;
-      const why = whyNotAgain({
+      const why = whyNotRegainQuorum({
         inventory,
         observation,
         state,
@@ -126,13 +133,13 @@ export async function addOtherNode(
       view.bootedAlone = { ...alone, mayGoOn: why === null };
       view.problems =
         why === null
-          ? [goesOn(alone)]
+          ? [lowerVotesNotice(alone)]
           : view.problems.map((text) => `${text}. ProxWarden does not type it: ${why}`);
     }),
   );
 }
 
-function goesOn({ node, other, starts }: BootedAlone): string {
+function lowerVotesNotice({ node, other, starts }: BootedAlone): string {
   return `${node} has booted and has no quorum without ${other}, which has been off since before: check-and-failover types \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, 30) || 'nothing'}`;
 }
 
@@ -143,8 +150,8 @@ async function addPower(
   state: State,
   deps: ViewDeps,
 ): Promise<void> {
-  const unread = nodes.filter((node) => readsOf(view, node).length === 0);
-  const asked = { ...view };
-  await addFences(asked, unread, state, deps);
-  view.fences = [...view.fences.filter(({ node }) => !unread.includes(node)), ...asked.fences];
+  const unread = nodes.filter((node) => powerReadingsOf(view, node).length === 0);
+  const scratchView = { ...view };
+  await addFences(scratchView, unread, state, deps);
+  view.fences = [...view.fences.filter(({ node }) => !unread.includes(node)), ...scratchView.fences];
 }

@@ -3,12 +3,12 @@ import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { isIP } from 'node:net';
 import { abortReason, withDeadline, type Clock } from '../clock.ts';
 import { FailedError } from '../errors.ts';
-import type { ShownCertificate } from '../model/runtime.ts';
-import { networkTrouble } from '../pve/failure.ts';
+import type { PeerCertificateInfo } from '../model/runtime.ts';
+import { describeNetworkError } from '../pve/failure.ts';
 import { plainText } from '../text.ts';
 import { hostIn } from '../url.ts';
 
-const HANDSHAKE_MS = 5000;
+const HANDSHAKE_TIMEOUT_MS = 5000;
 
 /**
  * Shakes hands and hangs up. `ca`: PEM text of the authority to check against; default: the roots that Node comes with.
@@ -17,21 +17,25 @@ const HANDSHAKE_MS = 5000;
 export async function readCertificate(
   endpoint: string,
   options: { clock: Clock; ca?: string | undefined; signal?: AbortSignal | undefined },
-): Promise<ShownCertificate> {
+): Promise<PeerCertificateInfo> {
   try {
-    return await withDeadline(options.clock, HANDSHAKE_MS, options.signal, (signal) =>
+    return await withDeadline(options.clock, HANDSHAKE_TIMEOUT_MS, options.signal, (signal) =>
       handshake(endpoint, options.ca, signal),
     );
   } catch (error) {
     if (options.signal?.aborted === true || error instanceof FailedError) throw error;
-    throw new FailedError(`cannot read the certificate of ${endpoint}: ${networkTrouble(error).text}`, {
+    throw new FailedError(`cannot read the certificate of ${endpoint}: ${describeNetworkError(error).text}`, {
       hint: 'is it the address of a Proxmox VE node, and does this machine reach its port 8006?',
       cause: error,
     });
   }
 }
 
-function handshake(endpoint: string, ca: string | undefined, signal: AbortSignal): Promise<ShownCertificate> {
+function handshake(
+  endpoint: string,
+  ca: string | undefined,
+  signal: AbortSignal,
+): Promise<PeerCertificateInfo> {
   const { port } = new URL(endpoint);
   const host = hostIn(endpoint);
   const options: ConnectionOptions = {
@@ -59,7 +63,7 @@ function handshake(endpoint: string, ca: string | undefined, signal: AbortSignal
       reject(error);
     });
     socket.once('secureConnect', () => {
-      const shown = shownBy(socket);
+      const shown = peerCertificate(socket);
       done();
       if (shown === null) reject(new FailedError(`${endpoint} shows no certificate`));
       else resolve(shown);
@@ -67,20 +71,20 @@ function handshake(endpoint: string, ca: string | undefined, signal: AbortSignal
   });
 }
 
-function shownBy(socket: TLSSocket): ShownCertificate | null {
+function peerCertificate(socket: TLSSocket): PeerCertificateInfo | null {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return null;
   return {
     sha256: certificate.fingerprint256,
-    subject: nameOf(certificate.subject),
-    issuer: nameOf(certificate.issuer),
+    subject: commonName(certificate.subject),
+    issuer: commonName(certificate.issuer),
     validTo: plainText(certificate.validTo),
     distrusted: socket.authorized ? null : plainText(String(socket.authorizationError)),
   };
 }
 
 /** The name as text, `CN=pve1.home.lan`. Characters that could harm a terminal are made harmless. */
-function nameOf(lines: string | undefined): string {
+function commonName(lines: string | undefined): string {
   const all = (lines ?? '').split('\n').map((line) => line.trim());
   const common = all.find((line) => line.startsWith('CN='));
   return plainText(common?.slice('CN='.length) ?? all.join(', '));

@@ -1,18 +1,18 @@
 /** Finds running backups on nodes from which a container may be moved: the container's own backup would have to wait for them. */
-import { apiAnswers } from '../model/alive.ts';
+import { apiResponds } from '../model/alive.ts';
 import { rethrowUnlessRequestFailed } from '../errors.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { ViewDeps } from './view.ts';
 
 /** Adds the running backups. If they can't be read, they stay unknown; a backup that must not wait is then refused. */
-export async function addDumps(
+export async function addRunningBackups(
   view: ClusterView,
   nodes: ReadonlySet<string>,
   { api, signal }: ViewDeps,
 ): Promise<void> {
   const lists = await Promise.all(
     [...nodes]
-      .filter((node) => apiAnswers(view, node))
+      .filter((node) => apiResponds(view, node))
       .map(async (node) => {
         try {
           const running = await api.runningTasks(node, 'vzdump', { signal });

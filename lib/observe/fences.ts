@@ -1,11 +1,11 @@
 /** Reads the fences of silent nodes, and people's words about those nodes. Reads only. */
 import { fenceDrivers, readPower } from '../fence/driver.ts';
 import type { PowerRead } from '../fence/switch.ts';
-import { nodeAt } from '../model/node.ts';
+import { parseNodeKey } from '../model/node.ts';
 import type { ClusterView, FenceStatus } from '../model/observation.ts';
 import { readWatchdog } from '../decide/nodes/watchdog.ts';
-import { wordOn } from '../decide/nodes/confirmed-off.ts';
-import { doubtOf, type Doubt } from '../decide/nodes/wrong-plug.ts';
+import { confirmationStatus } from '../decide/nodes/confirmed-off.ts';
+import { fenceDoubt, type FenceDoubt } from '../decide/nodes/wrong-plug.ts';
 import type { State } from '../model/state.ts';
 import type { ViewDeps } from './view.ts';
 
@@ -18,11 +18,13 @@ export async function addFences(
 ): Promise<void> {
   const { cluster, runtime, signal } = deps;
   const doubts = new Map(
-    view.nodes.map(({ name, online }) => [name, online ? null : doubtOf(state, view, name)]),
+    view.nodes.map(({ name, online }) => [name, online ? null : fenceDoubt(state, view, name)]),
   );
   // The advice for a person also depends on whether the other nodes' plugs say "on".
-  const together = nodes.flatMap((node) => doubts.get(node)?.others.map((place) => nodeAt(place).node) ?? []);
-  const reads = [...new Set([...nodes, ...together])].map(async (node): Promise<FenceStatus[]> => {
+  const failedTogether = nodes.flatMap(
+    (node) => doubts.get(node)?.others.map((place) => parseNodeKey(place).node) ?? [],
+  );
+  const reads = [...new Set([...nodes, ...failedTogether])].map(async (node): Promise<FenceStatus[]> => {
     const configs = cluster.nodes[node]?.fence ?? [];
     const doubt = doubts.get(node) ?? null;
     const found: FenceStatus[] = [];
@@ -33,19 +35,30 @@ export async function addFences(
         // The read is as old as the question, however long the answer takes.
         const at = runtime.clock.now();
         const read = await readPower(driver, runtime.clock, signal);
-        found.push({ node, driver: driver.name, ...(doubt === null ? read : doubted(read, doubt)), at });
+        found.push({
+          node,
+          driver: driver.name,
+          ...(doubt === null ? read : distrustOffReading(read, doubt)),
+          at,
+        });
       }),
     );
-    const word = wordOn(`${cluster.name}/${node}`, configs, state, runtime.clock.now());
-    if (word !== null && word.leftMs > 0)
-      found.push({ node, driver: 'manual', power: 'off', at: word.at, detail: `confirmed by ${word.by}` });
+    const confirmation = confirmationStatus(`${cluster.name}/${node}`, configs, state, runtime.clock.now());
+    if (confirmation !== null && confirmation.leftMs > 0)
+      found.push({
+        node,
+        driver: 'manual',
+        power: 'off',
+        at: confirmation.at,
+        detail: `confirmed by ${confirmation.by}`,
+      });
     return found;
   });
   view.fences = [...(await Promise.all(reads)).flat(), ...watchdogReads(view, nodes, state, deps)];
 }
 
 /** Makes an "off" count as unknown, since it may come from another machine's plug. */
-function doubted({ power, detail }: PowerRead, { why }: Doubt): PowerRead {
+function distrustOffReading({ power, detail }: PowerRead, { why }: FenceDoubt): PowerRead {
   return power === 'off'
     ? { power: 'unknown', detail: `off (${detail}), which proves nothing: ${why}` }
     : { power, detail };

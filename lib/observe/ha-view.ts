@@ -1,12 +1,12 @@
 /** Reads the state of Proxmox VE's own HA manager in a cluster. */
-import { hasRules } from '../decide/nodes/ha-guard.ts';
+import { supportsHaRules } from '../decide/nodes/ha-guard.ts';
 import type { ClusterView } from '../model/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../model/ha.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Cluster } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 
-interface Ha {
+interface HaState {
   readonly entries: HaEntry[];
   readonly groups: HaGroup[];
   readonly rules: HaRule[];
@@ -18,24 +18,24 @@ interface Ha {
   readonly problem: string | undefined;
 }
 
-export async function haView(
+export async function readHaState(
   api: PveReads,
-  asked: Promise<string>,
+  pendingVersion: Promise<string>,
   problems: string[],
   signal: AbortSignal | undefined,
-): Promise<Ha> {
+): Promise<HaState> {
   try {
     const [version, entries, maintenance] = await Promise.all([
-      asked,
+      pendingVersion,
       api.haResources({ signal }),
       api.haMaintenance({ signal }),
     ]);
     // 9.x has groups only until they are migrated to rules, and then refuses to list them.
-    const grouped = !hasRules(version) || entries.some((e) => e.group !== null);
+    const grouped = !supportsHaRules(version) || entries.some((e) => e.group !== null);
     const [groups, rules, ignores] = await Promise.all([
       grouped ? api.haGroups({ signal }) : [],
-      hasRules(version) ? api.haRules({ signal }) : [],
-      hasRules(version) && api.haIgnoresEntries({ signal }),
+      supportsHaRules(version) ? api.haRules({ signal }) : [],
+      supportsHaRules(version) && api.haIgnoresEntries({ signal }),
     ]);
     return { entries, groups, rules, ignores, maintenance, problem: undefined };
   } catch (error) {
@@ -47,7 +47,7 @@ export async function haView(
 }
 
 /** The LRMs' states. They are read only where a watchdog is somebody's fence, or would reset the last of two nodes. */
-export async function lrmsOf(
+export async function readLrms(
   api: PveReads,
   cluster: Cluster,
   problems: string[],

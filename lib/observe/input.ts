@@ -3,14 +3,14 @@ import type { Inventory } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state.ts';
-import type { Silences } from './silences.ts';
+import type { TimeoutCache } from './silences.ts';
 
 export interface ObserveInput {
   /**
    * Doesn't read copies again that the state knows to rest, or to run. Nothing is started, stopped or deleted because of such
    * remembered copies.
    */
-  readonly spareResting?: boolean | undefined;
+  readonly useCachedCopies?: boolean | undefined;
   readonly inventory: Inventory;
   readonly state: State;
   readonly apis: ReadonlyMap<string, PveReads>;
@@ -25,9 +25,9 @@ export interface ObserveInput {
   /** false: skips backups, which take a while to read. Default true. */
   readonly backups?: boolean | undefined;
   /** A backup (volid) that a person has named. It is read, whichever copy it was made of. */
-  readonly named?: string | undefined;
+  readonly requestedBackup?: string | undefined;
   /** false: asks no service, where the word of a living node is enough. Default true. */
   readonly services?: boolean | undefined;
   /** Things that earlier looks of this process found silent. By default there are none. */
-  readonly silences?: Silences | undefined;
+  readonly silences?: TimeoutCache | undefined;
 }

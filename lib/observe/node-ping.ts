@@ -12,7 +12,7 @@ export async function pingNode(
   ip: string | null,
   signal: AbortSignal | undefined,
 ): Promise<boolean | null> {
-  if (ip === null || isIP(ip) === 0 || isNobodys(ip)) return null;
+  if (ip === null || isIP(ip) === 0 || isPlaceholderAddress(ip)) return null;
   const label = `ping ${ip}`;
   const { answered, unknown } = await probe(
     { kind: 'ping', host: ip, label, timeoutMs: TIMEOUT_MS, attempts: ATTEMPTS },
@@ -25,7 +25,7 @@ export async function pingNode(
  * Whether the address belongs to no real node: loopback, where the runner's own kernel answers (the lab), and the ranges for
  * documentation (RFC 5737, 3849), where nobody does.
  */
-function isNobodys(ip: string): boolean {
+function isPlaceholderAddress(ip: string): boolean {
   return /^(?:127\.|0\.0\.0\.0$|192\.0\.2\.|198\.51\.100\.|203\.0\.113\.|::$|::1$|::ffff:127\.|2001:0?db8:)/i.test(
     ip,
   );

@@ -1,29 +1,29 @@
 /** Reads everything that a run needs to know into one serialisable value. Never writes. */
 import type { Assessment } from '../decide/case.ts';
-import { followedClusters } from '../decide/copies/left-inventory.ts';
+import { trackedClusters } from '../decide/copies/left-inventory.ts';
 import type { ClusterView, Observation, ProbeResult } from '../model/observation.ts';
-import type { Container } from '../model/inventory.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
 import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
-import { stillRests, stillRuns } from '../decide/copies/resting.ts';
-import { withMemory } from '../decide/health/battery.ts';
-import { recalled } from '../decide/nodes/silent-cluster.ts';
-import { silentFor } from '../decide/nodes/silent-since.ts';
+import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/resting.ts';
+import { withLastUpsState } from '../decide/health/battery.ts';
+import { withLastKnownMembers } from '../decide/nodes/silent-cluster.ts';
+import { unreachableForMs } from '../decide/nodes/silent-since.ts';
 import { pingNode } from './node-ping.ts';
 import { probeAll } from './prober.ts';
 import { addFences, watchdogReads } from './fences.ts';
 import { addDetails } from './additions.ts';
 import { addOtherNode } from './booted-alone.ts';
-import { askUnlessDead, deadNodeOf, listenTo } from './services.ts';
-import { markOwnNode, viewOfSurvivor } from './left-alone.ts';
-import { createSilences, oldestIn, probeKey, type Silences } from './silences.ts';
-import { addSilentCopies } from './silent-configs.ts';
+import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './services.ts';
+import { markHostOnClusterNode, viewOfSurvivor } from './left-alone.ts';
+import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './silences.ts';
+import { addOfflineLineages } from './silent-configs.ts';
 import { clusterView, type ViewDeps } from './view.ts';
-import { whatToReadNext, deepen, silentOf } from './deepen.ts';
+import { planDetailReads, readDetails, unresponsiveNodesOf } from './deepen.ts';
 import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
 
 /** If a look took longer than this (slow checks, plugs, archives), the cluster is read once more at its end. */
-const RENEW_AFTER_MS = 7_500;
+const REFRESH_AFTER_MS = 7_500;
 
 /**
  * Makes an observation: cluster views, probes and canaries at the same time, then the details of everything in trouble. With
@@ -31,7 +31,7 @@ const RENEW_AFTER_MS = 7_500;
  * not wait for things that were silent in the last run.
  */
 export async function observe(input: ObserveInput): Promise<Observation> {
-  const silences = input.silences ?? createSilences(input.runtime.clock, input.signal);
+  const silences = input.silences ?? createTimeoutCache(input.runtime.clock, input.signal);
   try {
     return await silences.during(() => observeWith({ ...input, silences }));
   } finally {
@@ -39,25 +39,25 @@ export async function observe(input: ObserveInput): Promise<Observation> {
   }
 }
 
-type Given = ObserveInput & { readonly silences: Silences };
+type ResolvedInput = ObserveInput & { readonly silences: TimeoutCache };
 
-async function observeWith(input: Given): Promise<Observation> {
+async function observeWith(input: ResolvedInput): Promise<Observation> {
   const { inventory, state, runtime, signal, silences } = input;
-  const containers = Object.values(inventory.containers).filter(
+  const guests = Object.values(inventory.guests).filter(
     (c) => c.mode !== 'off' && (input.only?.has(c.name) ?? true),
   );
   const clusters = new Set([
-    ...lookedAt(input, containers).flatMap((c) => clustersOf(c, state.containers[c.name])),
-    ...(input.only === undefined ? followedClusters(inventory, state) : []),
+    ...focusedGuests(input, guests).flatMap((c) => clustersOf(c, state.containers[c.name])),
+    ...(input.only === undefined ? trackedClusters(inventory, state) : []),
   ]);
-  const spared = Object.values(input.spareResting === true ? state.containers : {});
-  const resting = new Map(spared.flatMap((c) => Object.entries(c.resting)));
-  const running = new Map(spared.flatMap((c) => Object.entries(c.running)));
+  const cachedRecords = Object.values(input.useCachedCopies === true ? state.containers : {});
+  const resting = new Map(cachedRecords.flatMap((c) => Object.entries(c.resting)));
+  const running = new Map(cachedRecords.flatMap((c) => Object.entries(c.running)));
   const deps = new Map<string, ViewDeps>();
   for (const name of clusters) {
     const cluster = inventory.clusters[name];
     const api = input.apis.get(name);
-    const quiet = input.focus === undefined ? quietIn(name, input) : undefined;
+    const quiet = input.focus === undefined ? knownUnresponsiveNodes(name, input) : undefined;
     if (cluster !== undefined && api !== undefined)
       deps.set(name, {
         api,
@@ -66,36 +66,39 @@ async function observeWith(input: Given): Promise<Observation> {
         signal,
         silences,
         quiet,
-        restingLine: (guest, lists) => {
+        cachedLineage: (guest, lists) => {
           const key = `${name}/${guest.node}/${guest.vmid}`;
           const now = runtime.clock.now();
           const [rests, runs] = [resting.get(key), running.get(key)];
-          if (rests !== undefined && stillRests(rests, guest, lists, now)) return rests.line;
-          return runs !== undefined && stillRuns(runs, guest, lists, now) ? runs.line : undefined;
+          if (rests !== undefined && isStoppedCacheValid(rests, guest, lists, now)) return rests.line;
+          return runs !== undefined && isRunningCacheValid(runs, guest, lists, now) ? runs.line : undefined;
         },
       });
   }
   const tookMs = new Map<string, number>();
-  const looking = Promise.all(
+  const pendingViews = Promise.all(
     [...deps.values()].map(async (d) => {
-      const view = await look(d, input);
+      const view = await pollCluster(d, input);
       tookMs.set(view.cluster, runtime.clock.now() - view.at);
       return view;
     }),
   );
-  const [views, probes] = await Promise.all([looking, probe(input, containers, [...clusters], looking)]);
+  const [views, probes] = await Promise.all([
+    pendingViews,
+    runChecks(input, guests, [...clusters], pendingViews),
+  ]);
   const observation: Observation = {
     version: 2,
     at: runtime.clock.now(),
     inventory: inventory.digest,
-    canaries: withMemory(probes.canaries, input.state.batteries, runtime.clock.now()),
+    canaries: withLastUpsState(probes.canaries, input.state.batteries, runtime.clock.now()),
     probes: probes.containers,
     clusters: Object.fromEntries(views.map((view) => [view.cluster, view])),
     backups: [],
   };
   suspectOutdated(input, observation);
-  await deepen(input, observation, deps);
-  await renew(input, observation, deps, tookMs);
+  await readDetails(input, observation, deps);
+  await refreshStaleViews(input, observation, deps, tookMs);
   await confirmOutdated(input, observation, deps);
   await addOtherNode(input, observation, deps);
   for (const view of Object.values(observation.clusters)) {
@@ -104,15 +107,18 @@ async function observeWith(input: Given): Promise<Observation> {
   }
   // An interrupted read looks like silence, and silence is evidence, so such a look must not be used.
   signal?.throwIfAborted();
-  if (input.focus !== undefined) dateBack(observation, containers, silences);
+  if (input.focus !== undefined) backdate(observation, guests, silences);
   return observation;
 }
 
 /** The cluster's view. For a silent cluster, it has the remembered nodes and guests, and whether the nodes answer a ping. */
-async function look(deps: ViewDeps, input: Pick<Given, 'inventory' | 'state'>): Promise<ClusterView> {
-  const view = await viewOfSurvivor(recalled(await clusterView(deps), input.state), deps, input);
-  await markOwnNode(view, deps);
-  await addSilentCopies(view, input, deps);
+async function pollCluster(
+  deps: ViewDeps,
+  input: Pick<ResolvedInput, 'inventory' | 'state'>,
+): Promise<ClusterView> {
+  const view = await viewOfSurvivor(withLastKnownMembers(await clusterView(deps), input.state), deps, input);
+  await markHostOnClusterNode(view, deps);
+  await addOfflineLineages(view, input, deps);
   if (view.remembered !== undefined)
     await Promise.all(
       view.nodes.map(async (node) => {
@@ -123,35 +129,41 @@ async function look(deps: ViewDeps, input: Pick<Given, 'inventory' | 'state'>): 
 }
 
 /** The containers whose clusters are looked at. For neighbours, only the probes are needed. */
-function lookedAt({ focus }: ObserveInput, containers: readonly Container[]): readonly Container[] {
-  return focus === undefined ? containers : containers.filter((c) => focus.has(c.name));
+function focusedGuests(
+  { focus }: ObserveInput,
+  guests: readonly ProtectedGuest[],
+): readonly ProtectedGuest[] {
+  return focus === undefined ? guests : guests.filter((c) => focus.has(c.name));
 }
 
 /**
  * Dates the observation back. If something was silent before the look and still is, the observation is only as young as the
  * last question that got its full time.
  */
-function dateBack(observation: Observation, containers: readonly Container[], silences: Silences): void {
-  const asked = containers.flatMap(({ name, checks }) =>
+function backdate(observation: Observation, guests: readonly ProtectedGuest[], silences: TimeoutCache): void {
+  const probedAt = guests.flatMap(({ name, checks }) =>
     checks.map((spec) => silences.probes.askedAt(probeKey(name, spec)) ?? Infinity),
   );
   for (const view of Object.values(observation.clusters))
-    view.at = Math.min(view.at, oldestIn(view, silences), ...asked);
+    view.at = Math.min(view.at, oldestTimeoutIn(view, silences), ...probedAt);
 }
 
 /** Nodes that have been silent in every run up to the last one, with their addresses. */
-function quietIn(cluster: string, { inventory, state, runtime }: Given): Map<string, string | null> {
+function knownUnresponsiveNodes(
+  cluster: string,
+  { inventory, state, runtime }: ResolvedInput,
+): Map<string, string | null> {
   const now = runtime.clock.now();
   const known = state.clusters[cluster]?.nodes ?? [];
   const still = known.filter(
-    ({ name: node }) => silentFor(state, inventory, { cluster, node }, now) !== null,
+    ({ name: node }) => unreachableForMs(state, inventory, { cluster, node }, now) !== null,
   );
   return new Map(still.map(({ name, ip }) => [name, ip]));
 }
 
-async function probe(
-  input: Given,
-  containers: readonly Container[],
+async function runChecks(
+  input: ResolvedInput,
+  guests: readonly ProtectedGuest[],
   clusters: readonly string[],
   views: Promise<readonly ClusterView[]>,
 ) {
@@ -160,15 +172,13 @@ async function probe(
     ...clusters.flatMap((name) =>
       (inventory.clusters[name]?.canaries ?? []).map((spec) => ({ key: '', spec })),
     ),
-    ...(services ? containers : []).flatMap((container) =>
-      container.checks.map((spec) => ({ key: container.name, spec })),
-    ),
+    ...(services ? guests : []).flatMap((guest) => guest.checks.map((spec) => ({ key: guest.name, spec }))),
   ];
-  const dead = new Map(
-    containers.map((container) => [
-      container.name,
+  const failedNodes = new Map(
+    guests.map((guest) => [
+      guest.name,
       views.then(
-        (seen) => deadNodeOf(container, seen, state),
+        (seen) => failedNodeOf(guest, seen, state),
         () => null,
       ),
     ]),
@@ -177,12 +187,12 @@ async function probe(
     jobs,
     async (spec, inner, key) => {
       if (focus === undefined) {
-        const on = dead.get(key);
+        const on = failedNodes.get(key);
         return on === undefined
           ? runtime.probe(spec, inner)
-          : askUnlessDead(spec, { runtime, signal: inner, dead: on });
+          : probeUnlessNodeFailed(spec, { runtime, signal: inner, dead: on });
       }
-      return listenTo(spec, key, { runtime, signal: inner, silences });
+      return probeWithTimeoutCache(spec, key, { runtime, signal: inner, silences });
     },
     {
       clock: runtime.clock,
@@ -191,17 +201,17 @@ async function probe(
       signal,
     },
   );
-  const byContainer: Record<string, ProbeResult[]> = {};
-  for (const container of containers) byContainer[container.name] = results.get(container.name) ?? [];
-  return { canaries: results.get('') ?? [], containers: byContainer };
+  const byGuest: Record<string, ProbeResult[]> = {};
+  for (const guest of guests) byGuest[guest.name] = results.get(guest.name) ?? [];
+  return { canaries: results.get('') ?? [], containers: byGuest };
 }
 
 /**
  * The third round. While slow checks, plugs or archives were read, the first answers of the cluster and the fences grew too old
  * for a proof, so they are asked again.
  */
-async function renew(
-  input: Given,
+async function refreshStaleViews(
+  input: ResolvedInput,
   observation: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
   tookMs: ReadonlyMap<string, number>,
@@ -210,20 +220,20 @@ async function renew(
   const aged = Object.values(observation.clusters).filter(
     (view) =>
       (view.via !== null || view.remembered !== undefined) &&
-      now - view.at > RENEW_AFTER_MS &&
+      now - view.at > REFRESH_AFTER_MS &&
       // A cluster that is slow itself won't be quicker the second time.
-      (tookMs.get(view.cluster) ?? 0) <= RENEW_AFTER_MS,
+      (tookMs.get(view.cluster) ?? 0) <= REFRESH_AFTER_MS,
   );
   if (aged.length === 0) return;
-  const { troubled } = whatToReadNext(input, observation);
+  const { troubled } = planDetailReads(input, observation);
   const old = aged.filter((view) => troubled.has(view.cluster));
   await Promise.all(
     old.map(async (before) => {
       const d = deps.get(before.cluster);
       if (d === undefined) return;
       const [view] = await Promise.all([
-        look(d, input),
-        addFences(before, silentOf(before, troubled), input.state, d),
+        pollCluster(d, input),
+        addFences(before, unresponsiveNodesOf(before, troubled), input.state, d),
       ]);
       const {
         mayGuard,
@@ -237,7 +247,7 @@ async function renew(
       } = before;
       const fences = [
         ...before.fences.filter((f) => f.driver !== 'ha-watchdog'),
-        ...watchdogReads(view, silentOf(before, troubled), input.state, d),
+        ...watchdogReads(view, unresponsiveNodesOf(before, troubled), input.state, d),
       ];
       const problems = [...new Set([...view.problems, ...before.problems])];
       // Bridges, processor and version don't change in that time.
@@ -261,7 +271,11 @@ async function renew(
         };
       });
       for (const storage of view.storages)
-        if (before.storages.some((one) => one.storage === storage.storage && one.reservesVmDisks === true))
+        if (
+          before.storages.some(
+            (candidate) => candidate.storage === storage.storage && candidate.reservesVmDisks === true,
+          )
+        )
           storage.reservesVmDisks = true;
       observation.clusters[before.cluster] = {
         ...view,
@@ -280,9 +294,9 @@ async function renew(
       };
     }),
   );
-  const { assessments, details } = whatToReadNext(input, observation);
+  const { assessments, details } = planDetailReads(input, observation);
   await Promise.all([
-    probeAgain(input, observation, assessments),
+    recheckOnOfflineNodes(input, observation, assessments),
     ...old.map(async ({ cluster }) => {
       const view = observation.clusters[cluster];
       const d = deps.get(cluster);
@@ -296,18 +310,18 @@ async function renew(
  * Asks services again that answered, if their node is offline by now. The service may have died with the node, so the answer is
  * too old as a sign of life.
  */
-async function probeAgain(
-  input: Given,
+async function recheckOnOfflineNodes(
+  input: ResolvedInput,
   observation: Observation,
   assessments: readonly Assessment[],
 ): Promise<void> {
-  const doubtful = assessments.flatMap(({ container, incarnations: { current } }) => {
-    const answered = observation.probes[container.name]?.some((p) => p.answered) === true;
+  const toRecheck = assessments.flatMap(({ guest, copies: { current } }) => {
+    const answered = observation.probes[guest.name]?.some((p) => p.answered) === true;
     const view = current === null ? undefined : observation.clusters[current.cluster];
     const online = view?.nodes.find((node) => node.name === current?.node)?.online;
-    return answered && online === false ? [container] : [];
+    return answered && online === false ? [guest] : [];
   });
-  if (doubtful.length === 0) return;
+  if (toRecheck.length === 0) return;
   const views = Promise.resolve(Object.values(observation.clusters));
-  Object.assign(observation.probes, (await probe(input, doubtful, [], views)).containers);
+  Object.assign(observation.probes, (await runChecks(input, toRecheck, [], views)).containers);
 }

@@ -2,7 +2,7 @@
  * Lists the volumes with the containers' vmids on the nodes' storages. Runs only on request: it takes a call per node, storage
  * and vmid.
  */
-import { apiAnswers } from '../model/alive.ts';
+import { apiResponds } from '../model/alive.ts';
 import pLimit from 'p-limit';
 import { assess } from '../decide/decide.ts';
 import type { Observation } from '../model/observation.ts';
@@ -10,14 +10,14 @@ import type { Volume } from '../model/storage.ts';
 import { heldAt, type Privileges } from '../model/privileges.ts';
 import { oldDisks, type OldDisk } from '../decide/leftovers/old-disks.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import type { Container, Inventory } from '../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { State } from '../model/state.ts';
 import { addDetails } from './additions.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { allCopies } from '../decide/copies/incarnations.ts';
 import { nextEpoch } from '../decide/copies/next-copy.ts';
-import { ctOrVm, type GuestKind } from '../model/guest-kind.ts';
+import { guestLabel, type GuestKind } from '../model/guest-kind.ts';
 import { vmidOfEpoch } from '../model/vmid-pool.ts';
 
 const CONCURRENCY = 8;
@@ -39,43 +39,44 @@ export async function readOldDisks(
   const disks: OldDisk[] = [];
   const problems: string[] = [];
   const limit = pLimit(CONCURRENCY);
-  const held = new Map<string, Privileges>();
+  const privileges = new Map<string, Privileges>();
   for (const { cluster, via } of Object.values(observation.clusters)) {
     const api = apis.get(cluster);
-    if (api !== undefined && via !== null) held.set(cluster, await privilegesOf(api, problems, signal));
+    if (api !== undefined && via !== null)
+      privileges.set(cluster, await readPrivileges(api, problems, signal));
   }
   /** vmids whose disks the token may not see, each with a storage where this was noticed. */
   const hidden = new Map<number, { readonly storage: string; readonly type: GuestKind }>();
-  for (const { container, incarnations } of assess(inventory, observation, state)) {
-    const known = allCopies(incarnations);
-    const type = incarnations.current?.type ?? 'lxc';
+  for (const { guest, copies } of assess(inventory, observation, state)) {
+    const known = allCopies(copies);
+    const type = copies.current?.type ?? 'lxc';
     for (const view of Object.values(observation.clusters)) {
       const api = apis.get(view.cluster);
       const cluster = inventory.clusters[view.cluster];
       if (view.via === null || api === undefined || cluster === undefined) continue;
       const vmids = vmidsIn(
-        container,
+        guest,
         view.cluster,
         known.filter((i) => i.cluster === view.cluster).map((i) => i.vmid),
       );
       // An interrupted restore leaves disks without a config at the next vmid, and an outdated config database at any earlier one.
-      const next = nextEpoch(container, view, Math.max(0, ...known.map(({ epoch }) => epoch)));
-      if (view.cluster === container.cluster && container.failover.identity !== 'same-vmid')
+      const next = nextEpoch(guest, view, Math.max(0, ...known.map(({ epoch }) => epoch)));
+      if (view.cluster === guest.cluster && guest.failover.identity !== 'same-vmid')
         for (let epoch = 1; epoch <= next; epoch += 1)
-          if (!vmids.includes(vmidOfEpoch(container, epoch))) vmids.push(vmidOfEpoch(container, epoch));
+          if (!vmids.includes(vmidOfEpoch(guest, epoch))) vmids.push(vmidOfEpoch(guest, epoch));
       await addDetails(
         view,
         view.guests.filter((g) => vmids.includes(g.vmid)),
         { api, cluster, runtime, signal },
       );
-      const silent = view.nodes.filter((n) => n.apiAnswers !== true).map((n) => n.name);
-      if (silent.length > 0)
-        problems.push(`${silent.join(', ')} does not answer: what disks are there can't be seen`);
+      const unresponsive = view.nodes.filter((n) => n.apiAnswers !== true).map((n) => n.name);
+      if (unresponsive.length > 0)
+        problems.push(`${unresponsive.join(', ')} does not answer: what disks are there can't be seen`);
       const places = view.storages.filter(
         (s, index) =>
           s.active &&
           (s.content.includes('rootdir') || s.content.includes('images')) &&
-          apiAnswers(view, s.node) &&
+          apiResponds(view, s.node) &&
           // All nodes give the same list of a shared storage.
           !(s.shared && view.storages.findIndex((o) => o.storage === s.storage && o.active) < index),
       );
@@ -83,7 +84,8 @@ export async function readOldDisks(
         places.flatMap(({ node, storage }) =>
           vmids.map((vmid) =>
             limit(async (): Promise<Volume[]> => {
-              if (isHidden(held.get(view.cluster) ?? {}, storage, vmid)) hidden.set(vmid, { storage, type });
+              if (areDisksHidden(privileges.get(view.cluster) ?? {}, storage, vmid))
+                hidden.set(vmid, { storage, type });
               try {
                 return await api.volumes(node, storage, vmid, { signal });
               } catch (error) {
@@ -95,20 +97,20 @@ export async function readOldDisks(
           ),
         ),
       );
-      disks.push(...oldDisks(container, view, incarnations, lists.flat()));
+      disks.push(...oldDisks(guest, view, copies, lists.flat()));
     }
   }
   const unseen = [...hidden].toSorted(([a], [b]) => a - b);
   const [first] = unseen;
-  const whose = (['lxc', 'qemu'] as const).flatMap((kind) => {
+  const guestLabels = (['lxc', 'qemu'] as const).flatMap((kind) => {
     const vmids = unseen.flatMap(([vmid, { type }]) => (type === kind ? [vmid] : []));
     return vmids[0] === undefined
       ? []
-      : [[ctOrVm({ vmid: vmids[0], type: kind }), ...vmids.slice(1)].join(', ')];
+      : [[guestLabel({ vmid: vmids[0], type: kind }), ...vmids.slice(1)].join(', ')];
   });
   if (first !== undefined)
     problems.push(
-      `the token may not see the disks of ${whose.join(', ')}: give its role VM.Config.Disk, or type \`pvesm list ${first[1].storage} --vmid ${first[0]}\` on each node`,
+      `the token may not see the disks of ${guestLabels.join(', ')}: give its role VM.Config.Disk, or type \`pvesm list ${first[1].storage} --vmid ${first[0]}\` on each node`,
     );
   return { disks, problems: [...new Set(problems)] };
 }
@@ -117,7 +119,7 @@ export async function readOldDisks(
  * The token's privileges, by path. Proxmox VE silently leaves a guest's disks out of a storage's list if the asking token may
  * not change them.
  */
-async function privilegesOf(
+async function readPrivileges(
   api: PveReads,
   problems: string[],
   signal: AbortSignal | undefined,
@@ -132,15 +134,15 @@ async function privilegesOf(
 }
 
 /** Whether a storage's list leaves out the disks of this vmid for a token with these privileges. */
-export function isHidden(held: Privileges, storage: string, vmid: number): boolean {
+export function areDisksHidden(privileges: Privileges, storage: string, vmid: number): boolean {
   return (
-    !heldAt(held, `/storage/${storage}`).has('Datastore.Allocate') &&
-    !heldAt(held, `/vms/${vmid}`).has('VM.Config.Disk')
+    !heldAt(privileges, `/storage/${storage}`).has('Datastore.Allocate') &&
+    !heldAt(privileges, `/vms/${vmid}`).has('VM.Config.Disk')
   );
 }
 
 /** The container's own vmid, and those of its copies. */
-function vmidsIn(container: Container, cluster: string, known: readonly number[]): number[] {
-  const own = cluster === container.cluster ? [container.vmid] : [];
+function vmidsIn(guest: ProtectedGuest, cluster: string, known: readonly number[]): number[] {
+  const own = cluster === guest.cluster ? [guest.vmid] : [];
   return [...new Set([...own, ...known])];
 }

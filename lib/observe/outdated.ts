@@ -1,52 +1,56 @@
 /** Marks the views that lack a current copy which the state has recorded. Reads only. */
-import { outdatedIn } from '../decide/copies/outdated.ts';
+import { findOutdatedEntries } from '../decide/copies/outdated.ts';
 import { rethrowUnlessRequestFailed } from '../errors.ts';
-import { apiAnswers } from '../model/alive.ts';
-import type { Incarnation } from '../model/decision.ts';
+import { apiResponds } from '../model/alive.ts';
+import type { Copy } from '../model/decision.ts';
 import { diskContent, isTask } from '../model/guest-kind.ts';
 import { guestsAt } from '../model/lookup.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
-import type { Outdated } from '../model/outdated.ts';
-import { succeeded } from '../pve/guest.ts';
+import type { OutdatedEntry } from '../model/outdated.ts';
+import { isSuccessStatus } from '../pve/guest.ts';
 import type { ObserveInput } from './input.ts';
-import { isHidden } from './old-disks.ts';
+import { areDisksHidden } from './old-disks.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
-type Known = Pick<ObserveInput, 'inventory' | 'state'>;
+type OutdatedContext = Pick<ObserveInput, 'inventory' | 'state'>;
 
 /** Marks the views by their lists, so that the next reads are about the recorded copies. */
-export function suspectOutdated(known: Known, observation: Observation): void {
+export function suspectOutdated(context: OutdatedContext, observation: Observation): void {
   for (const view of Object.values(observation.clusters))
-    mark(view, outdatedIn(view, { ...known, observation }));
+    setOutdated(view, findOutdatedEntries(view, { ...context, observation }));
 }
 
 /** Marks the views again when all configs have been read, and leaves out the copies that an operator has removed. */
 export async function confirmOutdated(
-  known: Known,
+  context: OutdatedContext,
   observation: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
 ): Promise<void> {
   for (const [name, d] of deps) {
     const view = observation.clusters[name];
     if (view === undefined) continue;
-    const suspects = outdatedIn(view, { ...known, observation });
+    const suspects = findOutdatedEntries(view, { ...context, observation });
     const [entries] = await Promise.all([
-      Promise.all(suspects.map((entry) => confirmed(view, entry, d))),
-      addQdevice(view, known, d),
+      Promise.all(suspects.map((entry) => confirmEntry(view, entry, d))),
+      addQdevice(view, context, d),
     ]);
-    mark(view, entries.flat());
+    setOutdated(view, entries.flat());
   }
 }
 
-function mark(view: ClusterView, entries: Outdated[]): void {
+function setOutdated(view: ClusterView, entries: OutdatedEntry[]): void {
   if (entries.length > 0) view.outdated = entries;
   else delete view.outdated;
 }
 
 /** The entry with its disks; none if the copy was removed. If that can't be read, the entry stays. */
-async function confirmed(view: ClusterView, entry: Outdated, deps: ViewDeps): Promise<Outdated[]> {
+async function confirmEntry(
+  view: ClusterView,
+  entry: OutdatedEntry,
+  deps: ViewDeps,
+): Promise<OutdatedEntry[]> {
   const { copy } = entry;
-  if (entry.cause === 'missed' || !apiAnswers(view, copy.node)) return [entry];
+  if (entry.cause === 'missed' || !apiResponds(view, copy.node)) return [entry];
   try {
     if (await wasDestroyed(copy, deps)) return [];
     const disks = await disksOf(view, copy, deps);
@@ -62,16 +66,19 @@ async function confirmed(view: ClusterView, entry: Outdated, deps: ViewDeps): Pr
 /** The volumes with the copy's vmid on its node; null: the token may not see them, as that of `init` may not. */
 async function disksOf(
   { storages }: ClusterView,
-  copy: Incarnation,
+  copy: Copy,
   { api, signal }: ViewDeps,
 ): Promise<string[] | null> {
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   const here = storages.filter(
     ({ node, content }) => node === copy.node && content.includes(diskContent(copy)),
   );
-  const held = await api.inspect.privileges(options);
+  const privileges = await api.inspect.privileges(options);
   // A node that has just booted has not reported its storages yet.
-  if (here.length === 0 || here.some(({ storage, active }) => !active || isHidden(held, storage, copy.vmid)))
+  if (
+    here.length === 0 ||
+    here.some(({ storage, active }) => !active || areDisksHidden(privileges, storage, copy.vmid))
+  )
     return null;
   const lists = await Promise.all(
     here.map(({ storage }) => api.volumes(copy.node, storage, copy.vmid, options)),
@@ -80,13 +87,17 @@ async function disksOf(
 }
 
 /** Whether a task has destroyed the guest at the copy's vmid since the copy took over. */
-async function wasDestroyed({ node, vmid, since }: Incarnation, { api, signal }: ViewDeps): Promise<boolean> {
+async function wasDestroyed({ node, vmid, since }: Copy, { api, signal }: ViewDeps): Promise<boolean> {
   const tasks = await api.tasks(node, { vmid, since }, { signal, timeoutMs: NODE_DEADLINE_MS });
-  return tasks.some((task) => isTask(task, 'destroy') && succeeded(task.exitstatus));
+  return tasks.some((task) => isTask(task, 'destroy') && isSuccessStatus(task.exitstatus));
 }
 
 /** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be asked. */
-async function addQdevice(view: ClusterView, { state }: Known, { api, signal }: ViewDeps): Promise<void> {
+async function addQdevice(
+  view: ClusterView,
+  { state }: OutdatedContext,
+  { api, signal }: ViewDeps,
+): Promise<void> {
   const { cluster, nodes, quorate } = view;
   // Proxmox VE supports a QDevice only with an even number of nodes.
   if (!quorate || nodes.length % 2 === 1 || nodes.every(({ online }) => online)) return;

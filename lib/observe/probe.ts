@@ -7,10 +7,10 @@ import type { ProbeSpec } from '../model/probe.ts';
 import { once } from '../once.ts';
 import { plainText } from '../text.ts';
 import { formatDuration } from '../units.ts';
-import { ProbeError, type Attempt, type Outcome, type ProbeDeps } from './probes/attempt.ts';
+import { ProbeError, type Attempt, type AttemptOutcome, type ProbeDeps } from './probes/attempt.ts';
 import { dnsAttempt } from './probes/dns.ts';
 import { execAttempt } from './probes/exec.ts';
-import { addressesOf } from './probes/lookup.ts';
+import { lookUpAddresses } from './probes/lookup.ts';
 import { tcpAttempt } from './probes/tcp.ts';
 import { upsAttempt } from './probes/ups.ts';
 
@@ -22,7 +22,7 @@ const loadAgent = once(() => import('./probes/agent.ts'));
 const loadRuns = once(() => import('./probes/runs.ts'));
 const loadPing = once(() => import('./probes/ping.ts'));
 
-interface Tried {
+interface AttemptResult {
   readonly ok: boolean;
   readonly alive: boolean;
   readonly unknown: boolean;
@@ -40,15 +40,15 @@ interface Tried {
 export async function runProbe(spec: ProbeSpec, deps: ProbeDeps, signal?: AbortSignal): Promise<ProbeResult> {
   let answered = false;
   let address: string | undefined;
-  const found = (where: string | undefined): void => void (address = where);
+  const onAddress = (where: string | undefined): void => void (address = where);
   for (let attempts = 1; ; attempts += 1) {
-    const tried = await tryOnce(spec, deps, signal, found);
-    answered ||= tried.alive;
-    if (tried.ok || attempts >= spec.attempts) {
-      const { ok, latencyMs, reason } = tried;
-      const unknown = tried.unknown && !answered ? { unknown: true } : {};
-      const said = tried.said === undefined ? {} : { said: tried.said };
-      const battery = tried.onBattery === true ? { onBattery: true as const } : {};
+    const attemptResult = await tryOnce(spec, deps, signal, onAddress);
+    answered ||= attemptResult.alive;
+    if (attemptResult.ok || attempts >= spec.attempts) {
+      const { ok, latencyMs, reason } = attemptResult;
+      const unknown = attemptResult.unknown && !answered ? { unknown: true } : {};
+      const said = attemptResult.said === undefined ? {} : { said: attemptResult.said };
+      const battery = attemptResult.onBattery === true ? { onBattery: true as const } : {};
       return {
         probe: spec.label,
         ok,
@@ -60,7 +60,7 @@ export async function runProbe(spec: ProbeSpec, deps: ProbeDeps, signal?: AbortS
         ...said,
         ...(address === undefined ? {} : { address }),
         ...battery,
-        ...(tried.httpStatus === undefined ? {} : { httpStatus: tried.httpStatus }),
+        ...(attemptResult.httpStatus === undefined ? {} : { httpStatus: attemptResult.httpStatus }),
       };
     }
     await deps.clock.sleep(PAUSE_BETWEEN_ATTEMPTS_MS, signal);
@@ -71,26 +71,28 @@ async function tryOnce(
   spec: ProbeSpec,
   deps: ProbeDeps,
   outer: AbortSignal | undefined,
-  found: (address: string | undefined) => void,
-): Promise<Tried> {
+  onAddress: (address: string | undefined) => void,
+): Promise<AttemptResult> {
   const { timeoutMs } = spec;
   const start = deps.clock.now();
   let alive = false;
-  let waitsFor: string | undefined;
-  const waits = (why: string | undefined): void => void (waitsFor = why);
+  let waitReason: string | undefined;
+  const setWaitReason = (why: string | undefined): void => void (waitReason = why);
   try {
     const outcome = await withDeadline(deps.clock, timeoutMs, outer, (signal) =>
-      attemptOf(spec, {
+      runAttempt(spec, {
         deps,
         signal,
         timeoutMs,
-        alive: () => (alive = true),
-        waits,
+        markAlive: () => (alive = true),
+        setWaitReason,
         async lookUp(name) {
-          waits(`no name server has answered for ${plainText(name)} within ${formatDuration(timeoutMs)}`);
-          const addresses = await addressesOf(name);
-          waits(undefined);
-          if (isIP(name) === 0) found(addresses[0]?.address);
+          setWaitReason(
+            `no name server has answered for ${plainText(name)} within ${formatDuration(timeoutMs)}`,
+          );
+          const addresses = await lookUpAddresses(name);
+          setWaitReason(undefined);
+          if (isIP(name) === 0) onAddress(addresses[0]?.address);
           return addresses;
         },
       }),
@@ -104,20 +106,20 @@ async function tryOnce(
       httpStatus: outcome.httpStatus,
       onBattery: outcome.onBattery === true,
       latencyMs,
-      reason: outcome.reason ?? answeredIn(latencyMs),
+      reason: outcome.reason ?? latencyReason(latencyMs),
     };
   } catch (error) {
     if (outer?.aborted === true) throw abortReason(outer);
     if (error instanceof DeadlineError) {
-      if (waitsFor !== undefined)
-        return { ok: false, alive, unknown: true, latencyMs: null, reason: waitsFor };
-      const silence = `no answer within ${formatDuration(timeoutMs)}`;
+      if (waitReason !== undefined)
+        return { ok: false, alive, unknown: true, latencyMs: null, reason: waitReason };
+      const timeoutText = `no answer within ${formatDuration(timeoutMs)}`;
       return {
         ok: false,
         alive,
         unknown: false,
         latencyMs: null,
-        reason: alive ? `connected, but ${silence}` : silence,
+        reason: alive ? `connected, but ${timeoutText}` : timeoutText,
       };
     }
     alive ||= error instanceof ProbeError && error.alive;
@@ -128,7 +130,7 @@ async function tryOnce(
   }
 }
 
-function answeredIn(latencyMs: number | null): string {
+function latencyReason(latencyMs: number | null): string {
   if (latencyMs === null) return 'answered';
   return latencyMs < 1 ? 'answered in less than 1 ms' : `answered in ${formatDuration(latencyMs)}`;
 }
@@ -138,7 +140,7 @@ function elapsed(deps: ProbeDeps, start: number): number {
   return Math.max(0, deps.clock.now() - start);
 }
 
-async function attemptOf(spec: ProbeSpec, attempt: Attempt): Promise<Outcome> {
+async function runAttempt(spec: ProbeSpec, attempt: Attempt): Promise<AttemptOutcome> {
   switch (spec.kind) {
     case 'tcp':
       return tcpAttempt(spec, attempt);

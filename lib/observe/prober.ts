@@ -10,7 +10,7 @@ import pLimit from 'p-limit';
 import { abortReason, type Clock } from '../clock.ts';
 import type { ProbeResult } from '../model/observation.ts';
 import type { ProbeSpec } from '../model/probe.ts';
-import type { Slots } from '../model/runtime.ts';
+import type { ProbeConcurrency } from '../model/runtime.ts';
 import { addTo } from '../lists.ts';
 
 export interface KeyedProbe {
@@ -19,15 +19,15 @@ export interface KeyedProbe {
   readonly spec: ProbeSpec;
 }
 
-const DEFAULT_SLOTS: Slots = { sockets: 256, pings: 64, execs: 16 };
+const DEFAULT_SLOTS: ProbeConcurrency = { sockets: 256, pings: 64, execs: 16 };
 /** If a probe has no answer after this time, it loses its slot to the next one, and goes on. */
-const YOUNG_MS = 100;
+const SLOT_HOLD_MS = 100;
 /** Sockets in all, hanging ones included: less than the open files that Linux gives to a process that may not ask for more. */
 const SOCKETS_MAX = 4_000;
 
 export interface ProbeAllOptions {
   readonly clock: Clock;
-  readonly slots?: Partial<Slots> | undefined;
+  readonly slots?: Partial<ProbeConcurrency> | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -44,12 +44,14 @@ export async function probeAll(
   const slots = { ...DEFAULT_SLOTS, ...options.slots };
   const start = ({ key, spec }: KeyedProbe): Promise<ProbeResult> =>
     signal?.aborted === true ? Promise.reject(abortReason(signal)) : run(spec, signal, key);
-  const pools: Record<keyof Slots, Limit> = {
-    sockets: youngLimit(slots.sockets, clock),
+  const pools: Record<keyof ProbeConcurrency, Limit> = {
+    sockets: expiringSlotLimit(slots.sockets, clock),
     pings: pLimit(slots.pings),
     execs: pLimit(slots.execs),
   };
-  const results = await Promise.all(probes.map((one) => pools[POOL_OF[one.spec.kind]](() => start(one))));
+  const results = await Promise.all(
+    probes.map((probe) => pools[POOL_OF[probe.spec.kind]](() => start(probe))),
+  );
   const byKey = new Map<string, ProbeResult[]>();
   probes.forEach(({ key }, index) => {
     const result = results[index];
@@ -60,44 +62,45 @@ export async function probeAll(
 
 type Limit = <T>(job: () => Promise<T>) => Promise<T>;
 
-/** Like pLimit, but counts only tasks that have begun within the last YOUNG_MS, and allows at most SOCKETS_MAX in all. */
-function youngLimit(most: number, clock: Clock): Limit {
+/** Like pLimit, but counts only tasks that have begun within the last SLOT_HOLD_MS, and allows at most SOCKETS_MAX in all. */
+function expiringSlotLimit(slotCount: number, clock: Clock): Limit {
   const waiting: (() => void)[] = [];
   let next = 0;
   let running = 0;
-  let young = new Set<object>();
-  let ages = false;
-  const mayStart = (): boolean => next < waiting.length && young.size < most && running < SOCKETS_MAX;
+  let slotHolders = new Set<object>();
+  let isExpiring = false;
+  const mayStart = (): boolean =>
+    next < waiting.length && slotHolders.size < slotCount && running < SOCKETS_MAX;
   const startNext = (): void => {
     while (mayStart()) {
       waiting[next]?.();
       next += 1;
     }
-    if (next < waiting.length && !ages) void age();
+    if (next < waiting.length && !isExpiring) void expireSlots();
   };
   /** While tasks wait, frees the slots of those that have no answer yet. */
-  async function age(): Promise<void> {
-    ages = true;
+  async function expireSlots(): Promise<void> {
+    isExpiring = true;
     while (next < waiting.length) {
-      const before = young;
-      young = new Set(before);
-      const due = clock.now() + YOUNG_MS;
-      await clock.sleep(YOUNG_MS);
+      const before = slotHolders;
+      slotHolders = new Set(before);
+      const due = clock.now() + SLOT_HOLD_MS;
+      await clock.sleep(SLOT_HOLD_MS);
       // If this process is late itself, it starts no more probes, since it has not looked at the answers yet.
-      if (clock.now() - due < YOUNG_MS / 2) for (const one of before) young.delete(one);
+      if (clock.now() - due < SLOT_HOLD_MS / 2) for (const one of before) slotHolders.delete(one);
       startNext();
     }
-    ages = false;
+    isExpiring = false;
   }
   return (job) =>
     new Promise((resolve, reject) => {
       waiting.push(() => {
         const one = {};
         running += 1;
-        young.add(one);
+        slotHolders.add(one);
         const ended = (): void => {
           running -= 1;
-          young.delete(one);
+          slotHolders.delete(one);
           startNext();
         };
         job().then(resolve, reject).finally(ended);
@@ -106,7 +109,7 @@ function youngLimit(most: number, clock: Clock): Limit {
     });
 }
 
-const POOL_OF: Readonly<Record<ProbeSpec['kind'], keyof Slots>> = {
+const POOL_OF: Readonly<Record<ProbeSpec['kind'], keyof ProbeConcurrency>> = {
   tcp: 'sockets',
   http: 'sockets',
   dns: 'sockets',

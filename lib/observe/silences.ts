@@ -11,27 +11,27 @@ import type { ClusterView, ProbeResult } from '../model/observation.ts';
 import type { PveReads } from '../pve/api.ts';
 
 /** A living address that is not busy answers within this time. */
-const BRIEF_MS = 200;
+const QUICK_RESPONSE_MS = 200;
 /** How long after its question a silence counts. A start that depends on it comes before the read is ten seconds old. */
-const COUNTS_MS = 6_500;
+const TIMEOUT_VALID_MS = 6_500;
 /** If something was listened to for longer, this last part counts. */
-const LISTENED_MS = 3_200;
+const MAX_COUNTED_WAIT_MS = 3_200;
 /**
  * The least time from one question to the next. Without it, an address that is refused at once (no network on this side) would
  * be asked without end.
  */
-const EVERY_MS = 1_000;
+const MIN_RETRY_INTERVAL_MS = 1_000;
 
 /** `alive` is called at the first sign of life, however long the answer takes. */
-type Ask<T> = (signal: AbortSignal, alive: () => void) => Promise<T>;
+type Query<T> = (signal: AbortSignal, alive: () => void) => Promise<T>;
 
-interface Question<T> {
+interface PendingQuery<T> {
   readonly since: number;
   readonly heard: Promise<T>;
   readonly isAlive: () => boolean;
 }
 
-interface Watch {
+interface TrackerContext {
   readonly clock: Clock;
   /** Aborts when nobody listens any more. */
   readonly signal: AbortSignal;
@@ -40,18 +40,18 @@ interface Watch {
 }
 
 /** Questions of one kind, by key. */
-class Questions<T> {
-  readonly #watch: Watch;
+class TimeoutTracker<T> {
+  readonly #watch: TrackerContext;
   readonly #isSilence: (answer: T) => boolean;
   /** Silent keys. `at`: when the key was asked, epoch ms. */
-  readonly #silent = new Map<string, { readonly answer: T; readonly at: number; readonly ask: Ask<T> }>();
+  readonly #silent = new Map<string, { readonly answer: T; readonly at: number; readonly ask: Query<T> }>();
   /** The newest question, as long as it is open. */
-  readonly #open = new Map<string, Question<T>>();
+  readonly #open = new Map<string, PendingQuery<T>>();
   /** Until when earlier questions say nothing, since there has been an answer meanwhile. */
   readonly #answered = new Map<string, number>();
 
-  constructor(watch: Watch, isSilence: (answer: T) => boolean) {
-    this.#watch = watch;
+  constructor(context: TrackerContext, isSilence: (answer: T) => boolean) {
+    this.#watch = context;
     this.#isSilence = isSilence;
   }
 
@@ -59,20 +59,20 @@ class Questions<T> {
    * Asks `key`, with all the time that `ask` takes, unless it has been silent for that long within the last seconds.
    * `recalled`: the result if it is as silent as in an earlier run; for looks that only inform. Rejects as `ask` does.
    */
-  async ask(key: string, ask: Ask<T>, recalled?: T): Promise<T> {
+  async ask(key: string, ask: Query<T>, assumed?: T): Promise<T> {
     const { clock } = this.#watch;
     const now = clock.now();
     const last = this.#silent.get(key);
     const known =
-      last !== undefined && Math.abs(now - last.at) <= COUNTS_MS
+      last !== undefined && Math.abs(now - last.at) <= TIMEOUT_VALID_MS
         ? last
-        : recalled === undefined
+        : assumed === undefined
           ? undefined
-          : { answer: recalled };
+          : { answer: assumed };
     const before = this.#open.get(key);
     if (known !== undefined) {
-      const young = before !== undefined && now - before.since < BRIEF_MS;
-      return this.#within(BRIEF_MS, young ? before : this.#begin(key, ask), known.answer);
+      const isRecent = before !== undefined && now - before.since < QUICK_RESPONSE_MS;
+      return this.#within(QUICK_RESPONSE_MS, isRecent ? before : this.#begin(key, ask), known.answer);
     }
     const first = await (before ?? this.#begin(key, ask)).heard;
     // The answer to an earlier question may have been true only then.
@@ -85,29 +85,29 @@ class Questions<T> {
   }
 
   /** Asks all silent keys again that are not being asked. */
-  askAgain(): void {
+  retryAll(): void {
     for (const [key, { ask }] of this.#silent) if (!this.#open.has(key)) this.#begin(key, ask);
   }
 
-  async #within(ms: number, { heard, isAlive }: Question<T>, known: T): Promise<T> {
+  async #within(ms: number, { heard, isAlive }: PendingQuery<T>, known: T): Promise<T> {
     const inTime = new AbortController();
     const late = this.#watch.clock.sleep(ms, inTime.signal).then(() => (isAlive() ? heard : known));
     late.catch(() => undefined);
     try {
       return await Promise.race([heard, late]);
     } finally {
-      inTime.abort(IN_TIME);
+      inTime.abort(TIMER_CANCELLED);
     }
   }
 
-  #begin(key: string, ask: Ask<T>): Question<T> {
+  #begin(key: string, ask: Query<T>): PendingQuery<T> {
     const { clock, signal } = this.#watch;
     const since = clock.now();
     let alive = false;
-    const hear = async (): Promise<T> => {
+    const runQuery = async (): Promise<T> => {
       try {
         const answer = await ask(signal, () => (alive = true));
-        const at = Math.max(since, clock.now() - LISTENED_MS);
+        const at = Math.max(since, clock.now() - MAX_COUNTED_WAIT_MS);
         if (!this.#isSilence(answer)) {
           this.#answered.set(key, clock.now());
           this.#silent.delete(key);
@@ -115,23 +115,23 @@ class Questions<T> {
           this.#silent.set(key, { answer, at, ask });
         return answer;
       } finally {
-        if (this.#open.get(key) === question) this.#open.delete(key);
+        if (this.#open.get(key) === pendingQuery) this.#open.delete(key);
       }
     };
-    const question = { since, heard: hear(), isAlive: () => alive };
-    this.#open.set(key, question);
+    const pendingQuery = { since, heard: runQuery(), isAlive: () => alive };
+    this.#open.set(key, pendingQuery);
     // If nobody waits for this question any more, the next one meets the same error.
-    question.heard.then(
+    pendingQuery.heard.then(
       () => this.#again(key, since),
       () => undefined,
     );
-    return question;
+    return pendingQuery;
   }
 
   async #again(key: string, since: number): Promise<void> {
     const { clock, signal, work } = this.#watch;
     const isWanted = (): boolean => this.#silent.has(key) && !this.#open.has(key) && work() > 0;
-    const pauseMs = since + EVERY_MS - clock.now();
+    const pauseMs = since + MIN_RETRY_INTERVAL_MS - clock.now();
     if (pauseMs > 0 && isWanted())
       try {
         await clock.sleep(pauseMs, signal);
@@ -145,29 +145,29 @@ class Questions<T> {
 }
 
 /** The reason with which a pause is cancelled: one object for all, since abort() without a reason makes an exception each time. */
-const IN_TIME = new Error('it was in time');
+const TIMER_CANCELLED = new Error('it was in time');
 
-export interface Silences {
+export interface TimeoutCache {
   /** By `cluster endpoint`. */
-  readonly endpoints: Questions<Awaited<ReturnType<PveReads['endpointView']>>>;
+  readonly endpoints: TimeoutTracker<Awaited<ReturnType<PveReads['endpointView']>>>;
   /** By `cluster/node`: whether its API answers. */
-  readonly apis: Questions<boolean>;
+  readonly apis: TimeoutTracker<boolean>;
   /** By address: whether it answers a ping. */
-  readonly pings: Questions<boolean | null>;
+  readonly pings: TimeoutTracker<boolean | null>;
   /** By `probeKey`. */
-  readonly probes: Questions<ProbeResult>;
+  readonly probes: TimeoutTracker<ProbeResult>;
   /** While `work` goes on, silent keys are asked again and again. */
   during<T>(work: () => Promise<T>): Promise<T>;
   /** Gives up all open questions. */
   close(): void;
 }
 
-export function probeKey(container: string, spec: ProbeSpec): string {
-  return `${container} ${JSON.stringify(spec)}`;
+export function probeKey(guest: string, spec: ProbeSpec): string {
+  return `${guest} ${JSON.stringify(spec)}`;
 }
 
 /** When the oldest silence in a view was last asked for, epoch ms; Infinity: the view shows none. */
-export function oldestIn({ cluster, endpoints, nodes }: ClusterView, silences: Silences): number {
+export function oldestTimeoutIn({ cluster, endpoints, nodes }: ClusterView, silences: TimeoutCache): number {
   const asked = [
     ...endpoints.map(({ endpoint }) => silences.endpoints.askedAt(`${cluster} ${endpoint}`)),
     ...nodes.flatMap(({ name, ip }) => [
@@ -179,21 +179,22 @@ export function oldestIn({ cluster, endpoints, nodes }: ClusterView, silences: S
 }
 
 /** Creates an empty memory, which asks nothing yet. It also ends when `outer` aborts. */
-export function createSilences(clock: Clock, outer: AbortSignal | undefined): Silences {
-  const over = new AbortController();
+export function createTimeoutCache(clock: Clock, outer: AbortSignal | undefined): TimeoutCache {
+  const closed = new AbortController();
   // Every open question listens to this signal.
-  setMaxListeners(0, over.signal);
-  const unheard = outer === undefined ? undefined : onAbort(outer, () => over.abort(abortReason(outer)));
+  setMaxListeners(0, closed.signal);
+  const removeListener =
+    outer === undefined ? undefined : onAbort(outer, () => closed.abort(abortReason(outer)));
   let working = 0;
-  const watch: Watch = { clock, signal: over.signal, work: () => working };
-  const endpoints: Silences['endpoints'] = new Questions(
-    watch,
+  const context: TrackerContext = { clock, signal: closed.signal, work: () => working };
+  const endpoints: TimeoutCache['endpoints'] = new TimeoutTracker(
+    context,
     ({ ok, failure }) => !ok && failure === 'network',
   );
-  const apis = new Questions<boolean>(watch, (answers) => !answers);
-  const pings = new Questions<boolean | null>(watch, (answers) => answers === false);
-  const probes = new Questions<ProbeResult>(
-    watch,
+  const apis = new TimeoutTracker<boolean>(context, (answers) => !answers);
+  const pings = new TimeoutTracker<boolean | null>(context, (answers) => answers === false);
+  const probes = new TimeoutTracker<ProbeResult>(
+    context,
     ({ ok, answered, unknown }) => !ok && !answered && unknown !== true,
   );
   return {
@@ -203,7 +204,7 @@ export function createSilences(clock: Clock, outer: AbortSignal | undefined): Si
     probes,
     async during(work) {
       working += 1;
-      if (working === 1) for (const questions of [endpoints, apis, pings, probes]) questions.askAgain();
+      if (working === 1) for (const tracker of [endpoints, apis, pings, probes]) tracker.retryAll();
       try {
         return await work();
       } finally {
@@ -211,8 +212,8 @@ export function createSilences(clock: Clock, outer: AbortSignal | undefined): Si
       }
     },
     close() {
-      unheard?.();
-      over.abort(new Error('nobody listens any more'));
+      removeListener?.();
+      closed.abort(new Error('nobody listens any more'));
     },
   };
 }

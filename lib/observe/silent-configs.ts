@@ -3,61 +3,61 @@
  * the node died, or the state was lost. The API would ask that very node, but a root shell on any living one finds the configs
  * in the cluster's file system.
  */
-import { configPath, type Guest, kindOnly } from '../model/guest-kind.ts';
+import { configPath, type GuestRef, storedKind } from '../model/guest-kind.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
-import { incarnationsOf } from '../decide/copies/incarnations.ts';
-import { clustersOf, onCopyVmids } from '../decide/copies/clusters-and-vmids.ts';
-import { apiAnswers } from '../model/alive.ts';
-import type { Container } from '../model/inventory.ts';
-import { guestsAt, guestsLike } from '../model/lookup.ts';
+import { copiesOf } from '../decide/copies/incarnations.ts';
+import { clustersOf, entriesOnCopyVmids } from '../decide/copies/clusters-and-vmids.ts';
+import { apiResponds } from '../model/alive.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
+import { guestsAt, guestsInVmidFamily } from '../model/lookup.ts';
 import type { ClusterView, Observation } from '../model/observation.ts';
-import { archivedFrom } from '../pve/guest.ts';
+import { parseArchivedConfig } from '../pve/guest.ts';
 import type { ObserveInput } from './input.ts';
 import type { ViewDeps } from './view.ts';
 
-type Known = Pick<ObserveInput, 'inventory' | 'state'>;
+type OfflineConfigContext = Pick<ObserveInput, 'inventory' | 'state'>;
 
 /**
  * Adds the lineage lines of possible later copies, for containers without a copy in the state. Without these lines no such
  * container may be restored.
  */
-export async function addSilentCopies(
+export async function addOfflineLineages(
   view: ClusterView,
-  { inventory, state }: Known,
+  { inventory, state }: OfflineConfigContext,
   deps: ViewDeps,
 ): Promise<void> {
   // Stops unless a copy could be on a silent node, since this searches for the copies of each container.
-  if (deps.cluster.shell === null || view.nodes.every(({ name }) => apiAnswers(view, name))) return;
-  for (const container of Object.values(inventory.containers)) {
-    const known = state.containers[container.name]?.current?.epoch ?? 0;
-    if (known > 0 || !clustersOf(container, undefined).includes(view.cluster)) continue;
-    for (const { type, node, vmid } of onCopyVmids(container, view.cluster, view, {
+  if (deps.cluster.shell === null || view.nodes.every(({ name }) => apiResponds(view, name))) return;
+  for (const guest of Object.values(inventory.guests)) {
+    const known = state.containers[guest.name]?.current?.epoch ?? 0;
+    if (known > 0 || !clustersOf(guest, undefined).includes(view.cluster)) continue;
+    for (const { type, node, vmid } of entriesOnCopyVmids(guest, view.cluster, view, {
       at: guestsAt,
-      like: guestsLike,
+      like: guestsInVmidFamily,
     })) {
-      const read = view.lineages.some((one) => one.node === node && one.vmid === vmid);
-      if (read || apiAnswers(view, node)) continue;
-      const line = (await readSilent(view, { node, vmid, type }, deps))?.lineage ?? null;
-      if (line !== null) view.lineages.push({ node, vmid, ...kindOnly({ type }), line });
+      const read = view.lineages.some((lineage) => lineage.node === node && lineage.vmid === vmid);
+      if (read || apiResponds(view, node)) continue;
+      const line = (await readOfflineConfig(view, { node, vmid, type }, deps))?.lineage ?? null;
+      if (line !== null) view.lineages.push({ node, vmid, ...storedKind({ type }), line });
     }
   }
 }
 
 /** Adds the MAC addresses of these containers, which identify their backups, if nothing else does. */
-export async function addSilentConfigs(
-  { state }: Known,
+export async function addOfflineConfigs(
+  { state }: OfflineConfigContext,
   observation: Observation,
-  due: readonly Container[],
+  due: readonly ProtectedGuest[],
   deps: ReadonlyMap<string, ViewDeps>,
 ): Promise<void> {
-  for (const container of due) {
-    const { current } = incarnationsOf(container, observation, state.containers[container.name]);
+  for (const guest of due) {
+    const { current } = copiesOf(guest, observation, state.containers[guest.name]);
     const view = current === null ? undefined : observation.clusters[current.cluster];
     const d = current === null ? undefined : deps.get(current.cluster);
     if (current === null || view === undefined || d === undefined) continue;
-    if (apiAnswers(view, current.node)) continue;
-    if (knownMacs(container, current, observation, state.containers[container.name]).length > 0) continue;
-    const config = await readSilent(view, current, d);
+    if (apiResponds(view, current.node)) continue;
+    if (knownMacs(guest, current, observation, state.containers[guest.name]).length > 0) continue;
+    const config = await readOfflineConfig(view, current, d);
     if (config === null) continue;
     const { node, vmid } = current;
     view.silentConfigs = [...(view.silentConfigs ?? []), { node, vmid, macs: config.macs }];
@@ -65,19 +65,19 @@ export async function addSilentConfigs(
 }
 
 /** Reads through the first living node that gives a shell; null: the config can't be read. */
-async function readSilent(
+async function readOfflineConfig(
   view: ClusterView,
-  { node, ...guest }: Guest & { readonly node: string },
+  { node, ...guest }: GuestRef & { readonly node: string },
   { cluster: { shell }, runtime, signal }: ViewDeps,
-): Promise<ReturnType<typeof archivedFrom> | null> {
+): Promise<ReturnType<typeof parseArchivedConfig> | null> {
   if (shell === null) return null;
   const order = { kind: 'read-config', path: configPath(node, guest) } as const;
   for (const { name, ip } of view.nodes) {
-    if (ip == null || !apiAnswers(view, name)) continue;
+    if (ip == null || !apiResponds(view, name)) continue;
     const result = await runtime.shell({ shell, node: name, host: ip, order, signal });
     // The first line of the output is a checksum.
     if (result.kind === 'ended' && result.exitCode === 0)
-      return archivedFrom(result.output.slice(result.output.indexOf('\n') + 1), guest.type ?? 'lxc');
+      return parseArchivedConfig(result.output.slice(result.output.indexOf('\n') + 1), guest.type ?? 'lxc');
   }
   return null;
 }

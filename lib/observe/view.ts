@@ -1,19 +1,19 @@
 /** Reads a cluster through its own API, in a number of calls that does not grow with its containers. Reads only. */
-import { ctOrVm, kindOnly } from '../model/guest-kind.ts';
+import { guestLabel, storedKind } from '../model/guest-kind.ts';
 import pLimit from 'p-limit';
-import { parseLineage, TAG, type Lineage } from '../model/lineage.ts';
+import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../model/lineage.ts';
 import type { ClusterView, EndpointView, GuestView, NodeView } from '../model/observation.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { Cluster } from '../model/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { isSilence } from '../pve/failure.ts';
+import { isNoResponse } from '../pve/failure.ts';
 import { firstQuorate } from '../pve/quorate.ts';
 import { pingNode } from './node-ping.ts';
-import { createSilences, type Silences } from './silences.ts';
-import { haView, lrmsOf } from './ha-view.ts';
-import { isNodeAt } from '../model/node.ts';
-import { UNSEEN } from '../model/unseen.ts';
+import { createTimeoutCache, type TimeoutCache } from './silences.ts';
+import { readHaState, readLrms } from './ha-view.ts';
+import { isEndpointOfNode } from '../model/node.ts';
+import { EMPTY_VIEW } from '../model/unseen.ts';
 import { groupBy } from '../lists.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
@@ -30,9 +30,9 @@ export interface ViewDeps {
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
   /** Things that earlier looks found silent. By default there are none, and everything gets its full time. */
-  readonly silences?: Silences | undefined;
+  readonly silences?: TimeoutCache | undefined;
   /** The lineage line of a copy that need not be read (null: it has none); undefined: the copy has to be read. */
-  readonly restingLine?:
+  readonly cachedLineage?:
     | ((guest: GuestView, lists: Pick<ClusterView, 'nodes' | 'ha'>) => Lineage | null | undefined)
     | undefined;
   /**
@@ -45,7 +45,7 @@ export interface ViewDeps {
 type Endpoint = Awaited<ReturnType<PveReads['endpointView']>>;
 
 /** The tools of a look. */
-type Looking = ViewDeps & { readonly silences: Silences };
+type PollDeps = ViewDeps & { readonly silences: TimeoutCache };
 
 /**
  * The cluster's view through the first quorate endpoint that answers; with `via: null` and the reasons when there is none.
@@ -53,37 +53,42 @@ type Looking = ViewDeps & { readonly silences: Silences };
  */
 export async function clusterView(deps: ViewDeps): Promise<ClusterView> {
   const { runtime, signal } = deps;
-  const silences = deps.silences ?? createSilences(runtime.clock, signal);
+  const silences = deps.silences ?? createTimeoutCache(runtime.clock, signal);
   // The age of the whole view counts from the first question.
   const at = runtime.clock.now();
   try {
-    return { ...(await look({ ...deps, silences })), at };
+    return { ...(await readClusterView({ ...deps, silences })), at };
   } finally {
     if (deps.silences === undefined) silences.close();
   }
 }
 
-async function look(deps: Looking): Promise<Omit<ClusterView, 'at'>> {
+async function readClusterView(deps: PollDeps): Promise<Omit<ClusterView, 'at'>> {
   const { api, cluster } = deps;
-  const asked = api.endpoints.map((endpoint) => askEndpoint(deps, endpoint));
-  const chosen = await firstQuorate(asked);
+  const pending = api.endpoints.map((endpoint) => pollEndpoint(deps, endpoint));
+  const chosen = await firstQuorate(pending);
   if (chosen === undefined) {
-    const seen = await Promise.all(asked);
+    const endpointViews = await Promise.all(pending);
     // A node that was silent may be the only one left, and too busy after its boot to respond at once.
-    if ((deps.quiet?.size ?? 0) > 0 && !seen.some((e) => e.ok)) return look({ ...deps, quiet: undefined });
-    const empty = emptyView(cluster.name, seen);
-    if (seen.some((e) => e.ok)) empty.problems.push(`no endpoint${clusterSuffix(cluster.name)} has quorum`);
+    if ((deps.quiet?.size ?? 0) > 0 && !endpointViews.some((e) => e.ok))
+      return readClusterView({ ...deps, quiet: undefined });
+    const empty = emptyView(cluster.name, endpointViews);
+    if (endpointViews.some((e) => e.ok))
+      empty.problems.push(`no endpoint${clusterSuffix(cluster.name)} has quorum`);
     return empty;
   }
   api.useEndpoint(chosen.endpoint);
-  const [full, seen] = await Promise.all([settled(fullView(deps, chosen), deps.signal), Promise.all(asked)]);
-  const empty = emptyView(cluster.name, seen);
+  const [full, endpointViews] = await Promise.all([
+    orProblem(fullView(deps, chosen), deps.signal),
+    Promise.all(pending),
+  ]);
+  const empty = emptyView(cluster.name, endpointViews);
   if ('problem' in full) return { ...empty, problems: [...empty.problems, full.problem] };
   return { ...empty, ...full, problems: [...empty.problems, ...full.problems] };
 }
 
 /** The result of a read, or the reason why it failed. */
-async function settled<T>(
+async function orProblem<T>(
   reading: Promise<T>,
   signal: AbortSignal | undefined,
 ): Promise<T | { readonly problem: string }> {
@@ -95,9 +100,9 @@ async function settled<T>(
   }
 }
 
-function askEndpoint({ api, cluster, silences, quiet }: Looking, endpoint: string): Promise<Endpoint> {
-  const node = [...(quiet ?? [])].find(([name, ip]) => isNodeAt({ name, ip }, endpoint))?.[0];
-  const still: Endpoint | undefined =
+function pollEndpoint({ api, cluster, silences, quiet }: PollDeps, endpoint: string): Promise<Endpoint> {
+  const node = [...(quiet ?? [])].find(([name, ip]) => isEndpointOfNode({ name, ip }, endpoint))?.[0];
+  const assumed: Endpoint | undefined =
     node === undefined
       ? undefined
       : {
@@ -115,12 +120,12 @@ function askEndpoint({ api, cluster, silences, quiet }: Looking, endpoint: strin
   return silences.endpoints.ask(
     `${cluster.name} ${endpoint}`,
     (signal) => api.endpointView(endpoint, { signal, timeoutMs: ENDPOINT_DEADLINE_MS }),
-    still,
+    assumed,
   );
 }
 
-function emptyView(cluster: string, seen: readonly Endpoint[]): Omit<ClusterView, 'at'> {
-  const endpoints: EndpointView[] = seen.map(
+function emptyView(cluster: string, endpointViews: readonly Endpoint[]): Omit<ClusterView, 'at'> {
+  const endpoints: EndpointView[] = endpointViews.map(
     ({ endpoint, ok, error, failure, silent, node, quorate, online }) => ({
       endpoint,
       ok,
@@ -135,8 +140,8 @@ function emptyView(cluster: string, seen: readonly Endpoint[]): Omit<ClusterView
   return {
     cluster,
     endpoints,
-    ...UNSEEN,
-    standalone: seen.some((e) => e.standalone),
+    ...EMPTY_VIEW,
+    standalone: endpointViews.some((e) => e.standalone),
     problems: endpointProblems(endpoints),
   };
 }
@@ -144,8 +149,8 @@ function emptyView(cluster: string, seen: readonly Endpoint[]): Omit<ClusterView
 /** The reasons why endpoints don't answer, each one once, with its endpoints. */
 function endpointProblems(endpoints: readonly EndpointView[]): string[] {
   const silent = endpoints.filter(({ ok }) => !ok);
-  return [...groupBy(silent, ({ error }) => error ?? 'no answer')].map(([reason, those]) => {
-    const who = those.map(({ endpoint }) => endpoint);
+  return [...groupBy(silent, ({ error }) => error ?? 'no answer')].map(([reason, group]) => {
+    const who = group.map(({ endpoint }) => endpoint);
     return who.every((endpoint) => reason.includes(endpoint)) ? reason : `${who.join(', ')}: ${reason}`;
   });
 }
@@ -153,7 +158,7 @@ function endpointProblems(endpoints: readonly EndpointView[]): string[] {
 /** Reads everything that an endpoint shows, whether it has quorum or not. Rejects as its calls do. */
 export async function viewThrough(deps: ViewDeps, endpoint: Endpoint): Promise<ClusterView> {
   const { runtime, signal, cluster } = deps;
-  const silences = deps.silences ?? createSilences(runtime.clock, signal);
+  const silences = deps.silences ?? createTimeoutCache(runtime.clock, signal);
   const at = runtime.clock.now();
   try {
     return {
@@ -166,15 +171,15 @@ export async function viewThrough(deps: ViewDeps, endpoint: Endpoint): Promise<C
   }
 }
 
-async function fullView(deps: Looking, chosen: Endpoint) {
+async function fullView(deps: PollDeps, chosen: Endpoint) {
   const { api, cluster, signal } = deps;
   const problems: string[] = [];
-  const asked = api.version({ signal });
+  const pending = api.version({ signal });
   const [version, resources, ha, lrms, nodes] = await Promise.all([
-    asked,
+    pending,
     api.resources({ signal }),
-    haView(api, asked, problems, signal),
-    lrmsOf(api, cluster, problems, signal),
+    readHaState(api, pending, problems, signal),
+    readLrms(api, cluster, problems, signal),
     Promise.all(chosen.nodes.map((node) => nodeView(deps, node))),
   ]);
   for (const node of nodes) {
@@ -186,7 +191,7 @@ async function fullView(deps: Looking, chosen: Endpoint) {
   }
   const lists = { nodes, ha: ha.entries };
   const tagged = await readTagged(api, resources.guests, nodes, signal, (guest) =>
-    deps.restingLine?.(guest, lists),
+    deps.cachedLineage?.(guest, lists),
   );
   return {
     via: chosen.endpoint,
@@ -214,7 +219,7 @@ async function fullView(deps: Looking, chosen: Endpoint) {
  * a ping.
  */
 async function nodeView(
-  { api, cluster, runtime, signal, silences, quiet }: Looking,
+  { api, cluster, runtime, signal, silences, quiet }: PollDeps,
   node: { name: string; online: boolean; ip: string | null },
 ): Promise<NodeView> {
   const view: NodeView = {
@@ -232,14 +237,14 @@ async function nodeView(
   };
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   if (!node.online) {
-    const still = quiet?.has(node.name) === true ? false : undefined;
+    const assumed = quiet?.has(node.name) === true ? false : undefined;
     const [apiAnswers, pingAnswers] = await Promise.all([
       silences.apis.ask(
         `${cluster.name}/${node.name}`,
         (inner) => api.nodeAnswers(node.name, { signal: inner, timeoutMs: NODE_DEADLINE_MS }),
-        still,
+        assumed,
       ),
-      silences.pings.ask(node.ip ?? '', (inner) => pingNode(runtime, node.ip, inner), still),
+      silences.pings.ask(node.ip ?? '', (inner) => pingNode(runtime, node.ip, inner), assumed),
     ]);
     return { ...view, apiAnswers, pingAnswers };
   }
@@ -248,7 +253,7 @@ async function nodeView(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     // If several endpoints have heard nothing from the node, it has had its time.
-    const isSilent = isSilence(error) && api.endpoints.length > 1;
+    const isSilent = isNoResponse(error) && api.endpoints.length > 1;
     return { ...view, apiAnswers: isSilent ? false : await api.nodeAnswers(node.name, options) };
   }
 }
@@ -259,32 +264,32 @@ async function readTagged(
   guests: readonly GuestView[],
   nodes: readonly NodeView[],
   signal: AbortSignal | undefined,
-  restingLine: (guest: GuestView) => Lineage | null | undefined,
+  cachedLineage: (guest: GuestView) => Lineage | null | undefined,
 ) {
   const lineages: ClusterView['lineages'] = [];
   const unread: ClusterView['unread'] = [];
   const problems: string[] = [];
   const limit = pLimit(CONCURRENCY);
-  const tagged = guests.filter((g) => g.tags.includes(TAG));
+  const tagged = guests.filter((g) => g.tags.includes(PROXWARDEN_TAG));
   await Promise.all(
     tagged.map((guest) =>
       limit(async () => {
         const { node, vmid } = guest;
         if (nodes.find((n) => n.name === node)?.apiAnswers !== true) return void unread.push({ node, vmid });
-        const known = restingLine(guest);
+        const known = cachedLineage(guest);
         if (known !== undefined) {
-          if (known !== null) lineages.push({ node, vmid, ...kindOnly(guest), line: known });
+          if (known !== null) lineages.push({ node, vmid, ...storedKind(guest), line: known });
           return;
         }
         try {
           // The notes say which container this is a copy of. Whether the copy runs is only asked if a decision needs it.
           const { description } = await api.guestDetail(node, vmid, { signal, statusMs: 0 });
           const line = parseLineage(description);
-          if (line !== null) lineages.push({ node, vmid, ...kindOnly(guest), line });
+          if (line !== null) lineages.push({ node, vmid, ...storedKind(guest), line });
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
           unread.push({ node, vmid });
-          problems.push(`${ctOrVm(guest)} on ${node}: ${messageOf(error)}`);
+          problems.push(`${guestLabel(guest)} on ${node}: ${messageOf(error)}`);
         }
       }),
     ),

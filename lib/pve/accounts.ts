@@ -5,11 +5,11 @@
 import * as z from 'zod';
 import type { JobChange } from '../model/storage.ts';
 import type { TaskListEntry } from './api.ts';
-import { get, path } from './calls.ts';
+import { getCall, path } from './calls.ts';
 import { taskEntries } from './guest.ts';
 import { UsersReply } from './inspect-schemas.ts';
 import { listOf, omitted } from './reply.ts';
-import type { Rotation } from './rotation.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { flag, number, text } from './scalars.ts';
 import { TasksReply } from './schemas.ts';
 import type { Call, CallOptions } from './transport.ts';
@@ -71,16 +71,16 @@ export const MembersReply = listOf(
 );
 const TokenReply = z.looseObject({ value: z.string().min(1) });
 
-export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>): Accounts {
+export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): Accounts {
   function call(
     method: 'POST' | 'PUT' | 'DELETE',
     what: string,
-    where: string,
+    apiPath: string,
     params: NonNullable<Call['params']> = {},
   ): Call {
-    return { method, path: where, params, what, node: null };
+    return { method, path: apiPath, params, what, node: null };
   }
-  async function done(one: Call, options?: CallOptions): Promise<void> {
+  async function send(one: Call, options?: CallOptions): Promise<void> {
     await write(one, z.unknown(), options);
   }
   const changeAcl = (entry: AclEntry, remove: boolean, options?: CallOptions): Promise<void> => {
@@ -95,19 +95,19 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
     const what = remove
       ? `taking ${role} on ${entry.path} from ${who}`
       : `giving ${who} ${role} on ${entry.path}`;
-    return done(call('PUT', what, path('access', 'acl'), params), options);
+    return send(call('PUT', what, path('access', 'acl'), params), options);
   };
 
   return {
     async roles(options) {
-      const reply = await read(get('reading the roles', null, '/access/roles'), RolesReply, options);
+      const reply = await read(getCall('reading the roles', null, '/access/roles'), RolesReply, options);
       return new Map(
         reply.map(({ roleid, privs }) => [roleid, privs.split(',').filter((name) => name !== '')]),
       );
     },
     async users(options) {
       const reply = await read(
-        get('reading the users', null, '/access/users', { full: 1 }),
+        getCall('reading the users', null, '/access/users', { full: 1 }),
         UsersReply,
         options,
       );
@@ -119,7 +119,7 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
       );
     },
     async acl(options) {
-      const reply = await read(get('reading the permissions', null, '/access/acl'), AclReply, options);
+      const reply = await read(getCall('reading the permissions', null, '/access/acl'), AclReply, options);
       return reply.map(({ roleid, ugid, ...one }) => ({
         path: one.path,
         role: roleid,
@@ -128,23 +128,23 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
       }));
     },
     async pools(options) {
-      const reply = await read(get('reading the pools', null, '/pools'), PoolsReply, options);
+      const reply = await read(getCall('reading the pools', null, '/pools'), PoolsReply, options);
       return reply.map(({ poolid }) => poolid);
     },
     async poolGuests(poolid, options) {
       const reply = await read(
-        get(`reading the pool ${poolid}`, null, '/pools', { poolid }),
+        getCall(`reading the pool ${poolid}`, null, '/pools', { poolid }),
         MembersReply,
         options,
       );
       return reply.flatMap(({ members }) => members.flatMap(({ vmid }) => vmid ?? []));
     },
     async tasks(options) {
-      const asked = get('reading the cluster’s list of tasks', null, '/cluster/tasks');
-      return taskEntries(await read(asked, TasksReply, options), '');
+      const request = getCall('reading the cluster’s list of tasks', null, '/cluster/tasks');
+      return taskEntries(await read(request, TasksReply, options), '');
     },
     addRole: (role, privileges, options) =>
-      done(
+      send(
         call('POST', `making the role ${role}`, path('access', 'roles'), {
           roleid: role,
           privs: privileges.join(','),
@@ -152,7 +152,7 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
         options,
       ),
     extendRole: (role, privileges, options) =>
-      done(
+      send(
         call('PUT', `extending the role ${role}`, path('access', 'roles', role), {
           privs: privileges.join(','),
           append: true,
@@ -160,30 +160,30 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
         options,
       ),
     addUser: (user, comment, options) =>
-      done(
+      send(
         call('POST', `making the user ${user}`, path('access', 'users'), { userid: user, comment }),
         options,
       ),
     async addToken(user, name, comment, options) {
-      const where = path('access', 'users', user, 'token', name);
-      const asked = call('POST', `making the token ${user}!${name}`, where, { privsep: false, comment });
-      return (await write(asked, TokenReply, options)).value;
+      const apiPath = path('access', 'users', user, 'token', name);
+      const request = call('POST', `making the token ${user}!${name}`, apiPath, { privsep: false, comment });
+      return (await write(request, TokenReply, options)).value;
     },
     addPool: (pool, comment, options) =>
-      done(call('POST', `making the pool ${pool}`, path('pools'), { poolid: pool, comment }), options),
+      send(call('POST', `making the pool ${pool}`, path('pools'), { poolid: pool, comment }), options),
     grant: (entry, options) => changeAcl(entry, false, options),
     revoke: (entry, options) => changeAcl(entry, true, options),
     removeRole: (role, options) =>
-      done(call('DELETE', `removing the role ${role}`, path('access', 'roles', role)), options),
+      send(call('DELETE', `removing the role ${role}`, path('access', 'roles', role)), options),
     removeUser: (user, options) =>
-      done(call('DELETE', `removing the user ${user}`, path('access', 'users', user)), options),
+      send(call('DELETE', `removing the user ${user}`, path('access', 'users', user)), options),
     removeToken: (user, name, options) =>
-      done(
+      send(
         call('DELETE', `removing the token ${user}!${name}`, path('access', 'users', user, 'token', name)),
         options,
       ),
     leavePool: (poolid, vmid, options) =>
-      done(
+      send(
         call('PUT', `taking guest ${vmid} out of the pool ${poolid}`, path('pools'), {
           poolid,
           vms: vmid,
@@ -192,9 +192,9 @@ export function createAccounts({ read, write }: Pick<Rotation, 'read' | 'write'>
         options,
       ),
     removePool: (pool, options) =>
-      done(call('DELETE', `removing the pool ${pool}`, path('pools', pool)), options),
+      send(call('DELETE', `removing the pool ${pool}`, path('pools', pool)), options),
     setBackupJob: ({ id, isNew, params }, options) =>
-      done(
+      send(
         isNew
           ? call('POST', `making the backup job ${id}`, path('cluster', 'backup'), { id, ...params })
           : call('PUT', `changing the backup job ${id}`, path('cluster', 'backup', id), params),

@@ -3,16 +3,16 @@
  * the API: a node reports a silent agent after three seconds.
  */
 import * as z from 'zod';
-import { ctOrVm } from '../model/guest-kind.ts';
+import { guestLabel } from '../model/guest-kind.ts';
 import { guestPath } from './calls.ts';
 import { RequestError } from './failure.ts';
-import { extra, omitted } from './reply.ts';
-import type { Rotation } from './rotation.ts';
-import { flag, text, whole } from './scalars.ts';
+import { lenient, omitted } from './reply.ts';
+import type { EndpointRotation } from './rotation.ts';
+import { flag, text, integer } from './scalars.ts';
 import type { Call, CallOptions } from './transport.ts';
 
 /** How a program has ended. */
-export interface Ended {
+export interface AgentExecResult {
   readonly exitCode: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -25,18 +25,18 @@ export interface GuestAgent {
   /** Starts a program with its arguments, and returns its pid; null: it does not exist. Needs VM.GuestAgent.Unrestricted. */
   run(node: string, vmid: number, command: readonly string[], options?: CallOptions): Promise<number | null>;
   /** Null: the program still runs. Its end can be read only once. */
-  ended(node: string, vmid: number, pid: number, options?: CallOptions): Promise<Ended | null>;
+  execStatus(node: string, vmid: number, pid: number, options?: CallOptions): Promise<AgentExecResult | null>;
 }
 
-const StartedReply = z.looseObject({ pid: whole });
+const StartedReply = z.looseObject({ pid: integer });
 const EndedReply = z.looseObject({
   exited: flag,
-  exitcode: extra(whole),
+  exitcode: lenient(integer),
   'out-data': omitted(text, ''),
   'err-data': omitted(text, ''),
 });
 
-export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): GuestAgent {
+export function agentMethods({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): GuestAgent {
   const call = (
     what: string,
     [method, name]: readonly [Call['method'], string],
@@ -48,7 +48,7 @@ export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>):
       method,
       path: guestPath(node, guest, 'agent', name),
       params,
-      what: `${what} the guest agent of ${ctOrVm(guest)} on ${node}`,
+      what: `${what} the guest agent of ${guestLabel(guest)} on ${node}`,
       node,
     };
   };
@@ -58,17 +58,17 @@ export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>):
       await read(call('asking', ['POST', 'ping'], [node, vmid]), z.unknown(), options);
     },
     async run(node, vmid, command, options) {
-      const asked = call('running a program by', ['POST', 'exec'], [node, vmid], { command });
+      const request = call('running a program by', ['POST', 'exec'], [node, vmid], { command });
       try {
-        return (await write(asked, StartedReply, options)).pid;
+        return (await write(request, StartedReply, options)).pid;
       } catch (error) {
         if (isProgramMissing(error)) return null;
         throw error;
       }
     },
-    async ended(node, vmid, pid, options) {
-      const asked = call('reading the end of a program by', ['GET', 'exec-status'], [node, vmid], { pid });
-      const reply = await write(asked, EndedReply, options);
+    async execStatus(node, vmid, pid, options) {
+      const request = call('reading the end of a program by', ['GET', 'exec-status'], [node, vmid], { pid });
+      const reply = await write(request, EndedReply, options);
       return reply.exited
         ? {
             exitCode: reply.exitcode ?? -1,
@@ -81,7 +81,7 @@ export function agentMethods({ read, write }: Pick<Rotation, 'read' | 'write'>):
 }
 
 /** Whether the node says that the agent does not respond, as while its system boots. */
-export function isAgentSilent(error: unknown): boolean {
+export function isAgentUnresponsive(error: unknown): boolean {
   return (
     error instanceof RequestError &&
     /VM \d+ is not running|QEMU guest agent is not running|guest-\S+' failed - got timeout/.test(error.raw)

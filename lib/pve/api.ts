@@ -9,7 +9,7 @@ import type { Inspection } from './inspect.ts';
 import type { GuestConfig } from './parse.ts';
 import type { Survey } from './survey.ts';
 import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/observation.ts';
-import type { HaEntry, HaGroup, HaRule, LrmWord } from '../model/ha.ts';
+import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/ha.ts';
 import type { BackupView, StorageView, StorageStatus, Volume } from '../model/storage.ts';
 import type { Bridge } from '../model/guest-config.ts';
 import type { CallOptions } from './transport.ts';
@@ -138,7 +138,7 @@ export interface PveReads {
   haResources(options?: CallOptions): Promise<HaEntry[]>;
   haGroups(options?: CallOptions): Promise<HaGroup[]>;
   /** The last status that the LRMs wrote about themselves. `masterAt`: when the manager wrote its own state, epoch ms; null: never. */
-  haLrms(options?: CallOptions): Promise<{ masterAt: number | null; words: LrmWord[] }>;
+  haLrms(options?: CallOptions): Promise<{ masterAt: number | null; words: LrmStatus[] }>;
   /** Nodes that Proxmox VE has in maintenance mode, or that were asked to enter it. */
   haMaintenance(options?: CallOptions): Promise<string[]>;
   /** Whether HA is disarmed, or being disarmed, with `resource-mode=ignore`: then its entries keep nothing down. 9.1 and later. */

@@ -1,5 +1,5 @@
 /** Builds every call that changes something, with the exact parameters. They never contain `skiplock`, `unique` or `start`. */
-import { ctOrVm, type Guest } from '../model/guest-kind.ts';
+import { guestLabel, type GuestRef } from '../model/guest-kind.ts';
 import { storageOf } from '../model/volid.ts';
 import { PveError } from '../errors.ts';
 import type { NewVm, PveApi, RestoreRequest } from './api.ts';
@@ -19,7 +19,11 @@ export function path(...segments: readonly (string | number)[]): string {
 }
 
 /** The API path of a guest on a node. */
-export function guestPath(node: string, { vmid, type = 'lxc' }: Guest, ...rest: readonly string[]): string {
+export function guestPath(
+  node: string,
+  { vmid, type = 'lxc' }: GuestRef,
+  ...rest: readonly string[]
+): string {
   return path('nodes', node, type, vmid, ...rest);
 }
 
@@ -33,7 +37,7 @@ type Request<M extends 'vzdump'> = Parameters<PveApi[M]>[1];
  * be deleted. (If the storage has a retention and as many backups as it keeps, PVE refuses `remove=0`:
  * lib/act/backup/vzdump.ts.)
  */
-export function vzdumpCall(node: string, request: Request<'vzdump'> & Guest): Call {
+export function vzdumpCall(node: string, request: Request<'vzdump'> & GuestRef): Call {
   return {
     method: 'POST',
     path: path('nodes', node, 'vzdump'),
@@ -46,7 +50,7 @@ export function vzdumpCall(node: string, request: Request<'vzdump'> & Guest): Ca
       'notes-template': notesTemplate(request.notes),
       ...(request.now === true ? { lockwait: 0 } : {}),
     },
-    what: `vzdump of ${ctOrVm(request)} on ${node}`,
+    what: `vzdump of ${guestLabel(request)} on ${node}`,
     node,
   };
 }
@@ -88,7 +92,7 @@ export function restoreCall(node: string, request: RestoreRequest): Call {
       ...request.nets,
       ...request.devices,
     },
-    what: `restore of ${ctOrVm(request)} on ${node}`,
+    what: `restore of ${guestLabel(request)} on ${node}`,
     node,
   };
 }
@@ -110,7 +114,7 @@ export function createVmCall(
 /** `seconds`: how long a shutdown may take before its task fails; it is never turned into a stop. */
 export function powerCall(
   node: string,
-  guest: Guest,
+  guest: GuestRef,
   action: 'start' | 'stop' | 'shutdown' | 'resume',
   seconds?: number,
 ): Call {
@@ -119,22 +123,22 @@ export function powerCall(
     path: guestPath(node, guest, 'status', action),
     // A running shutdown would hold up the stop until its own time is over. Only our own one can be overruled.
     params: { timeout: seconds, 'overrule-shutdown': action === 'stop' ? true : undefined },
-    what: `${action} of ${ctOrVm(guest)} on ${node}`,
+    what: `${action} of ${guestLabel(guest)} on ${node}`,
     node,
   };
 }
 
-export function shutdownCall(node: string, guest: Guest, seconds: number, force = false): Call {
+export function shutdownCall(node: string, guest: GuestRef, seconds: number, force = false): Call {
   const call = powerCall(node, guest, 'shutdown', seconds);
   return force ? { ...call, params: { ...call.params, forceStop: 1 } } : call;
 }
 
 /** The delete call. It has no `force` and no `purge`, so it is refused while the guest runs or is under HA. */
-export function destroyCall(node: string, guest: Guest): Call {
+export function destroyCall(node: string, guest: GuestRef): Call {
   return {
     method: 'DELETE',
     path: guestPath(node, guest),
-    what: `removal of ${ctOrVm(guest)} on ${node}`,
+    what: `removal of ${guestLabel(guest)} on ${node}`,
     node,
   };
 }
@@ -142,10 +146,13 @@ export function destroyCall(node: string, guest: Guest): Call {
 /** Empty tags and an empty description delete the old ones. */
 export function setConfigCall(
   node: string,
-  guest: Guest,
+  guest: GuestRef,
   { onboot, protection, tags, description, nets, drives, digest }: Parameters<PveApi['setConfig']>[2],
 ): Call {
-  const gone = [...(tags?.length === 0 ? ['tags'] : []), ...(description === '' ? ['description'] : [])];
+  const deletedKeys = [
+    ...(tags?.length === 0 ? ['tags'] : []),
+    ...(description === '' ? ['description'] : []),
+  ];
   return {
     method: 'PUT',
     path: guestPath(node, guest, 'config'),
@@ -154,12 +161,12 @@ export function setConfigCall(
       protection,
       tags: tags === undefined || tags.length === 0 ? undefined : tags.join(';'),
       description: description === '' ? undefined : description,
-      delete: gone.length === 0 ? undefined : gone.join(','),
+      delete: deletedKeys.length === 0 ? undefined : deletedKeys.join(','),
       digest,
       ...nets,
       ...drives,
     },
-    what: `change of the configuration of ${ctOrVm(guest)} on ${node}`,
+    what: `change of the configuration of ${guestLabel(guest)} on ${node}`,
     node,
   };
 }
@@ -214,7 +221,7 @@ export function stopTaskCall(node: string, upid: string): Call {
 }
 
 /** Builds a call that only reads. */
-export function get(
+export function getCall(
   what: string,
   node: string | null,
   url: string,
@@ -223,9 +230,9 @@ export function get(
   return { method: 'GET', path: url, params, what, node };
 }
 
-export function configCall(node: string, guest: Guest): Call {
-  return get(
-    `reading the configuration of ${ctOrVm(guest)} on ${node}`,
+export function configCall(node: string, guest: GuestRef): Call {
+  return getCall(
+    `reading the configuration of ${guestLabel(guest)} on ${node}`,
     node,
     guestPath(node, guest, 'config'),
   );
@@ -234,5 +241,5 @@ export function configCall(node: string, guest: Guest): Call {
 /** The call that reads the config inside an archive. */
 export function archivedCall(node: string, volid: string): Call {
   const url = path('nodes', node, 'vzdump', 'extractconfig');
-  return get(`reading the configuration inside ${volid}`, node, url, { volume: volid });
+  return getCall(`reading the configuration inside ${volid}`, node, url, { volume: volid });
 }

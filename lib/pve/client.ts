@@ -4,17 +4,17 @@
  */
 import type { Tls } from '../model/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { kindOf } from '../model/volid.ts';
+import { guestKindOfVolid } from '../model/volid.ts';
 import { createAccounts } from './accounts.ts';
 import { agentMethods } from './agent.ts';
 import type { PveApi } from './api.ts';
-import { archivedCall, get } from './calls.ts';
-import { changeMethods } from './changes.ts';
+import { archivedCall, getCall } from './calls.ts';
+import { guestChangeMethods } from './changes.ts';
 import { detailMethods } from './detail.ts';
-import { archivedFrom } from './guest.ts';
+import { parseArchivedConfig } from './guest.ts';
 import { haMethods } from './ha.ts';
 import { createInspection } from './inspect.ts';
-import { createKinds } from './kinds.ts';
+import { createGuestKindCache } from './kinds.ts';
 import { createLogin, identityOf, type PveCredentials } from './login.ts';
 import { nodeMethods } from './nodes.ts';
 import { powerTaskMethods } from './power-tasks.ts';
@@ -49,7 +49,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
   const login = createLogin(credentials, { cluster, transport, timeoutMs, clock });
   const rotation = createRotation({ cluster, endpoints, send: login.send, clock });
   const { read } = rotation;
-  const kinds = createKinds(rotation);
+  const kinds = createGuestKindCache(rotation);
   const storages = storageMethods(cluster, rotation, who);
   const tasks = taskMethods(rotation, who);
 
@@ -63,21 +63,24 @@ export function createPveClient(options: PveClientOptions): PveApi {
     accounts: createAccounts(rotation),
     agent: agentMethods(rotation),
     version: async (callOptions) =>
-      (await read(get('reading the version', null, '/version'), VersionReply, callOptions)).version,
+      (await read(getCall('reading the version', null, '/version'), VersionReply, callOptions)).version,
     /** The values in the reply say whether a privilege propagates to sub-paths; the token has it in both cases. */
     async permissions(callOptions) {
-      const call = get(`reading the privileges of ${who}`, null, '/access/permissions');
+      const call = getCall(`reading the privileges of ${who}`, null, '/access/permissions');
       const reply = await read(call, PermissionsReply, callOptions);
       return Object.fromEntries(
-        Object.entries(reply).map(([where, held]) => [where, Object.keys(held).toSorted()]),
+        Object.entries(reply).map(([where, privileges]) => [where, Object.keys(privileges).toSorted()]),
       );
     },
     archivedConfig: async (node, volid, callOptions) =>
-      archivedFrom(await read(archivedCall(node, volid), ExtractedConfigReply, callOptions), kindOf(volid)),
+      parseArchivedConfig(
+        await read(archivedCall(node, volid), ExtractedConfigReply, callOptions),
+        guestKindOfVolid(volid),
+      ),
     resources: kinds.resources,
     ...nodeMethods(rotation, login.send),
     ...detailMethods(rotation, { cluster, clock, alone }, kinds, { ...tasks, ...storages }),
-    ...changeMethods(rotation, kinds, timeoutMs),
+    ...guestChangeMethods(rotation, kinds, timeoutMs),
     ...haMethods(rotation),
     ...tasks,
     ...powerTaskMethods(rotation, { self: who, alone }),

@@ -5,7 +5,7 @@ import type { EndpointView, GuestView } from '../model/observation.ts';
 import type { StorageView } from '../model/storage.ts';
 import { messageOf } from '../errors.ts';
 import type { NodeResource, PveApi } from './api.ts';
-import { isSilence, RequestError, type FailureKind } from './failure.ts';
+import { isNoResponse, RequestError, type FailureKind } from './failure.ts';
 import { splitTags } from './parse.ts';
 import type { ClusterStatusReply, NetworkReply, ResourcesReply } from './schemas.ts';
 
@@ -42,7 +42,7 @@ export function failedEndpointView(endpoint: string, error: unknown): FullEndpoi
     quorate: false,
     online: [],
   };
-  return { ...view, silent: isSilence(error), standalone: false, nodes: [], failure: failureOf(error) };
+  return { ...view, silent: isNoResponse(error), standalone: false, nodes: [], failure: failureOf(error) };
 }
 
 const FAILURES = {
@@ -66,7 +66,7 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
   const nodes: NodeResource[] = [];
   const guests: GuestView[] = [];
   const storages: StorageView[] = [];
-  const speaks = nodesWithStorages(reply);
+  const reportsStorages = nodesWithStorages(reply);
   for (const entry of reply) {
     if (entry.type === 'node')
       nodes.push({
@@ -80,7 +80,7 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
       storages.push({
         storage: entry.storage,
         node: entry.node,
-        active: entry.status === 'available' || speaks.get(entry.node) === false,
+        active: entry.status === 'available' || reportsStorages.get(entry.node) === false,
         shared: entry.shared,
         content: entry.content.split(',').filter((kind) => kind !== ''),
         total: sizeOf(entry.maxdisk),
@@ -111,12 +111,12 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
  * that hangs (PVE's source; unmeasured). In that case nothing is held against any of them.
  */
 function nodesWithStorages(reply: z.infer<typeof ResourcesReply>): Map<string, boolean> {
-  const speaks = new Map<string, boolean>();
+  const reportsStorages = new Map<string, boolean>();
   for (const entry of reply)
-    if (entry.type === 'node' && entry.status !== 'offline') speaks.set(entry.node, false);
+    if (entry.type === 'node' && entry.status !== 'offline') reportsStorages.set(entry.node, false);
   for (const entry of reply)
-    if (entry.type === 'storage' && entry.status === 'available') speaks.set(entry.node, true);
-  return speaks;
+    if (entry.type === 'storage' && entry.status === 'available') reportsStorages.set(entry.node, true);
+  return reportsStorages;
 }
 
 /** A size in bytes; null if there is none. A missing size may only mean that the node has not reported it. */

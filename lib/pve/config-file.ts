@@ -2,13 +2,13 @@
 import { ENVIRONMENT, type GuestConfig } from './parse.ts';
 
 /** Keys that must not return with a config: the API masks the password, and does not list the snapshots that `parent` names. */
-const LEFT_OUT: ReadonlySet<string> = new Set(['digest', 'lock', 'parent', 'cipassword']);
+const OMITTED_KEYS: ReadonlySet<string> = new Set(['digest', 'lock', 'parent', 'cipassword']);
 
 /** The text of a config file. It has `onboot: 0`, so the guest stays stopped when the file is put back. */
-export function configFile({ values, raw }: GuestConfig): string {
+export function configFileText({ values, raw }: GuestConfig): string {
   const { description = '', env, ...rest } = values;
   const settings = Object.entries({ ...rest, onboot: '0' })
-    .filter(([key]) => !LEFT_OUT.has(key))
+    .filter(([key]) => !OMITTED_KEYS.has(key))
     .toSorted(([a], [b]) => (a < b ? -1 : 1));
   return [
     ...(description === '' ? [] : description.trimEnd().split('\n')).map((line) => `#${encodeText(line)}`),

@@ -8,7 +8,7 @@ const DEFAULT_MEMORY_MIB = 512;
 const MIB = 1024 * 1024;
 
 /** `net0`, `net1`, … with their values, in order of their number. */
-export function numbered(values: Values, prefix: string): [string, string][] {
+export function numberedEntries(values: Values, prefix: string): [string, string][] {
   const pattern = new RegExp(`^${prefix}(\\d+)$`);
   return Object.entries(values)
     .filter(([key]) => pattern.test(key))
@@ -16,7 +16,7 @@ export function numbered(values: Values, prefix: string): [string, string][] {
 }
 
 /** The parts of a value such as `local:101/disk.raw,mp=/data,size=8G`; the part without a key is the volume. */
-export function properties(value: string): Record<string, string> {
+export function parsePropertyString(value: string): Record<string, string> {
   const found: Record<string, string> = {};
   for (const part of value.split(',')) {
     const equals = part.indexOf('=');
@@ -38,7 +38,7 @@ export function memoryBytes(values: Values): number | null {
 }
 
 export function netOf(key: string, value: string): Net {
-  const { bridge, tag, trunks } = properties(value);
+  const { bridge, tag, trunks } = parsePropertyString(value);
   return {
     key,
     bridge: bridge ?? null,

@@ -2,16 +2,16 @@
 import type * as z from 'zod';
 import type { Clock } from '../clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../errors.ts';
-import { ctOrVm, type Guest } from '../model/guest-kind.ts';
+import { guestLabel, type GuestRef } from '../model/guest-kind.ts';
 import type { GuestDetail } from '../model/observation.ts';
 import type { PveApi, TaskListEntry } from './api.ts';
-import { archivedCall, configCall, get, guestPath } from './calls.ts';
+import { archivedCall, configCall, getCall, guestPath } from './calls.ts';
 import { isNetworkFailure, isPeerFailure } from './failure.ts';
-import { guestDetailFrom, lastPowerTask, standbyFrom, startUnderWay } from './guest.ts';
-import type { Kinds } from './kinds.ts';
+import { guestDetailFrom, lastPowerTask, standbyFrom, runningStartTask } from './guest.ts';
+import type { GuestKindCache } from './kinds.ts';
 import { configFacts, configFromReply, configFromText, netLines } from './parse.ts';
-import { diskBytesOf, isStoppedForBackup, isWithoutGuest, standstillOf } from './qemu.ts';
-import type { Rotation } from './rotation.ts';
+import { diskBytesOf, isStoppedForBackup, isBackupOnlyQemu, standstillOf } from './qemu.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from './schemas.ts';
 import type { CallOptions } from './transport.ts';
 
@@ -19,19 +19,19 @@ const NO_TASKS = { lastTask: null, starting: undefined, tasks: [] };
 
 /** `alone`: nobody else uses the reading token or user. */
 export function detailMethods(
-  { read }: Pick<Rotation, 'read'>,
+  { read }: Pick<EndpointRotation, 'read'>,
   { cluster, clock, alone }: { readonly cluster: string; readonly clock: Clock; readonly alone: boolean },
-  kinds: Kinds,
+  kinds: GuestKindCache,
   { tasks, taskLog, runningTasks }: Pick<PveApi, 'tasks' | 'taskLog' | 'runningTasks'>,
 ): Pick<PveApi, 'guestDetail' | 'config' | 'nets'> {
   /** The guest's status; null: no answer now. */
   async function statusOf(
     node: string,
-    guest: Guest,
+    guest: GuestRef,
     options?: CallOptions,
   ): Promise<z.infer<typeof GuestStatusReply> | null> {
-    const call = get(
-      `reading the status of ${ctOrVm(guest)} on ${node}`,
+    const call = getCall(
+      `reading the status of ${guestLabel(guest)} on ${node}`,
       node,
       guestPath(node, guest, 'status', 'current'),
     );
@@ -57,7 +57,7 @@ export function detailMethods(
       const last = lastPowerTask(newest, { alone });
       const forBackup = await isStoppedForBackup({ node, vmid, last }, newest, { tasks, taskLog }, options);
       const lastTask = last === null || !forBackup ? last : { ...last, forBackup };
-      return { lastTask, starting: startUnderWay(newest), tasks: newest };
+      return { lastTask, starting: runningStartTask(newest), tasks: newest };
     } catch (error) {
       rethrowUnlessRequestFailed(error, options?.signal);
       return NO_TASKS;
@@ -65,7 +65,7 @@ export function detailMethods(
   }
 
   async function configOf(node: string, vmid: number, options?: CallOptions) {
-    return kinds.ask(vmid, options, async (guest) => ({
+    return kinds.withKind(vmid, options, async (guest) => ({
       guest,
       reply: await read(configCall(node, guest), ConfigReply, options),
     }));
@@ -81,26 +81,27 @@ export function detailMethods(
         statusMs === 0
           ? null
           : await statusOf(node, guest, { ...options, timeoutMs: statusMs ?? options.timeoutMs });
-      const said = reported?.status ?? null;
+      const reportedStatus = reported?.status ?? null;
       const startedAt =
-        said === 'running' && reported?.uptime !== undefined
+        reportedStatus === 'running' && reported?.uptime !== undefined
           ? clock.now() - reported.uptime * 1000
           : undefined;
-      const isEmpty = reported?.qmpstatus === 'prelaunch';
-      const isSaved = isEmpty && facts.lock === 'backup';
-      const power = said === 'stopped' || isEmpty ? await powerTasksOf(node, vmid, options) : NO_TASKS;
-      const stillEmpty = async (): Promise<boolean> =>
+      const isPrelaunch = reported?.qmpstatus === 'prelaunch';
+      const isBeingBackedUp = isPrelaunch && facts.lock === 'backup';
+      const power =
+        reportedStatus === 'stopped' || isPrelaunch ? await powerTasksOf(node, vmid, options) : NO_TASKS;
+      const isStillPrelaunch = async (): Promise<boolean> =>
         (await statusOf(node, guest, options))?.qmpstatus === 'prelaunch';
       const savedStopped =
-        isEmpty &&
-        (await isWithoutGuest(
+        isPrelaunch &&
+        (await isBackupOnlyQemu(
           { node, vmid, lock: facts.lock, lastTask: power.lastTask, startedAt },
-          { runningTasks, taskLog, isEmpty: stillEmpty },
+          { runningTasks, taskLog, isEmpty: isStillPrelaunch },
           options,
         ));
-      const status = savedStopped ? 'stopped' : said;
+      const status = savedStopped ? 'stopped' : reportedStatus;
       const standby = standbyFrom({ cluster, node, ...guest, readAt }, config, facts, {
-        status: isSaved ? 'stopped' : status,
+        status: isBeingBackedUp ? 'stopped' : status,
         tasks: power.tasks,
       });
       return guestDetailFrom({

@@ -46,12 +46,12 @@ export function isNetworkFailure(error: unknown): error is RequestError {
  * Whether nothing at all was heard: no answer in time, or no way there. A refusal is a sign of life, and an unknown name says
  * nothing.
  */
-export function isSilence(error: unknown): boolean {
+export function isNoResponse(error: unknown): boolean {
   if (!(error instanceof RequestError)) return false;
-  const nowhere = ['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN'];
+  const unreachableCodes = ['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN'];
   return (
     error.failure === 'timeout' ||
-    (error.failure === 'network' && errorCodes(error).some((code) => nowhere.includes(code)))
+    (error.failure === 'network' && errorCodes(error).some((code) => unreachableCodes.includes(code)))
   );
 }
 
@@ -92,17 +92,17 @@ export function isTagRefused(error: unknown): boolean {
  * Whether the node refuses to overrule a shutdown: for a guest under HA, and for any in the first releases of 8.x
  * (Proxmox's source).
  */
-export function mayNotOverrule(error: unknown): boolean {
+export function isOverruleRefused(error: unknown): boolean {
   return error instanceof RequestError && error.status === 400 && error.raw.includes('overrule-shutdown');
 }
 
 /** Whether the node has no config of that guest. */
-export function isWithoutConfig(error: unknown): boolean {
+export function isConfigMissing(error: unknown): boolean {
   return error instanceof RequestError && /Configuration file '[^']+' does not exist/.test(error.raw);
 }
 
 /** Whether the asked node has refused another node's certificate, and so sent nothing to it (unmeasured). */
-export function isDistrust(status: number, raw: string): boolean {
+export function isPeerCertificateError(status: number, raw: string): boolean {
   return status === 596 && /certificate|\bssl|\btls/i.test(raw);
 }
 
@@ -112,13 +112,13 @@ export function isDistrust(status: number, raw: string): boolean {
  * request on. PVE never answers with a successful status other than 200.
  */
 export function outcomeOfStatus(status: number, raw = ''): Outcome {
-  if (status === 595 || isDistrust(status, raw)) return 'not-sent';
+  if (status === 595 || isPeerCertificateError(status, raw)) return 'not-sent';
   if (status >= 300 && status <= 501) return 'refused';
   return 'unknown';
 }
 
 /** Describes a network error in words, with its kind. */
-export function networkTrouble(error: unknown): { kind: 'network' | 'tls' | 'timeout'; text: string } {
+export function describeNetworkError(error: unknown): { kind: 'network' | 'tls' | 'timeout'; text: string } {
   if (error instanceof DeadlineError) return { kind: 'timeout', text: error.message };
   if (error instanceof FingerprintError) return { kind: 'tls', text: firstLine(error.message) };
   const codes = errorCodes(error);
@@ -145,15 +145,15 @@ export function neverConnected(error: unknown): boolean {
   return (
     errorCodes(error).some((code) =>
       ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT'].includes(code),
-    ) || inConnect(error)
+    ) || isConnectError(error)
   );
 }
 
 /** Whether there was no way to the host. A connection that breaks later has the same codes. */
-function inConnect(error: unknown): boolean {
+function isConnectError(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   if ('syscall' in error && error.syscall === 'connect') return true;
-  return inConnect(error.cause);
+  return isConnectError(error.cause);
 }
 
 const TLS_CODE = /^ERR_TLS|^ERR_SSL|CERT|SELF_SIGNED|UNABLE_TO_|^EPROTO$/;

@@ -1,12 +1,12 @@
 /** Reads a container's config, status, tasks and archives from the API's answers. */
-import { GuestKind, isTask, kindOnly } from '../model/guest-kind.ts';
+import { GuestKind, isTask, storedKind } from '../model/guest-kind.ts';
 import type * as z from 'zod';
 import { parseLineage } from '../model/lineage.ts';
-import { connected } from '../model/nets.ts';
+import { firstConnectedNet } from '../model/nets.ts';
 import type { GuestDetail } from '../model/observation.ts';
-import { parseStandby, type StandbySeen } from '../model/standby.ts';
+import { parseStandby, type ObservedStandby } from '../model/standby.ts';
 import type { BackupView } from '../model/storage.ts';
-import { isSnapshot, kindOf, vmidOf } from '../model/volid.ts';
+import { isPbsSnapshot, guestKindOfVolid, vmidOfVolid } from '../model/volid.ts';
 import type { TaskListEntry } from './api.ts';
 import { configFacts, configFromText, netLines, type ConfigFacts, type GuestConfig } from './parse.ts';
 import type { ContentReply, TasksReply } from './schemas.ts';
@@ -26,7 +26,7 @@ export function guestDetailFrom(input: {
   startedAt: number | undefined;
   lastTask: GuestDetail['lastTask'];
   starting: string | undefined;
-  standby: StandbySeen | undefined;
+  standby: ObservedStandby | undefined;
   savedStopped: boolean;
   standstill: GuestDetail['standstill'];
   diskBytes: number | undefined;
@@ -35,7 +35,7 @@ export function guestDetailFrom(input: {
   const { savedStopped, standstill, diskBytes, digest } = input;
   return {
     vmid,
-    ...kindOnly({ type }),
+    ...storedKind({ type }),
     node,
     readAt,
     status,
@@ -64,11 +64,17 @@ export function guestDetailFrom(input: {
 
 /** The standby that a guest is while it waits; undefined: it is none, or its notes have come with the backup of one. */
 export function standbyFrom(
-  { cluster, node, vmid, type, readAt }: Pick<StandbySeen, 'cluster' | 'node' | 'vmid' | 'type' | 'readAt'>,
+  {
+    cluster,
+    node,
+    vmid,
+    type,
+    readAt,
+  }: Pick<ObservedStandby, 'cluster' | 'node' | 'vmid' | 'type' | 'readAt'>,
   guest: GuestConfig,
   { description, onboot, lock }: ConfigFacts,
   { status, tasks }: { readonly status: string | null; readonly tasks: readonly TaskListEntry[] },
-): StandbySeen | undefined {
+): ObservedStandby | undefined {
   const line = parseStandby(description);
   if (line === null || line.cluster !== cluster || line.vmid !== vmid) return undefined;
   const isRestoreKnown = tasks.some((task) => isTask(task, 'restore') || task.upid === line.tested);
@@ -77,12 +83,12 @@ export function standbyFrom(
     ...line,
     // After a migration its new node does not know the restore, so only an operator may delete it.
     node,
-    ...kindOnly({ type }),
+    ...storedKind({ type }),
     readAt,
     status,
     onboot,
     lock,
-    cutOff: connected(netLines(guest)) === null,
+    cutOff: firstConnectedNet(netLines(guest)) === null,
     digest: guest.values['digest'] ?? '',
     startedSinceRestore: isStarted || (isRestoreKnown ? false : null),
   };
@@ -100,43 +106,52 @@ export function lastPowerTask(
     .filter((task) => isTask(task, 'restore', ...POWER_TASKS) && task.endedAt !== null)
     .toSorted((a, b) => b.startedAt - a.startedAt);
   const stopped = (task: TaskListEntry | undefined): boolean =>
-    isTask(task, 'restore', 'stop', 'shutdown', 'suspend') && succeeded(task.exitstatus);
+    isTask(task, 'restore', 'stop', 'shutdown', 'suspend') && isSuccessStatus(task.exitstatus);
   const newest = ended.find(
     (task, at) =>
       !isTask(task, 'restore') && !(alone && task.ours && stopped(task) && stopped(ended[at + 1])),
   );
   if (newest === undefined || newest.endedAt === null) return null;
   const { type, user, startedAt, endedAt, exitstatus, ours } = newest;
-  return { type, user, startedAt, endedAt, ok: succeeded(exitstatus), ...(ours && alone ? { ours } : {}) };
+  return {
+    type,
+    user,
+    startedAt,
+    endedAt,
+    ok: isSuccessStatus(exitstatus),
+    ...(ours && alone ? { ours } : {}),
+  };
 }
 
 /** Whether a task makes a container run: `status/current` says `stopped` until such a task is through. `hastart` (HA) is unmeasured. */
-function starts(task: { readonly type: string }): boolean {
+function isStartTask(task: { readonly type: string }): boolean {
   return isTask(task, 'start', 'reboot', 'resume') || task.type === 'hastart';
 }
 
 /** The type of a task that is starting the guest now, or undefined. */
-export function startUnderWay(tasks: readonly TaskListEntry[]): string | undefined {
-  return tasks.find((task) => starts(task) && task.endedAt === null)?.type;
+export function runningStartTask(tasks: readonly TaskListEntry[]): string | undefined {
+  return tasks.find((task) => isStartTask(task) && task.endedAt === null)?.type;
 }
 
 /**
  * The tasks in the node's list since the guest's last restore. `tested`: the start (a UPID) of its last test as a standby. That
  * start doesn't count, nor do earlier tasks, since only an unused standby is tested.
  */
-export function sinceRestore(tasks: readonly TaskListEntry[], tested?: string): TaskListEntry[] {
+export function tasksSinceRestore(tasks: readonly TaskListEntry[], tested?: string): TaskListEntry[] {
   const known = tasks.filter(({ type, upid }) => isTask({ type }, 'restore') || upid === tested);
-  const begun = Math.max(0, ...known.map(({ startedAt }) => startedAt));
-  return tasks.filter(({ startedAt, upid }) => startedAt >= begun && upid !== tested);
+  const restoredAt = Math.max(0, ...known.map(({ startedAt }) => startedAt));
+  return tasks.filter(({ startedAt, upid }) => startedAt >= restoredAt && upid !== tested);
 }
 
 /** The task that has started the guest since then, if there is one. */
-export function startedSinceRestore(...given: Parameters<typeof sinceRestore>): TaskListEntry | undefined {
-  return sinceRestore(...given).find(starts);
+export function startedSinceRestore(
+  ...given: Parameters<typeof tasksSinceRestore>
+): TaskListEntry | undefined {
+  return tasksSinceRestore(...given).find(isStartTask);
 }
 
 /** Whether a task succeeded: `OK`, or `WARNINGS: 1`, which means that the log has something to read. */
-export function succeeded(exitstatus: string | null): boolean {
+export function isSuccessStatus(exitstatus: string | null): boolean {
   return exitstatus !== null && /^(OK|WARNINGS: \d+)$/.test(exitstatus);
 }
 
@@ -173,9 +188,11 @@ export function backupViews(
   reply: z.infer<typeof ContentReply>,
 ): BackupView[] {
   return reply.flatMap((entry): BackupView[] => {
-    const fromName = vmidOf(entry.volid);
+    const fromName = vmidOfVolid(entry.volid);
     const vmid = entry.vmid ?? fromName;
-    const type = GuestKind.safeParse(entry.subtype ?? (fromName === null ? null : kindOf(entry.volid))).data;
+    const type = GuestKind.safeParse(
+      entry.subtype ?? (fromName === null ? null : guestKindOfVolid(entry.volid)),
+    ).data;
     const { volid, ctime, size } = entry;
     // Times in names are not read: a file's is the node's local time, a snapshot's on a Proxmox Backup Server is UTC.
     if (type === undefined || vmid === null || ctime === undefined || size === undefined) return [];
@@ -185,7 +202,7 @@ export function backupViews(
         storage: place.storage,
         volid,
         vmid,
-        ...kindOnly({ type }),
+        ...storedKind({ type }),
         at: ctime * 1000,
         size,
         notes: entry.notes,
@@ -207,13 +224,16 @@ export function backupViews(
  * size and says 1 (PVE's source; unmeasured).
  */
 function withoutManifest({ volid, size }: { volid: string; size: number }): string | null {
-  return isSnapshot(volid) && size <= 1
+  return isPbsSnapshot(volid) && size <= 1
     ? 'it has no manifest yet: it is being written, or its writer was cut off'
     : null;
 }
 
 /** Reads the config inside an archive. */
-export function archivedFrom(text: string, type: GuestKind = 'lxc'): NonNullable<BackupView['archived']> {
+export function parseArchivedConfig(
+  text: string,
+  type: GuestKind = 'lxc',
+): NonNullable<BackupView['archived']> {
   const facts = configFacts(configFromText(text), type);
   return {
     macs: [...facts.macs],

@@ -3,8 +3,8 @@ import * as z from 'zod';
 import type { PveApi } from './api.ts';
 import type { CallOptions, Call } from './transport.ts';
 import * as calls from './ha-calls.ts';
-import { get } from './calls.ts';
-import type { Rotation } from './rotation.ts';
+import { getCall } from './calls.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { HaGroupsReply, HaManagerReply, HaResourcesReply, HaRulesReply, HaStatusReply } from './schemas.ts';
 
 type Methods = Pick<
@@ -25,35 +25,37 @@ type Methods = Pick<
   | 'deleteHaRule'
 >;
 
-export function haMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): Methods {
-  async function done(call: Call, options?: CallOptions): Promise<void> {
+export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): Methods {
+  async function send(call: Call, options?: CallOptions): Promise<void> {
     await write(call, z.unknown(), options);
   }
 
   return {
     async haResources(options) {
-      const call = get('reading the HA entries', null, '/cluster/ha/resources');
+      const call = getCall('reading the HA entries', null, '/cluster/ha/resources');
       const reply = await read(call, HaResourcesReply, options);
       return reply.map(({ sid, state, group, comment }) => ({ sid, state, group: group ?? null, comment }));
     },
     async haMaintenance(options) {
-      const call = get('reading the state of the HA manager', null, '/cluster/ha/status/manager_status');
-      const { manager_status: said } = await read(call, HaManagerReply, options);
-      const asked = Object.entries(said.node_request).filter(([, request]) => request?.maintenance === true);
-      const honoured = Object.entries(said.node_status).filter(([, state]) => state === 'maintenance');
-      return [...new Set([...asked, ...honoured].map(([node]) => node))].toSorted();
+      const call = getCall('reading the state of the HA manager', null, '/cluster/ha/status/manager_status');
+      const { manager_status: managerStatus } = await read(call, HaManagerReply, options);
+      const requested = Object.entries(managerStatus.node_request).filter(
+        ([, request]) => request?.maintenance === true,
+      );
+      const active = Object.entries(managerStatus.node_status).filter(([, state]) => state === 'maintenance');
+      return [...new Set([...requested, ...active].map(([node]) => node))].toSorted();
     },
     async haGroups(options) {
-      const call = get('reading the HA groups', null, '/cluster/ha/groups');
+      const call = getCall('reading the HA groups', null, '/cluster/ha/groups');
       const reply = await read(call, HaGroupsReply, options);
       return reply.map(({ group, nodes, restricted }) => ({ group, nodes: nodeNames(nodes), restricted }));
     },
     async haIgnoresEntries(options) {
-      const call = get('reading whether HA is armed', null, '/cluster/ha/status/current');
+      const call = getCall('reading whether HA is armed', null, '/cluster/ha/status/current');
       return ignoresEntries(await read(call, HaStatusReply, options));
     },
     async haRules(options) {
-      const call = get('reading the HA rules', null, '/cluster/ha/rules');
+      const call = getCall('reading the HA rules', null, '/cluster/ha/rules');
       const reply = await read(call, HaRulesReply, options);
       return reply.map(({ rule, type, nodes, resources, strict, disable, affinity }) => ({
         rule,
@@ -66,7 +68,7 @@ export function haMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): Me
       }));
     },
     async haLrms(options) {
-      const call = get('reading the state of the HA manager', null, '/cluster/ha/status/manager_status');
+      const call = getCall('reading the state of the HA manager', null, '/cluster/ha/status/manager_status');
       const { manager_status: manager, lrm_status: lrms } = await read(call, HaManagerReply, options);
       return {
         masterAt: manager.timestamp === undefined ? null : manager.timestamp * 1000,
@@ -77,14 +79,14 @@ export function haMethods({ read, write }: Pick<Rotation, 'read' | 'write'>): Me
         ),
       };
     },
-    createHaGroup: (group, nodes, options) => done(calls.createHaGroupCall(group, nodes), options),
-    createHaRule: (rule, settings, options) => done(calls.createHaRuleCall(rule, settings), options),
-    createHaResource: (sid, settings, options) => done(calls.createHaResourceCall(sid, settings), options),
-    setHaState: (sid, state, options) => done(calls.setHaStateCall(sid, state), options),
-    setHaComment: (sid, comment, options) => done(calls.setHaCommentCall(sid, comment), options),
-    deleteHaResource: (sid, options) => done(calls.deleteHaResourceCall(sid), options),
-    deleteHaGroup: (group, options) => done(calls.deleteHaGroupCall(group), options),
-    deleteHaRule: (rule, options) => done(calls.deleteHaRuleCall(rule), options),
+    createHaGroup: (group, nodes, options) => send(calls.createHaGroupCall(group, nodes), options),
+    createHaRule: (rule, settings, options) => send(calls.createHaRuleCall(rule, settings), options),
+    createHaResource: (sid, settings, options) => send(calls.createHaResourceCall(sid, settings), options),
+    setHaState: (sid, state, options) => send(calls.setHaStateCall(sid, state), options),
+    setHaComment: (sid, comment, options) => send(calls.setHaCommentCall(sid, comment), options),
+    deleteHaResource: (sid, options) => send(calls.deleteHaResourceCall(sid), options),
+    deleteHaGroup: (group, options) => send(calls.deleteHaGroupCall(group), options),
+    deleteHaRule: (rule, options) => send(calls.deleteHaRuleCall(rule), options),
   };
 }
 

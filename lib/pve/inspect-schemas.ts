@@ -1,7 +1,7 @@
 /** The replies that only `doctor` reads, about the cluster's configuration. Loose, like those in schemas.ts. */
 import * as z from 'zod';
-import { extra, listOf, omitted } from './reply.ts';
-import { flag, number, seconds, text, whole } from './scalars.ts';
+import { lenient, listOf, omitted } from './reply.ts';
+import { flag, number, seconds, text, integer } from './scalars.ts';
 
 /** In the schema this is a list; 9.1 answers with comma-separated text. */
 export const VzdumpDefaultsReply = z.looseObject({
@@ -28,7 +28,7 @@ export const ProcessorReply = z.looseObject({ cpuinfo: z.looseObject({ flags: te
 export const GuestNetsReply = z.looseObject({});
 
 /** `time` is UTC; `localtime` is the same moment on the node's wall clock. */
-export const NodeTimeReply = z.looseObject({ time: seconds, timezone: extra(text) });
+export const NodeTimeReply = z.looseObject({ time: seconds, timezone: lenient(text) });
 
 /** Retention as a property string (`keep-last=3`, as in GET /storage) or taken apart (as the schema has it for jobs). */
 const Retention = z.union([z.string(), z.record(z.string(), omitted(z.union([number, flag]), 0))]);
@@ -51,7 +51,7 @@ export const BackupJobsReply = listOf(
 
 /** The guests are the children of the root. A deleted guest that the job still names has the type `unknown`. */
 export const IncludedVolumesReply = z.looseObject({
-  children: listOf(z.looseObject({ id: whole, type: text })),
+  children: listOf(z.looseObject({ id: integer, type: text })),
 });
 
 export const StorageDefinitionsReply = listOf(
@@ -64,7 +64,7 @@ export const StorageDefinitionsReply = listOf(
     server: omitted(text),
     'prune-backups': omitted(Retention),
     'encryption-key': omitted(text),
-    'max-protected-backups': omitted(whole),
+    'max-protected-backups': omitted(integer),
     path: omitted(text),
     is_mountpoint: omitted(text),
     'content-dirs': omitted(z.looseObject({ backup: omitted(text) })),
@@ -85,11 +85,11 @@ export const ConfigNodesReply = listOf(z.looseObject({ node: text, quorum_votes:
 
 /** unmeasured: from Proxmox's source. Empty without a QDevice, and where corosync-qdevice does not run. */
 export const QdeviceReply = omitted(
-  z.looseObject({ Model: extra(text), State: extra(text), 'QNetd host': extra(text) }),
+  z.looseObject({ Model: lenient(text), State: lenient(text), 'QNetd host': lenient(text) }),
   {},
 );
 
-export const ReplicationReply = listOf(z.looseObject({ guest: whole, disable: omitted(flag, false) }));
+export const ReplicationReply = listOf(z.looseObject({ guest: integer, disable: omitted(flag, false) }));
 
 /** With `full=1`. For a user without tokens, such as root on a new cluster, `tokens` is null. */
 export const UsersReply = listOf(

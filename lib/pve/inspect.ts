@@ -1,16 +1,16 @@
 /** The reads that only `doctor` needs, about the cluster's configuration. Reads only. */
 import type { Snapshot } from '../model/backup-lock.ts';
-import { ctOrVm, type Guest } from '../model/guest-kind.ts';
+import { guestLabel, type GuestRef } from '../model/guest-kind.ts';
 import type { BackupJob, Retention, StorageDefinition } from '../model/storage.ts';
 import { storageOf } from '../model/volid.ts';
 import type { TagAccess } from '../model/tag-access.ts';
 import { readTagAccess } from './tags.ts';
 import type { CallOptions } from './transport.ts';
-import { get, guestPath, path } from './calls.ts';
+import { getCall, guestPath, path } from './calls.ts';
 import { locationOf } from './location.ts';
 import * as schemas from './inspect-schemas.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from './schemas.ts';
-import type { Rotation } from './rotation.ts';
+import type { EndpointRotation } from './rotation.ts';
 
 /** How many tasks are read. A job saves all its guests in one task; ProxWarden, and a person, use one for each guest. */
 const BACKUP_TASKS_MAX = 10;
@@ -40,7 +40,7 @@ export interface Inspection {
   /** Flags of the node's processor, as Linux names them: `avx2`. */
   processorFlags(node: string, options?: CallOptions): Promise<string[]>;
   /** Paths that the node's /etc/vzdump.conf leaves out of every backup. Needs Datastore.Audit on the storage. */
-  leftOut(node: string, storage: string, options?: CallOptions): Promise<string[]>;
+  excludedPaths(node: string, storage: string, options?: CallOptions): Promise<string[]>;
   /** All lines of a backup's notes, since lists of a Proxmox Backup Server only have the first one. */
   backupNotes(node: string, volid: string, options?: CallOptions): Promise<string>;
   /** Privileges by path; true: they hold for the paths below it as well. */
@@ -66,16 +66,16 @@ export interface Inspection {
     options?: CallOptions & { readonly endpoint?: string },
   ): Promise<{ readonly state: string; readonly host: string } | null>;
   /** A guest's snapshots. Needs VM.Audit on it. */
-  snapshots(node: string, guest: Guest, options?: CallOptions): Promise<Snapshot[]>;
+  snapshots(node: string, guest: GuestRef, options?: CallOptions): Promise<Snapshot[]>;
   /** The tags that the asking token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
   tagAccess(options?: CallOptions): Promise<TagAccess>;
   /** vmids with an enabled replication job. */
   replicated(options?: CallOptions): Promise<number[]>;
 }
 
-export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>): Inspection {
+export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendTo' | 'read'>): Inspection {
   async function guestsOf(id: string, options?: CallOptions): Promise<BackupJob['guests']> {
-    const call = get(
+    const call = getCall(
       `reading what backup job ${id} covers`,
       null,
       path('cluster', 'backup', id, 'included_volumes'),
@@ -89,25 +89,29 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     options?: CallOptions,
   ) {
     const where = path('nodes', node, type, vmid, 'status', 'current');
-    return read(get(`reading the state of guest ${vmid} on ${node}`, node, where), GuestStatusReply, options);
+    return read(
+      getCall(`reading the state of guest ${vmid} on ${node}`, node, where),
+      GuestStatusReply,
+      options,
+    );
   }
 
   return {
     async nodeTime(node, options) {
-      const call = get(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
+      const call = getCall(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
       return (await read(call, schemas.NodeTimeReply, options)).time * 1000;
     },
     async timeZone(node, options) {
-      const call = get(`reading the time zone of ${node}`, node, path('nodes', node, 'time'));
+      const call = getCall(`reading the time zone of ${node}`, node, path('nodes', node, 'time'));
       return (await read(call, schemas.NodeTimeReply, options)).timezone;
     },
     async nodeVersion(node, options) {
-      const call = get(`reading the version of ${node}`, node, path('nodes', node, 'version'));
+      const call = getCall(`reading the version of ${node}`, node, path('nodes', node, 'version'));
       return (await read(call, VersionReply, options)).version;
     },
     async bootedAt(node, options) {
-      const status = get(`reading how long ${node} has run`, node, path('nodes', node, 'status'));
-      const time = get(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
+      const status = getCall(`reading how long ${node} has run`, node, path('nodes', node, 'status'));
+      const time = getCall(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
       const [{ uptime }, now] = await Promise.all([
         read(status, schemas.UptimeReply, options),
         read(time, schemas.NodeTimeReply, options),
@@ -115,12 +119,12 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
       return (now.time - uptime) * 1000;
     },
     async memory(node, options) {
-      const call = get(`reading the memory of ${node}`, node, path('nodes', node, 'status'));
+      const call = getCall(`reading the memory of ${node}`, node, path('nodes', node, 'status'));
       return (await read(call, schemas.MemoryReply, options)).memory;
     },
     async macsOf({ type, node, vmid }, options) {
       const where = path('nodes', node, type, vmid, 'config');
-      const call = get(`reading the configuration of guest ${vmid} on ${node}`, node, where);
+      const call = getCall(`reading the configuration of guest ${vmid} on ${node}`, node, where);
       const config = await read(call, schemas.GuestNetsReply, options);
       const nets = Object.entries(config).flatMap(([key, value]) =>
         /^net\d+$/.test(key) ? [String(value).toUpperCase()] : [],
@@ -134,16 +138,16 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     },
     async machineTypes(node, options) {
       const where = path('nodes', node, 'capabilities', 'qemu', 'machines');
-      const call = get(`reading the machine types of ${node}`, node, where);
+      const call = getCall(`reading the machine types of ${node}`, node, where);
       return (await read(call, schemas.MachineTypesReply, options)).map(({ id }) => id);
     },
     async processorFlags(node, options) {
-      const call = get(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
+      const call = getCall(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
       return (await read(call, schemas.ProcessorReply, options)).cpuinfo.flags.split(/\s+/);
     },
-    async leftOut(node, storage, options) {
+    async excludedPaths(node, storage, options) {
       const where = path('nodes', node, 'vzdump', 'defaults');
-      const call = get(`reading the backup defaults of ${node}`, node, where, { storage });
+      const call = getCall(`reading the backup defaults of ${node}`, node, where, { storage });
       const paths = (await read(call, schemas.VzdumpDefaultsReply, options))['exclude-path'] ?? [];
       return (typeof paths === 'string' ? paths.split(',') : paths)
         .map((one) => one.trim())
@@ -151,32 +155,34 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     },
     async backupNotes(node, volid, options) {
       const where = path('nodes', node, 'storage', storageOf(volid), 'content', volid);
-      const call = get(`reading the notes of backup ${volid}`, node, where);
+      const call = getCall(`reading the notes of backup ${volid}`, node, where);
       return (await read(call, schemas.VolumeReply, options)).notes;
     },
     async snapshots(node, guest, options) {
       const where = guestPath(node, guest, 'snapshot');
-      const call = get(`reading the snapshots of ${ctOrVm(guest)}`, node, where);
+      const call = getCall(`reading the snapshots of ${guestLabel(guest)}`, node, where);
       // The list also has an entry for the container's present state.
       return (await read(call, schemas.SnapshotsReply, options))
         .filter(({ name }) => name !== 'current')
         .map(({ name, snapstate }) => ({ name, isUnfinished: snapstate !== undefined }));
     },
     async privileges(options) {
-      const call = get('reading the token’s privileges', null, '/access/permissions');
+      const call = getCall('reading the token’s privileges', null, '/access/permissions');
       return read(call, PermissionsReply, options);
     },
     async token(user, token, options) {
       // The token's entry is read from the list of users, since a token has no right to ask for it directly.
-      const call = get('reading when the token expires', null, '/access/users', { full: 1 });
+      const call = getCall('reading when the token expires', null, '/access/users', { full: 1 });
       const users = await read(call, schemas.UsersReply, options);
-      const found = users.find((one) => one.userid === user)?.tokens.find((one) => one.tokenid === token);
+      const found = users
+        .find((candidate) => candidate.userid === user)
+        ?.tokens.find((candidate) => candidate.tokenid === token);
       if (found === undefined) return null;
       const { expire, privsep } = found;
       return { expires: expire === 0 ? null : expire * 1000, separated: privsep };
     },
     async backupJobs(options) {
-      const call = get('reading the scheduled backups', null, '/cluster/backup');
+      const call = getCall('reading the scheduled backups', null, '/cluster/backup');
       const jobs = await read(call, schemas.BackupJobsReply, options);
       return Promise.all(
         jobs.map(async (job) => ({
@@ -197,12 +203,12 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
     },
     async backupTasks(node, options) {
       const query = { typefilter: 'vzdump', source: 'archive', limit: BACKUP_TASKS_MAX };
-      const call = get(`reading the backup tasks of ${node}`, node, path('nodes', node, 'tasks'), query);
+      const call = getCall(`reading the backup tasks of ${node}`, node, path('nodes', node, 'tasks'), query);
       return (await read(call, TasksReply, options)).map(({ upid }) => upid);
     },
     async storages(options) {
       const reply = await read(
-        get('reading the storages', null, '/storage'),
+        getCall('reading the storages', null, '/storage'),
         schemas.StorageDefinitionsReply,
         options,
       );
@@ -219,22 +225,22 @@ export function createInspection({ ask, read }: Pick<Rotation, 'ask' | 'read'>):
       }));
     },
     async votes(options) {
-      const call = get('reading the cluster’s votes', null, '/cluster/config/nodes');
+      const call = getCall('reading the cluster’s votes', null, '/cluster/config/nodes');
       const reply = await read(call, schemas.ConfigNodesReply, options);
       return Object.fromEntries(reply.map(({ node, quorum_votes: votes }) => [node, votes]));
     },
     async qdevice({ endpoint, ...options } = {}) {
-      const call = get('reading the state of the QDevice', null, '/cluster/config/qdevice');
+      const call = getCall('reading the state of the QDevice', null, '/cluster/config/qdevice');
       const reply = await (endpoint === undefined
         ? read(call, schemas.QdeviceReply, options)
-        : ask(endpoint, call, schemas.QdeviceReply, options));
+        : sendTo(endpoint, call, schemas.QdeviceReply, options));
       return Object.keys(reply).length === 0
         ? null
         : { state: reply.State ?? 'unknown', host: reply['QNetd host'] ?? '' };
     },
     tagAccess: (options) => readTagAccess({ read }, options),
     async replicated(options) {
-      const call = get('reading the replication jobs', null, '/cluster/replication');
+      const call = getCall('reading the replication jobs', null, '/cluster/replication');
       const reply = await read(call, schemas.ReplicationReply, options);
       return [...new Set(reply.filter((job) => !job.disable).map((job) => job.guest))];
     },

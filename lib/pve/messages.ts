@@ -1,12 +1,12 @@
 /** Explains PVE's answers to a person, in one sentence about what happened and what to do. */
 import type { Outcome } from '../errors.ts';
 import { isDrillVmid } from '../model/drill.ts';
-import { DRILL_POOL, grantLine, privilegesOf } from '../roles.ts';
-import { isDistrust, outcomeOfStatus, type FailureKind } from './failure.ts';
-import { inWords } from './words.ts';
+import { DRILL_POOL, grantCommand, privilegesOf } from '../roles.ts';
+import { isPeerCertificateError, outcomeOfStatus, type FailureKind } from './failure.ts';
+import { explainPveError } from './words.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
-export interface Answer {
+export interface ErrorResponse {
   readonly cluster: string;
   readonly endpoint: string;
   /** A token's id, `proxwarden@pve!cli`, or a user, `proxwarden@pve`. */
@@ -20,7 +20,7 @@ export interface Answer {
   readonly node: string | null;
 }
 
-export interface Sentence {
+export interface Explanation {
   readonly message: string;
   readonly hint: string | undefined;
   readonly outcome: Outcome;
@@ -28,48 +28,49 @@ export interface Sentence {
 }
 
 /** The sentence for an answer that isn't a success. */
-export function explainAnswer(answer: Answer): Sentence {
-  const outcome = outcomeOfStatus(answer.status, answer.raw);
-  if (answer.status === 401) return { ...unauthorised(answer), outcome, failure: 'auth' };
-  if (answer.status === 403) return { ...forbidden(answer), outcome, failure: 'auth' };
-  if (answer.status === 595 || answer.status === 596) return { ...peer(answer), outcome, failure: 'answer' };
-  if (answer.status >= 300 && answer.status < 400)
+export function explainResponse(response: ErrorResponse): Explanation {
+  const outcome = outcomeOfStatus(response.status, response.raw);
+  if (response.status === 401) return { ...unauthorised(response), outcome, failure: 'auth' };
+  if (response.status === 403) return { ...forbidden(response), outcome, failure: 'auth' };
+  if (response.status === 595 || response.status === 596)
+    return { ...peerFailure(response), outcome, failure: 'answer' };
+  if (response.status >= 300 && response.status < 400)
     return {
-      message: `${answer.what}: ${answer.endpoint}${clusterSuffix(answer.cluster)} answers with a redirect (${answer.status}), which a Proxmox VE API does not do over HTTPS`,
+      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} answers with a redirect (${response.status}), which a Proxmox VE API does not do over HTTPS`,
       hint: 'give the API itself in the inventory: https://HOST:8006',
       outcome,
       failure: 'answer',
     };
-  if (answer.status >= 502 && answer.status <= 504)
+  if (response.status >= 502 && response.status <= 504)
     return {
-      message: `${answer.what}: ${answer.endpoint}${clusterSuffix(answer.cluster)} answers ${`${answer.status} ${answer.raw}`.trim()}, which comes from something in front of the API`,
+      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} answers ${`${response.status} ${response.raw}`.trim()}, which comes from something in front of the API`,
       hint: 'give the nodes themselves as endpoints, not a proxy or load balancer',
       outcome,
       failure: 'answer',
     };
-  const said = answer.raw === '' ? `status ${answer.status}` : answer.raw;
+  const serverText = response.raw === '' ? `status ${response.status}` : response.raw;
   return {
-    message: `${answer.what}: ${inWords(said, answer.what)}`,
+    message: `${response.what}: ${explainPveError(serverText, response.what)}`,
     hint: undefined,
     outcome,
     failure: 'answer',
   };
 }
 
-function unauthorised({ cluster, who, raw }: Answer): { message: string; hint: string } {
-  const said = raw === '' ? '401' : raw;
-  if (!isToken(who))
+function unauthorised({ cluster, who, raw }: ErrorResponse): { message: string; hint: string } {
+  const serverText = raw === '' ? '401' : raw;
+  if (!isTokenId(who))
     return {
-      message: `the API${clusterSuffix(cluster)} refuses the ticket of ${who} (${said}): it was got with the right password, so the user may have been disabled since, or the clocks of the nodes differ`,
+      message: `the API${clusterSuffix(cluster)} refuses the ticket of ${who} (${serverText}): it was got with the right password, so the user may have been disabled since, or the clocks of the nodes differ`,
       hint: 'the next call logs in anew; `timedatectl` on each node shows its clock',
     };
   return {
-    message: `the API${clusterSuffix(cluster)} refuses the token (${said}): check that ${who} exists, is not expired or disabled, and that its secret is the one given`,
+    message: `the API${clusterSuffix(cluster)} refuses the token (${serverText}): check that ${who} exists, is not expired or disabled, and that its secret is the one given`,
     hint: `pveum user token list ${who.split('!')[0] ?? who}`,
   };
 }
 
-function isToken(who: string): boolean {
+function isTokenId(who: string): boolean {
   return who.includes('!');
 }
 
@@ -77,19 +78,22 @@ function isToken(who: string): boolean {
  * The privileges for test copies and standbys depend on the version of Proxmox VE: `init` asks for none that the version
  * doesn't know.
  */
-const COPIES = '`proxwarden init --rights` gives it what it needs for copies';
+const COPY_PRIVILEGES_HINT = '`proxwarden init --rights` gives it what it needs for copies';
 
 /** The sentence for a refused call. Most answers name the missing privilege; some only say that one is missing. */
-function forbidden({ cluster, who, what, raw }: Answer): { message: string; hint: string | undefined } {
+function forbidden({ cluster, who, what, raw }: ErrorResponse): {
+  message: string;
+  hint: string | undefined;
+} {
   if (raw.includes(`pool '${DRILL_POOL}' does not exist`))
     return {
       message: `${what}: there is no pool for test copies in cluster ${cluster}`,
-      hint: COPIES,
+      hint: COPY_PRIVILEGES_HINT,
     };
-  const lacking = lackedRight(raw, who);
+  const lacking = missingPrivilegeText(raw, who);
   if (lacking !== null) return { message: `${what}: ${lacking}`, hint: undefined };
   return {
-    message: `${what}: ${isToken(who) ? 'token' : 'user'} ${who}${clusterSuffix(cluster)} is not allowed to do that (${raw === '' ? '403' : raw})`,
+    message: `${what}: ${isTokenId(who) ? 'token' : 'user'} ${who}${clusterSuffix(cluster)} is not allowed to do that (${raw === '' ? '403' : raw})`,
     hint: '`proxwarden init --print` shows what it needs',
   };
 }
@@ -98,25 +102,28 @@ function forbidden({ cluster, who, what, raw }: Answer): { message: string; hint
  * Names the missing right, `token proxwarden@pve!cli lacks Datastore.AllocateSpace on /storage/nas — pveum acl modify …`, from
  * PVE's words in an answer or in a task's log; null when they name no path.
  */
-export function lackedRight(raw: string, who: string): string | null {
+export function missingPrivilegeText(raw: string, who: string): string | null {
   const [, path, privileges] = /\((\/[^,()]*), ([\w.|]+)\)/.exec(raw) ?? [];
   if (path === undefined || privileges === undefined) return null;
   const needed = privileges.split('|');
-  const subject = `${isToken(who) ? 'token' : 'user'} ${who}`;
+  const subject = `${isTokenId(who) ? 'token' : 'user'} ${who}`;
   const [, vmid] = /^\/vms\/(\d+)$/.exec(path) ?? [];
   const ofDrill =
     isDrillVmid(Number(vmid)) && needed.every((one) => privilegesOf('ProxWardenDrill').includes(one));
-  return `${subject} lacks ${needed.join(' or ')} on ${path} — ${ofDrill ? COPIES : grantLine(path, needed, who)}`;
+  return `${subject} lacks ${needed.join(' or ')} on ${path} — ${ofDrill ? COPY_PRIVILEGES_HINT : grantCommand(path, needed, who)}`;
 }
 
 /**
  * The sentence for trouble between two nodes. If the connection is refused or nothing comes back, the node lives but its
  * daemons don't; or the nodes don't trust each other's certificates, which is a 596, too.
  */
-function peer({ what, endpoint, node, status, raw }: Answer): { message: string; hint: string | undefined } {
+function peerFailure({ what, endpoint, node, status, raw }: ErrorResponse): {
+  message: string;
+  hint: string | undefined;
+} {
   const who = node === null ? 'the node that it is for' : `node ${node}`;
   const there = node === null ? 'there' : `on ${node}`;
-  if (isDistrust(status, raw))
+  if (isPeerCertificateError(status, raw))
     return {
       message: `${what}: ${endpoint} does not trust the certificate of ${who} (${status} ${raw})`,
       hint: `\`pvecm updatecerts --force && systemctl restart pveproxy\` ${there}`,

@@ -2,10 +2,10 @@
 import * as z from 'zod';
 import { messageOf } from '../errors.ts';
 import type { PveApi } from './api.ts';
-import { get, path, powerNodeCall } from './calls.ts';
+import { getCall, path, powerNodeCall } from './calls.ts';
 import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
 import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from './failure.ts';
-import type { Rotation } from './rotation.ts';
+import type { EndpointRotation } from './rotation.ts';
 import {
   ClusterStatusReply,
   HaStatusReply,
@@ -19,33 +19,35 @@ import type { Login } from './tickets.ts';
 // Short deadlines, to find silent endpoints. A refused login takes its three seconds and must not look like silence. An
 // endpoint that was silent a moment ago is asked again, as it may live now, but has less time.
 const ENDPOINT_VIEW_MS = 4000;
-const SILENT_ENDPOINT_MS = 1000;
+const UNRESPONSIVE_ENDPOINT_MS = 1000;
 const NODE_ANSWERS_MS = 5000;
 
 type Methods = Pick<PveApi, 'endpointView' | 'nodeAnswers' | 'netstat' | 'nodeFacts' | 'powerNode'>;
 
 /** `send`: for questions that only the present endpoint is asked, and whose failures don't count against it. */
 export function nodeMethods(
-  rotation: Pick<Rotation, 'ask' | 'read' | 'write' | 'used' | 'silentLately'>,
+  rotation: Pick<EndpointRotation, 'sendTo' | 'read' | 'write' | 'current' | 'recentlyUnresponsive'>,
   send: Login['send'],
 ): Methods {
   const { read } = rotation;
   return {
     async endpointView(endpoint, options = {}) {
-      const patience = rotation.silentLately(endpoint) ? SILENT_ENDPOINT_MS : ENDPOINT_VIEW_MS;
-      const limits = { ...options, timeoutMs: options.timeoutMs ?? patience };
-      const call = get('reading the cluster status', null, '/cluster/status');
+      const defaultTimeoutMs = rotation.recentlyUnresponsive(endpoint)
+        ? UNRESPONSIVE_ENDPOINT_MS
+        : ENDPOINT_VIEW_MS;
+      const limits = { ...options, timeoutMs: options.timeoutMs ?? defaultTimeoutMs };
+      const call = getCall('reading the cluster status', null, '/cluster/status');
       try {
         const view = endpointViewFrom(
           endpoint,
-          await rotation.ask(endpoint, call, ClusterStatusReply, limits),
+          await rotation.sendTo(endpoint, call, ClusterStatusReply, limits),
         );
         if (view.quorate) return view;
         // After `pvecm expected 1` the cluster status goes on denying the quorum, but the HA manager knows (recorded on 9.1).
-        const asked = get('reading whether the node has quorum', null, '/cluster/ha/status/current');
+        const quorumCall = getCall('reading whether the node has quorum', null, '/cluster/ha/status/current');
         try {
-          const said = await rotation.ask(endpoint, asked, HaStatusReply, limits);
-          return { ...view, quorate: said.some((one) => one.type === 'quorum' && one.quorate) };
+          const haStatus = await rotation.sendTo(endpoint, quorumCall, HaStatusReply, limits);
+          return { ...view, quorate: haStatus.some((one) => one.type === 'quorum' && one.quorate) };
         } catch (error) {
           // The endpoint has answered, so it isn't silent; but without this fact it counts as without quorum.
           return { ...view, error: messageOf(error) };
@@ -55,10 +57,10 @@ export function nodeMethods(
       }
     },
     async nodeAnswers(node, options = {}) {
-      const call = get(`asking whether ${node} answers`, node, path('nodes', node, 'status'));
+      const call = getCall(`asking whether ${node} answers`, node, path('nodes', node, 'status'));
       try {
         const limits = { ...options, timeoutMs: options.timeoutMs ?? NODE_ANSWERS_MS };
-        await send(rotation.used(), call, NodeStatusReply, limits);
+        await send(rotation.current(), call, NodeStatusReply, limits);
         return true;
       } catch (error) {
         // The node was not even asked.
@@ -70,7 +72,7 @@ export function nodeMethods(
       }
     },
     async netstat(node, options) {
-      const call = get(
+      const call = getCall(
         `reading the network interfaces of ${node}’s guests`,
         node,
         path('nodes', node, 'netstat'),
@@ -80,10 +82,10 @@ export function nodeMethods(
     },
     async nodeFacts(node, options) {
       // Vnets are only listed with this parameter.
-      const network = get(`reading the bridges of ${node}`, node, path('nodes', node, 'network'), {
+      const network = getCall(`reading the bridges of ${node}`, node, path('nodes', node, 'network'), {
         type: 'any_bridge',
       });
-      const status = get(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
+      const status = getCall(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
       const [bridges, kernel] = await Promise.all([
         read(network, NetworkReply, options),
         read(status, NodeMachineReply, options),

@@ -1,6 +1,6 @@
 /** Reads the parts of a virtual machine's config that can make a restore fail. */
 import type { ArchivedConfig, Mount } from '../model/guest-config.ts';
-import { memoryBytes, netOf, numbered, properties, sizeBytes } from './config-lines.ts';
+import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
 import { RANDOM_DEVICE } from '../model/mappings.ts';
 import type { GuestConfig } from './parse.ts';
 import { isOn } from './scalars.ts';
@@ -10,14 +10,14 @@ const DISKS = ['scsi', 'virtio', 'sata', 'ide', 'efidisk', 'tpmstate'];
 const CLOUD_INIT = /[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2|vmdk))?$/;
 
 export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig {
-  const drives = DISKS.flatMap((bus) => numbered(values, bus)).map(([key, value]) => {
-    const { media, volume = 'none' } = properties(value);
+  const drives = DISKS.flatMap((bus) => numberedEntries(values, bus)).map(([key, value]) => {
+    const { media, volume = 'none' } = parsePropertyString(value);
     return { key, value, media, volume };
   });
-  const unused = numbered(values, 'unused').map(([key, value]) => diskOf(key, value));
+  const unused = numberedEntries(values, 'unused').map(([key, value]) => diskOf(key, value));
   /** The value of an option whose name may be left out. */
   const main = (key: string, name: string): string | null => {
-    const given = properties(values[key] ?? '');
+    const given = parsePropertyString(values[key] ?? '');
     return given[name] ?? given['volume'] ?? null;
   };
   return {
@@ -32,19 +32,19 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
     // A folder of the node that the guest shares counts as a device, too.
     devices: [
       ...['usb', 'hostpci', 'parallel', 'serial', 'virtiofs']
-        .flatMap((kind) => numbered(values, kind))
+        .flatMap((kind) => numberedEntries(values, kind))
         // A socket, and a port for a viewer, are no devices of the node.
         .filter(([, value]) => !/^(?:socket|(?:host=)?spice)\b/.test(value))
         .map(([key, path]) => ({ key, path })),
       // The other sources of random numbers are there on every node.
-      ...numbered(values, 'rng')
+      ...numberedEntries(values, 'rng')
         .filter(([, value]) => value.split(/[=,]/).includes(RANDOM_DEVICE))
         .map(([key]) => ({ key, path: RANDOM_DEVICE })),
     ],
     raw: [],
     mounts: drives.filter(({ media }) => media !== 'cdrom').map(({ key, value }) => diskOf(key, value)),
     ...(unused.length === 0 ? {} : { unused }),
-    nets: numbered(values, 'net').map(([key, value]) => netOf(key, value)),
+    nets: numberedEntries(values, 'net').map(([key, value]) => netOf(key, value)),
     vm: {
       args: values['args'] ?? null,
       machine: main('machine', 'type'),
@@ -62,7 +62,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
 
 /** Reads a disk. It is in a backup unless it says `backup=0`. */
 function diskOf(key: string, value: string): Mount {
-  const { volume, file, size, backup, ...options } = properties(value);
+  const { volume, file, size, backup, ...options } = parsePropertyString(value);
   const source = volume ?? file ?? '';
   const [isDevice, isIncluded] = [source.startsWith('/'), isOn(backup ?? '1')];
   return {

@@ -2,7 +2,7 @@
 import type * as z from 'zod';
 import type { ArchivedConfig, Mount } from '../model/guest-config.ts';
 import type { GuestKind } from '../model/guest-kind.ts';
-import { memoryBytes, netOf, numbered, properties, sizeBytes } from './config-lines.ts';
+import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
 import { isOn } from './scalars.ts';
 import { vmFacts } from './parse-vm.ts';
 import type { ConfigReply } from './schemas.ts';
@@ -103,10 +103,12 @@ function decodeText(text: string): string {
 export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): ConfigFacts {
   const { values } = guest;
   const config = type === 'lxc' ? restoreFacts(guest) : vmFacts(guest);
-  const nets = numbered(values, 'net').map(([, value]) => properties(value));
+  const nets = numberedEntries(values, 'net').map(([, value]) => parsePropertyString(value));
   // A virtual machine's addresses are only known from its cloud-init drive, and the MAC's key is the network card's model.
   const addressed =
-    type === 'lxc' ? nets : numbered(values, 'ipconfig').map(([, value]) => properties(value));
+    type === 'lxc'
+      ? nets
+      : numberedEntries(values, 'ipconfig').map(([, value]) => parsePropertyString(value));
   return {
     hostname: values[type === 'lxc' ? 'hostname' : 'name'] ?? '',
     onboot: isOn(values['onboot']),
@@ -128,13 +130,13 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
 
 /** The guest's `netN` lines as they are written. */
 export function netLines({ values }: GuestConfig): Record<string, string> {
-  return Object.fromEntries(numbered(values, 'net'));
+  return Object.fromEntries(numberedEntries(values, 'net'));
 }
 
 /** The guest's network interfaces, in order of their number; for a virtual machine, those that its cloud-init drive sets up. */
 export function networksOf({ values }: GuestConfig, type: GuestKind = 'lxc'): Network[] {
-  return numbered(values, type === 'lxc' ? 'net' : 'ipconfig')
-    .map(([, value]) => properties(value))
+  return numberedEntries(values, type === 'lxc' ? 'net' : 'ipconfig')
+    .map(([, value]) => parsePropertyString(value))
     .map((net) => ({
       addresses: [net['ip'], net['ip6']].flatMap(staticAddress),
       gateways: [net['gw'], net['gw6']].flatMap(staticAddress),
@@ -158,9 +160,9 @@ function staticAddress(value: string | undefined): string[] {
 }
 
 function restoreFacts({ values, raw }: GuestConfig): ArchivedConfig {
-  const features = Object.entries(properties(values['features'] ?? ''));
+  const features = Object.entries(parsePropertyString(values['features'] ?? ''));
   const rootfs = values['rootfs'];
-  const unused = numbered(values, 'unused').map((disk) => mountOf(...disk));
+  const unused = numberedEntries(values, 'unused').map((disk) => mountOf(...disk));
   return {
     privileged: !isOn(values['unprivileged']),
     protection: isOn(values['protection']),
@@ -171,22 +173,22 @@ function restoreFacts({ values, raw }: GuestConfig): ArchivedConfig {
       .filter(([, value]) => !/^(?:0|off|no|false)$/i.test(value))
       .map(([feature]) => feature),
     hookscript: values['hookscript'] ?? null,
-    devices: numbered(values, 'dev').map(([key, value]) => {
-      const device = properties(value);
+    devices: numberedEntries(values, 'dev').map(([key, value]) => {
+      const device = parsePropertyString(value);
       return { key, path: device['path'] ?? device['volume'] ?? '' };
     }),
     raw: [...raw],
     mounts: [
       ...(rootfs === undefined ? [] : [mountOf('rootfs', rootfs)]),
-      ...numbered(values, 'mp').map((mp) => mountOf(...mp)),
+      ...numberedEntries(values, 'mp').map((mp) => mountOf(...mp)),
     ],
     ...(unused.length === 0 ? {} : { unused }),
-    nets: numbered(values, 'net').map(([key, value]) => netOf(key, value)),
+    nets: numberedEntries(values, 'net').map(([key, value]) => netOf(key, value)),
   };
 }
 
 function mountOf(key: string, value: string): Mount {
-  const { volume, file, mp, size, backup, ...options } = properties(value);
+  const { volume, file, mp, size, backup, ...options } = parsePropertyString(value);
   const source = volume ?? file ?? '';
   const kind = source.startsWith('/dev/') ? 'device' : source.startsWith('/') ? 'bind' : 'volume';
   return {

@@ -1,10 +1,10 @@
 /** The client's calls that say when containers, and whole nodes, were started and stopped. */
-import { own } from '../lists.ts';
+import { getOwn } from '../lists.ts';
 import { PowerTask } from '../model/observation.ts';
 import type { PveApi, TaskListEntry } from './api.ts';
-import { get, path } from './calls.ts';
-import { succeeded, taskEntries } from './guest.ts';
-import type { Rotation } from './rotation.ts';
+import { getCall, path } from './calls.ts';
+import { isSuccessStatus, taskEntries } from './guest.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { TasksReply } from './schemas.ts';
 
 const NODE_TASKS_MAX = 10;
@@ -15,19 +15,19 @@ type Methods = Pick<PveApi, 'powerTasks' | 'nodePowerTasks'>;
 
 /** `self`: the reading token or user, as UPIDs name it. `alone`: nobody else uses it. */
 export function powerTaskMethods(
-  { read }: Pick<Rotation, 'read'>,
+  { read }: Pick<EndpointRotation, 'read'>,
   { self, alone }: { readonly self: string; readonly alone: boolean },
 ): Methods {
   return {
     async powerTasks(callOptions) {
-      const call = get('reading the cluster’s list of tasks', null, '/cluster/tasks');
+      const call = getCall('reading the cluster’s list of tasks', null, '/cluster/tasks');
       return powerTasksFrom(taskEntries(await read(call, TasksReply, callOptions), self), alone);
     },
     async nodePowerTasks(node, callOptions) {
       const lists = await Promise.all(
         ['stopall', 'startall'].map(async (typefilter) => {
           const query = { typefilter, source: 'all', limit: NODE_TASKS_MAX };
-          const call = get(
+          const call = getCall(
             `reading when ${node} was shut down and started`,
             node,
             path('nodes', node, 'tasks'),
@@ -43,7 +43,7 @@ export function powerTaskMethods(
 
 function powerTasksFrom(entries: readonly TaskListEntry[], alone: boolean): PowerTask[] {
   return entries.flatMap((entry): PowerTask[] => {
-    const type = PowerTask.shape.type.safeParse(own(PLAIN, entry.type) ?? entry.type);
+    const type = PowerTask.shape.type.safeParse(getOwn(PLAIN, entry.type) ?? entry.type);
     if (!type.success) return [];
     const { node, id, user, startedAt, endedAt, exitstatus, ours } = entry;
     return [
@@ -54,7 +54,7 @@ function powerTasksFrom(entries: readonly TaskListEntry[], alone: boolean): Powe
         user,
         startedAt,
         endedAt,
-        ok: succeeded(exitstatus),
+        ok: isSuccessStatus(exitstatus),
         ...(ours && alone ? { ours } : {}),
       },
     ];

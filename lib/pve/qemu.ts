@@ -4,17 +4,17 @@
  */
 import type * as z from 'zod';
 import { rethrowUnlessRequestFailed } from '../errors.ts';
-import { SKEW_MS } from '../model/clock-skew.ts';
+import { MAX_CLOCK_SKEW_MS } from '../model/clock-skew.ts';
 import { isTask } from '../model/guest-kind.ts';
 import type { GuestDetail } from '../model/observation.ts';
 import type { PveReads, TaskListEntry } from './api.ts';
-import { succeeded } from './guest.ts';
+import { isSuccessStatus } from './guest.ts';
 import type { GuestStatusReply } from './schemas.ts';
 import type { CallOptions } from './transport.ts';
 
 /** How long a backup job may take. */
-const JOB_MS = 86_400_000;
-const OVER = /^(?:INFO: Finished|ERROR:) Backup of VM /;
+const MAX_JOB_MS = 86_400_000;
+const BACKUP_ENDED = /^(?:INFO: Finished|ERROR:) Backup of VM /;
 
 type Reads = Pick<PveReads, 'runningTasks' | 'taskLog'> & {
   /** Whether the QEMU still has no guest. */
@@ -49,7 +49,7 @@ export function diskBytesOf({
  * a killed backup leaves it behind for good. There is no guest if the backup's log says that the machine was stopped, or if the
  * backup has ended, so that nobody starts the guest any more. False if this can't be read.
  */
-export async function isWithoutGuest(
+export async function isBackupOnlyQemu(
   {
     node,
     vmid,
@@ -65,14 +65,14 @@ export async function isWithoutGuest(
     return (
       lastTask === null ||
       (lastTask.ok && isTask(lastTask, 'stop', 'shutdown')) ||
-      lastTask.endedAt + SKEW_MS < startedAt
+      lastTask.endedAt + MAX_CLOCK_SKEW_MS < startedAt
     );
   if (lock !== 'backup') return false;
   try {
     for (const task of await runningTasks(node, 'vzdump', callOptions)) {
-      if (!mayBeOf(task, vmid)) continue;
-      const own = partOf(await taskLog(task.upid, callOptions), vmid);
-      if (own.length > 0 && !own.some((line) => OVER.test(line)))
+      if (!mayCoverVmid(task, vmid)) continue;
+      const own = logSectionOf(await taskLog(task.upid, callOptions), vmid);
+      if (own.length > 0 && !own.some((line) => BACKUP_ENDED.test(line)))
         return own.includes('INFO: status = stopped');
     }
     return await isEmpty();
@@ -100,15 +100,20 @@ export async function isStoppedForBackup(
   if (last?.type !== 'qmshutdown' || last.user !== 'root@pam' || !last.ok) return false;
   const { startedAt: at = last.endedAt } = last;
   try {
-    for (const task of await tasks(node, { type: 'vzdump', since: at - JOB_MS }, callOptions)) {
+    for (const task of await tasks(node, { type: 'vzdump', since: at - MAX_JOB_MS }, callOptions)) {
       const { startedAt, endedAt, upid } = task;
-      if (!mayBeOf(task, vmid) || at < startedAt || at > (endedAt ?? at)) continue;
+      if (!mayCoverVmid(task, vmid) || at < startedAt || at > (endedAt ?? at)) continue;
       // A second stop since the job began is a person's: the backup had started the guest again.
       const before = own
-        .filter((one) => succeeded(one.exitstatus) && one.startedAt >= startedAt && one.startedAt < at)
-        .find((one) => isTask(one, 'start', 'stop', 'shutdown', 'reboot'));
+        .filter(
+          (taskListEntry) =>
+            isSuccessStatus(taskListEntry.exitstatus) &&
+            taskListEntry.startedAt >= startedAt &&
+            taskListEntry.startedAt < at,
+        )
+        .find((taskListEntry) => isTask(taskListEntry, 'start', 'stop', 'shutdown', 'reboot'));
       if (isTask(before, 'stop', 'shutdown')) continue;
-      if (partOf(await taskLog(upid, callOptions), vmid).includes('INFO: stopping virtual guest'))
+      if (logSectionOf(await taskLog(upid, callOptions), vmid).includes('INFO: stopping virtual guest'))
         return true;
     }
     return false;
@@ -119,13 +124,13 @@ export async function isStoppedForBackup(
 }
 
 /** A job with several guests names none. */
-function mayBeOf({ id }: TaskListEntry, vmid: number): boolean {
+function mayCoverVmid({ id }: TaskListEntry, vmid: number): boolean {
   return id === '' || id === String(vmid);
 }
 
 /** The machine's own part of a backup's log; empty: there is none. */
-function partOf(log: readonly string[], vmid: number): readonly string[] {
-  const begun = log.findLastIndex((line) => line.includes(`Starting Backup of VM ${vmid} (qemu)`));
-  const end = log.findIndex((line, at) => at > begun && line.includes('Starting Backup of VM '));
-  return begun < 0 ? [] : log.slice(begun, end < 0 ? undefined : end);
+function logSectionOf(log: readonly string[], vmid: number): readonly string[] {
+  const startIndex = log.findLastIndex((line) => line.includes(`Starting Backup of VM ${vmid} (qemu)`));
+  const end = log.findIndex((line, at) => at > startIndex && line.includes('Starting Backup of VM '));
+  return startIndex < 0 ? [] : log.slice(startIndex, end < 0 ? undefined : end);
 }

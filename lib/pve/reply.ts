@@ -19,7 +19,7 @@ export function omitted<T>(schema: z.ZodType<T>, meaning?: T): z.ZodType<T | und
 }
 
 /** A field that proves nothing by its absence. If it is missing or unreadable, it is unknown. */
-export function extra<T extends z.ZodType>(schema: T): z.ZodCatch<z.ZodOptional<T>> {
+export function lenient<T extends z.ZodType>(schema: T): z.ZodCatch<z.ZodOptional<T>> {
   return schema.optional().catch(undefined);
 }
 

@@ -11,15 +11,20 @@ import type { Login } from './tickets.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
 /** An endpoint without an answer is left out for this long, so that a dead one costs its deadline once, not per call. */
-const DEAD_MS = 60_000;
+const SKIP_UNRESPONSIVE_MS = 60_000;
 
-export interface Rotation {
+export interface EndpointRotation {
   readonly use: (endpoint: string) => void;
-  readonly used: () => string;
+  readonly current: () => string;
   /** True for an endpoint that gave no answer lately, while another one did. */
-  readonly silentLately: (endpoint: string) => boolean;
+  readonly recentlyUnresponsive: (endpoint: string) => boolean;
   /** Asks this endpoint and no other. The result counts for later calls, too. */
-  readonly ask: <T>(endpoint: string, call: Call, schema: z.ZodType<T>, options?: CallOptions) => Promise<T>;
+  readonly sendTo: <T>(
+    endpoint: string,
+    call: Call,
+    schema: z.ZodType<T>,
+    options?: CallOptions,
+  ) => Promise<T>;
   readonly read: <T>(call: Call, schema: z.ZodType<T>, options?: CallOptions) => Promise<T>;
   readonly write: <T>(call: Call, schema: z.ZodType<T>, options?: CallOptions) => Promise<T>;
 }
@@ -29,13 +34,13 @@ export function createRotation(options: {
   endpoints: readonly string[];
   send: Login['send'];
   clock: Clock;
-}): Rotation {
+}): EndpointRotation {
   const { cluster, endpoints, send, clock } = options;
   const [first] = endpoints;
   if (first === undefined)
     throw new InputError(`cluster ${cluster} has no API endpoint: give at least one in api.endpoints`);
   let used = first;
-  const deadSince = new Map<string, number>();
+  const unresponsiveSince = new Map<string, number>();
 
   /**
    * The endpoints to try, the present one first. Those that were silent lately are left out, unless all were: then the present
@@ -43,15 +48,15 @@ export function createRotation(options: {
    */
   function candidates(): string[] {
     const order = [used, ...endpoints.filter((endpoint) => endpoint !== used)];
-    const alive = order.filter((endpoint) => !wasSilent(endpoint));
-    return alive.length === 0 ? [used] : alive;
+    const responsive = order.filter((endpoint) => !wasUnresponsive(endpoint));
+    return responsive.length === 0 ? [used] : responsive;
   }
 
-  function wasSilent(endpoint: string): boolean {
-    return clock.now() - (deadSince.get(endpoint) ?? -Infinity) < DEAD_MS;
+  function wasUnresponsive(endpoint: string): boolean {
+    return clock.now() - (unresponsiveSince.get(endpoint) ?? -Infinity) < SKIP_UNRESPONSIVE_MS;
   }
 
-  async function ask<T>(
+  async function sendTo<T>(
     endpoint: string,
     call: Call,
     schema: z.ZodType<T>,
@@ -59,20 +64,20 @@ export function createRotation(options: {
   ): Promise<T> {
     try {
       const data = await send(endpoint, call, schema, callOptions);
-      deadSince.delete(endpoint);
+      unresponsiveSince.delete(endpoint);
       return data;
     } catch (error) {
       // If the node behind the endpoint may hang, this doesn't count against the endpoint.
-      if (isNetworkFailure(error) && !nodeMayHang(call, error)) deadSince.set(endpoint, clock.now());
+      if (isNetworkFailure(error) && !nodeMayHang(call, error)) unresponsiveSince.set(endpoint, clock.now());
       throw error;
     }
   }
 
   async function read<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
     const failures: RequestError[] = [];
-    const answerOf = async (endpoint: string): Promise<{ data: T } | { refusal: unknown }> => {
+    const tryEndpoint = async (endpoint: string): Promise<{ data: T } | { refusal: unknown }> => {
       try {
-        return { data: await ask(endpoint, call, schema, callOptions) };
+        return { data: await sendTo(endpoint, call, schema, callOptions) };
       } catch (error) {
         // A node that has just booted may not know the address of another one yet.
         if (!isNetworkFailure(error) && !isUnknownNode(error)) return { refusal: error };
@@ -84,7 +89,7 @@ export function createRotation(options: {
     while (left.length > 0) {
       // A node that hangs would take the full time of each endpoint, so all others are asked at once.
       const next = left.splice(0, failures.some((error) => nodeMayHang(call, error)) ? left.length : 1);
-      const answer = await Promise.any(next.map(answerOf)).catch(() => null);
+      const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
       if (answer === null) continue;
       if ('refusal' in answer) throw answer.refusal;
       return answer.data;
@@ -93,7 +98,7 @@ export function createRotation(options: {
   }
 
   function write<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
-    return ask(used, call, schema, callOptions);
+    return sendTo(used, call, schema, callOptions);
   }
 
   return {
@@ -101,11 +106,11 @@ export function createRotation(options: {
       if (!endpoints.includes(endpoint))
         throw new Error(`${endpoint} is not an endpoint${clusterSuffix(cluster)}`);
       used = endpoint;
-      deadSince.delete(endpoint);
+      unresponsiveSince.delete(endpoint);
     },
-    used: () => used,
-    silentLately: (endpoint) => wasSilent(endpoint) && !endpoints.every(wasSilent),
-    ask,
+    current: () => used,
+    recentlyUnresponsive: (endpoint) => wasUnresponsive(endpoint) && !endpoints.every(wasUnresponsive),
+    sendTo,
     read,
     write,
   };

@@ -14,7 +14,7 @@ export const number = z
   ])
   .refine((value) => Math.abs(value) <= Number.MAX_SAFE_INTEGER);
 /** vmids and the like. */
-export const whole = number.refine(Number.isInteger);
+export const integer = number.refine(Number.isInteger);
 /** A time as PVE writes it, seconds since the epoch: before the year 10000, so that a date can be made of it. */
 export const seconds = number.refine((value) => value >= 0 && value < 253_402_300_800);
 export const text = z.union([z.string(), z.number()]).transform(String);

@@ -4,16 +4,16 @@
  */
 import * as z from 'zod';
 import { isVolid } from '../model/volid.ts';
-import { extra, listOf, omitted, partialListOf } from './reply.ts';
-import { flag, line, nodeName, number, seconds, storageId, taskId, text, whole } from './scalars.ts';
+import { lenient, listOf, omitted, partialListOf } from './reply.ts';
+import { flag, line, nodeName, number, seconds, storageId, taskId, text, integer } from './scalars.ts';
 
 /** Every JSON answer of PVE is an object with `data`. */
 export const Envelope = z.looseObject({ data: z.unknown() }).refine((value) => 'data' in value);
 
 /** The body of an error; `errors` comes with `Parameter verification failed.` */
 export const ErrorBody = z.looseObject({
-  message: extra(text),
-  errors: extra(z.record(z.string(), text)),
+  message: lenient(text),
+  errors: lenient(z.record(z.string(), text)),
 });
 
 export const VersionReply = z.looseObject({ version: text });
@@ -33,7 +33,7 @@ function byType<T>(row: z.ZodType<T>, known: readonly string[]): z.ZodType<T> {
 export const ClusterStatusReply = listOf(
   z.discriminatedUnion('type', [
     z.looseObject({ type: z.literal('cluster'), name: text, quorate: flag }),
-    z.looseObject({ type: z.literal('node'), name: nodeName, online: flag, local: flag, ip: extra(text) }),
+    z.looseObject({ type: z.literal('node'), name: nodeName, online: flag, local: flag, ip: lenient(text) }),
   ]),
 );
 
@@ -42,22 +42,22 @@ const ResourceNode = z.looseObject({
   type: z.literal('node'),
   node: nodeName,
   status: text,
-  maxmem: extra(number),
-  mem: extra(number),
-  uptime: extra(number),
+  maxmem: lenient(number),
+  mem: lenient(number),
+  uptime: lenient(number),
 });
 const ResourceGuest = z.looseObject({
   type: z.enum(['lxc', 'qemu']),
   node: nodeName,
-  vmid: whole,
-  name: extra(text),
+  vmid: integer,
+  name: lenient(text),
   status: text.catch('unknown'),
   tags: omitted(text),
   lock: omitted(text),
-  template: extra(flag),
-  maxmem: extra(number),
-  mem: extra(number),
-  disk: extra(number),
+  template: lenient(flag),
+  maxmem: lenient(number),
+  mem: lenient(number),
+  disk: lenient(number),
 });
 const ResourceStorage = z.looseObject({
   type: z.literal('storage'),
@@ -66,9 +66,9 @@ const ResourceStorage = z.looseObject({
   status: text,
   shared: flag,
   content: text,
-  maxdisk: extra(number),
-  disk: extra(number),
-  plugintype: extra(text),
+  maxdisk: lenient(number),
+  disk: lenient(number),
+  plugintype: lenient(text),
 });
 /** An unreadable guest may be a copy of any other, so only a storage may be skipped. Other types are sdn zones, pools and more. */
 export const ResourcesReply = partialListOf(
@@ -86,7 +86,7 @@ export const NodeStatusReply = z.looseObject({});
 
 /** Another part of the same answer: the processor, from 8.x on. */
 export const NodeMachineReply = z.looseObject({
-  'current-kernel': extra(z.looseObject({ machine: extra(text) })),
+  'current-kernel': lenient(z.looseObject({ machine: lenient(text) })),
 });
 
 /** `/nodes/N/network`. */
@@ -94,14 +94,14 @@ export const NetworkReply = partialListOf(
   z.looseObject({
     iface: text,
     type: text,
-    bridge_ports: extra(text),
+    bridge_ports: lenient(text),
     bridge_vlan_aware: omitted(flag, false),
     bridge_vids: omitted(text),
   }),
 );
 
 /** If a vmid is missing, it has no interface there. */
-export const NetstatReply = listOf(z.looseObject({ vmid: whole }));
+export const NetstatReply = listOf(z.looseObject({ vmid: integer }));
 
 /** A guest's config, which only has the keys that are set. All keys but `lxc` are single values. */
 export const ConfigReply = z.looseObject({
@@ -113,19 +113,19 @@ export const ConfigReply = z.looseObject({
 export const GuestStatusReply = z.looseObject({
   status: text,
   /** For a virtual machine: the state of its QEMU. */
-  qmpstatus: extra(text),
+  qmpstatus: lenient(text),
   /** Only if the QEMU answers. */
   'running-qemu': omitted(text),
   /** In seconds. */
-  uptime: extra(number),
-  diskread: extra(number),
-  diskwrite: extra(number),
+  uptime: lenient(number),
+  diskread: lenient(number),
+  diskwrite: lenient(number),
 });
 
 /** Privileges by path; true: it propagates to the paths below. An unknown privilege counts as missing. */
 export const PermissionsReply = z.record(
   z.string(),
-  extra(z.record(z.string(), extra(flag))).transform((held = {}): Record<string, boolean> =>
+  lenient(z.record(z.string(), lenient(flag))).transform((held = {}): Record<string, boolean> =>
     Object.fromEntries(
       Object.entries(held).flatMap(([name, propagates]) =>
         propagates === undefined ? [] : [[name, propagates]],
@@ -178,14 +178,14 @@ export const HaStatusReply = listOf(
  */
 export const HaManagerReply = z.looseObject({
   manager_status: z.looseObject({
-    timestamp: extra(seconds),
+    timestamp: lenient(seconds),
     node_status: omitted(z.record(z.string(), text), {}),
     node_request: omitted(z.record(z.string(), omitted(z.looseObject({ maintenance: omitted(flag) }))), {}),
   }),
   lrm_status: omitted(
     z.record(
       z.string(),
-      extra(z.looseObject({ state: extra(text), mode: extra(text), timestamp: extra(seconds) })),
+      lenient(z.looseObject({ state: lenient(text), mode: lenient(text), timestamp: lenient(seconds) })),
     ),
     {},
   ),
@@ -193,11 +193,11 @@ export const HaManagerReply = z.looseObject({
 
 const Volume = z.looseObject({
   volid: text,
-  content: extra(text),
-  subtype: extra(text),
-  vmid: extra(whole),
-  ctime: extra(seconds),
-  size: extra(number),
+  content: lenient(text),
+  subtype: lenient(text),
+  vmid: lenient(integer),
+  ctime: lenient(seconds),
+  size: lenient(number),
   notes: omitted(text, ''),
   protected: omitted(flag, false),
   // Proxmox Backup Server only.
@@ -229,16 +229,21 @@ export const ExtractedConfigReply = z.string().max(256 * 1024);
 /** Any other state can't be used. */
 export const TaskStatusReply = z.looseObject({
   status: z.enum(['running', 'stopped']),
-  exitstatus: extra(line),
+  exitstatus: lenient(line),
 });
 
 /** If an object comes instead of lines, the node has no log of that task. */
 const NoLog = z.looseObject({ t: z.string() });
-export const TaskLogReply = z.union([listOf(z.looseObject({ t: extra(line) })), NoLog]);
+export const TaskLogReply = z.union([listOf(z.looseObject({ t: lenient(line) })), NoLog]);
 
 /** A missing task has not been requested. A running one has no `endtime`. The other facts are in the UPID. */
 export const TasksReply = listOf(
-  z.looseObject({ upid: taskId, starttime: extra(seconds), endtime: omitted(seconds), status: extra(text) }),
+  z.looseObject({
+    upid: taskId,
+    starttime: lenient(seconds),
+    endtime: omitted(seconds),
+    status: lenient(text),
+  }),
 );
 
 /** Deleting a volume: null when it was over before the answer. */
@@ -249,8 +254,8 @@ export const UpidReply = taskId;
 
 /** The answer to `POST /access/ticket`. `NeedTFA`: the ticket is only half of one. (unmeasured: from the schema) */
 export const TicketReply = z.object({
-  ticket: extra(text),
-  CSRFPreventionToken: extra(text),
+  ticket: lenient(text),
+  CSRFPreventionToken: lenient(text),
   NeedTFA: z.unknown().optional(),
 });
 

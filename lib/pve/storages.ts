@@ -2,9 +2,9 @@
 import * as z from 'zod';
 import { isVolid } from '../model/volid.ts';
 import type { PveApi } from './api.ts';
-import { deleteBackupCall, get, noteCall, path, protectCall } from './calls.ts';
+import { deleteBackupCall, getCall, noteCall, path, protectCall } from './calls.ts';
 import { backupViews, taskEntries } from './guest.ts';
-import type { Rotation } from './rotation.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { ContentReply, DeletedReply, StorageStatusReply, TasksReply, VolumesReply } from './schemas.ts';
 
 const RUNNING_MAX = 200;
@@ -17,13 +17,13 @@ type Methods = Pick<
 /** `self`: the reading token or user, as UPIDs name it. */
 export function storageMethods(
   cluster: string,
-  { read, write }: Pick<Rotation, 'read' | 'write'>,
+  { read, write }: Pick<EndpointRotation, 'read' | 'write'>,
   self: string,
 ): Methods {
   return {
     async storageStatus(node, storage, callOptions) {
       const url = path('nodes', node, 'storage', storage, 'status');
-      const call = get(`reading the free space of ${storage} on ${node}`, node, url);
+      const call = getCall(`reading the free space of ${storage} on ${node}`, node, url);
       const { active, type, total, used } = await read(call, StorageStatusReply, callOptions);
       return active && total > 0 ? { type, total, used } : null;
     },
@@ -33,7 +33,7 @@ export function storageMethods(
      */
     async volumes(node, storage, vmid, callOptions) {
       const url = path('nodes', node, 'storage', storage, 'content');
-      const call = get(`listing the disks of vmid ${vmid} on ${storage}`, node, url, { vmid });
+      const call = getCall(`listing the disks of vmid ${vmid} on ${storage}`, node, url, { vmid });
       const reply = await read(call, VolumesReply, callOptions);
       return reply
         .filter(({ volid }) => isVolid(volid))
@@ -50,7 +50,7 @@ export function storageMethods(
     async backups(node, storage, callOptions) {
       const url = path('nodes', node, 'storage', storage, 'content');
       const query = { content: 'backup', vmid: callOptions?.vmid };
-      const call = get(`listing the backups on ${storage}`, node, url, query);
+      const call = getCall(`listing the backups on ${storage}`, node, url, query);
       return backupViews({ cluster, storage }, await read(call, ContentReply, callOptions));
     },
     async protectBackup(node, volid, on, callOptions) {
@@ -64,7 +64,7 @@ export function storageMethods(
     async runningTasks(node, type, callOptions) {
       const url = path('nodes', node, 'tasks');
       const query = { typefilter: type ?? undefined, source: 'active', limit: RUNNING_MAX };
-      const call = get(`reading the running tasks of ${node}`, node, url, query);
+      const call = getCall(`reading the running tasks of ${node}`, node, url, query);
       // The list also has tasks that have just ended.
       const tasks = taskEntries(await read(call, TasksReply, callOptions), self);
       return tasks.filter((task) => task.endedAt === null);

@@ -1,12 +1,12 @@
 /** The reads that only `init` needs, about a cluster that is not in an inventory yet. Reads only. */
 import * as z from 'zod';
 import type { CallOptions } from './transport.ts';
-import { ctOrVm, type Guest } from '../model/guest-kind.ts';
-import { configCall, get, path } from './calls.ts';
+import { guestLabel, type GuestRef } from '../model/guest-kind.ts';
+import { configCall, getCall, path } from './calls.ts';
 import { StorageDefinitionsReply } from './inspect-schemas.ts';
 import { configFacts, configFromReply, networksOf, type ConfigFacts, type Network } from './parse.ts';
-import { extra, listOf, omitted, partialListOf } from './reply.ts';
-import type { Rotation } from './rotation.ts';
+import { lenient, listOf, omitted, partialListOf } from './reply.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { ClusterStatusReply, ConfigReply } from './schemas.ts';
 import { text } from './scalars.ts';
 
@@ -33,14 +33,14 @@ export interface Survey {
   names(options?: CallOptions): Promise<ClusterNames>;
   /** SHA-256 of each node's certificate, upper case with colons, by node. Those that the cluster doesn't know are missing. */
   certificates(options?: CallOptions): Promise<Map<string, string>>;
-  config(node: string, guest: Guest, options?: CallOptions): Promise<SurveyedConfig>;
+  config(node: string, guest: GuestRef, options?: CallOptions): Promise<SurveyedConfig>;
   /**
    * Addresses of a running guest, without prefix length, and without loopback and link-local ones. For a virtual machine its
    * agent is asked, and only network cards with one of these MAC addresses count: others belong to programs that run in it.
    */
   addresses(
     node: string,
-    guest: Guest & { readonly macs: readonly string[] },
+    guest: GuestRef & { readonly macs: readonly string[] },
     options?: CallOptions,
   ): Promise<string[]>;
   /** The hosts of network storages. */
@@ -48,7 +48,7 @@ export interface Survey {
 }
 
 /** `ssl_fingerprint` needs no privilege (recordings 00, 03 and 06: a token without any gets it, too). */
-export const NodesReply = partialListOf(z.looseObject({ node: text, ssl_fingerprint: extra(text) }));
+export const NodesReply = partialListOf(z.looseObject({ node: text, ssl_fingerprint: lenient(text) }));
 
 /**
  * null for a container that is not running (unmeasured: from PVE's source). Older 8.x versions only have `inet` and `inet6`,
@@ -56,21 +56,21 @@ export const NodesReply = partialListOf(z.looseObject({ node: text, ssl_fingerpr
  */
 const Interfaces = listOf(
   z.looseObject({
-    name: extra(text),
-    inet: extra(text),
-    inet6: extra(text),
-    'hardware-address': extra(text),
-    'ip-addresses': extra(listOf(z.looseObject({ 'ip-address': extra(text) }))),
+    name: lenient(text),
+    inet: lenient(text),
+    inet6: lenient(text),
+    'hardware-address': lenient(text),
+    'ip-addresses': lenient(listOf(z.looseObject({ 'ip-address': lenient(text) }))),
   }),
 );
 export const InterfacesReply = omitted(Interfaces, []);
 export const AgentInterfacesReply = z.looseObject({ result: Interfaces });
 
-export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
+export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
   return {
     async names(options) {
       const reply = await read(
-        get('reading the cluster status', null, '/cluster/status'),
+        getCall('reading the cluster status', null, '/cluster/status'),
         ClusterStatusReply,
         options,
       );
@@ -85,7 +85,7 @@ export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
     },
 
     async certificates(options) {
-      const reply = await read(get('reading the list of nodes', null, '/nodes'), NodesReply, options);
+      const reply = await read(getCall('reading the list of nodes', null, '/nodes'), NodesReply, options);
       return new Map(
         reply.flatMap(({ node, ssl_fingerprint: sha256 }) =>
           sha256 === undefined ? [] : [[node, sha256.toUpperCase()] as const],
@@ -99,18 +99,22 @@ export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
     },
 
     async addresses(node, guest, options) {
-      const what = `reading the addresses of ${ctOrVm(guest)} on ${node}`;
+      const what = `reading the addresses of ${guestLabel(guest)} on ${node}`;
       const interfaces =
         guest.type === 'qemu'
           ? (
               await read(
-                get(what, node, path('nodes', node, 'qemu', guest.vmid, 'agent', 'network-get-interfaces')),
+                getCall(
+                  what,
+                  node,
+                  path('nodes', node, 'qemu', guest.vmid, 'agent', 'network-get-interfaces'),
+                ),
                 AgentInterfacesReply,
                 options,
               )
             ).result.filter(({ 'hardware-address': mac }) => guest.macs.includes(mac?.toUpperCase() ?? ''))
           : await read(
-              get(what, node, path('nodes', node, 'lxc', guest.vmid, 'interfaces')),
+              getCall(what, node, path('nodes', node, 'lxc', guest.vmid, 'interfaces')),
               InterfacesReply,
               options,
             );
@@ -124,7 +128,7 @@ export function createSurvey({ read }: Pick<Rotation, 'read'>): Survey {
     },
 
     async storageServers(options) {
-      const call = get('reading the definitions of the storages', null, '/storage');
+      const call = getCall('reading the definitions of the storages', null, '/storage');
       const reply = await read(call, StorageDefinitionsReply, options);
       return reply.flatMap(({ storage, type, server }) =>
         server === undefined ? [] : [{ storage, type, server }],

@@ -1,9 +1,9 @@
 /** Reads who may set which tags, from the datacenter's options. */
 import * as z from 'zod';
 import type { TagAccess } from '../model/tag-access.ts';
-import { get } from './calls.ts';
+import { getCall } from './calls.ts';
 import { listOf, omitted } from './reply.ts';
-import type { Rotation } from './rotation.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { text } from './scalars.ts';
 import { PermissionsReply } from './schemas.ts';
 import type { CallOptions } from './transport.ts';
@@ -24,10 +24,10 @@ export const OptionsReply = z.looseObject({
 
 /** Throws PveError. */
 export async function readTagAccess(
-  { read }: Pick<Rotation, 'read'>,
+  { read }: Pick<EndpointRotation, 'read'>,
   options?: CallOptions,
 ): Promise<TagAccess> {
-  const call = get('reading who may set which tags', null, '/cluster/options');
+  const call = getCall('reading who may set which tags', null, '/cluster/options');
   const reply = await read(call, OptionsReply, options);
   const { 'user-allow': allow = 'free', 'user-allow-list': list = [] } = reply['user-tag-access'] ?? {};
   const registered = reply['registered-tags'];
@@ -36,7 +36,7 @@ export async function readTagAccess(
   const held = isOpen
     ? {}
     : await read(
-        get('reading the token’s privileges', null, '/access/permissions'),
+        getCall('reading the token’s privileges', null, '/access/permissions'),
         PermissionsReply,
         options,
       );

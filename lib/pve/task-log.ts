@@ -12,7 +12,7 @@ function errorIn(line: string, prefix: string): string | null {
  * The line that says that a task failed, without its prefix: the last `ERROR:` of a job (`TASK ERROR: job errors` says
  * nothing), else the `TASK ERROR:`. Null when there is none.
  */
-export function decisiveLine(log: readonly string[]): string | null {
+export function failureLine(log: readonly string[]): string | null {
   const lastOf = (prefix: string): string | undefined =>
     log.flatMap((line) => (line.startsWith(prefix) ? (errorIn(line, prefix) ?? []) : [])).at(-1);
   const task = lastOf('TASK ERROR:');
@@ -20,26 +20,26 @@ export function decisiveLine(log: readonly string[]): string | null {
 }
 
 /** Matches messages that say that a program or something else has failed, but not why. */
-const MUTE =
+const UNINFORMATIVE =
   /failed: (?:exit code|got signal|received signal) \d+|^(?:exit code \d+|job errors|startup for container '\d+' failed)$/;
 
-const COMPLAINT =
+const ERROR_WORDS =
   /\b(?:error|cannot|can't|could not|unable|denied|fail(?:ed|ure)?|not allowed|refused|no such|invalid|timed out|timeout|exceeded|read-only|not found|does not exist)\b/i;
 
 /** Matches messages of tar and vzdump that follow the cause, and harmless ones: a `mode failure` only means another mode. */
-const BESIDE =
+const SECONDARY_ERRORS =
   /exiting with failure status|not recoverable|child returned status|file changed as we read it|socket ignored|file removed before|finished with errors|^mode failure - |^Failed at /i;
 
 /**
  * If the decisive line only names a program and its exit code, this returns that program's complaint: the first such line of
  * the guest that failed. Null: the decisive line gives the reason itself, or there is none.
  */
-export function causeBehind(decisive: string, log: readonly string[]): string | null {
-  if (!MUTE.test(decisive)) return null;
+export function rootCauseLine(decisive: string, log: readonly string[]): string | null {
+  if (!UNINFORMATIVE.test(decisive)) return null;
   const begin = log.findLastIndex((line) => line.startsWith('INFO: Starting Backup of VM'));
   const lines = log
     .slice(begin + 1)
     .filter((line) => !/^(?:TASK ERROR|ERROR|WARN)/.test(line))
     .map((line) => line.replace(/^INFO:\s*/, '').trim());
-  return lines.find((line) => COMPLAINT.test(line) && !BESIDE.test(line)) ?? null;
+  return lines.find((line) => ERROR_WORDS.test(line) && !SECONDARY_ERRORS.test(line)) ?? null;
 }

@@ -1,13 +1,13 @@
 /** Waits for a task, and reads its log. */
-import { ctOrVm } from '../model/guest-kind.ts';
+import { guestLabel } from '../model/guest-kind.ts';
 import { abortReason, type Clock } from '../clock.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../errors.ts';
 import type { PveApi, TaskStatus } from './api.ts';
-import { succeeded } from './guest.ts';
-import { lackedRight } from './messages.ts';
-import { causeBehind, decisiveLine } from './task-log.ts';
+import { isSuccessStatus } from './guest.ts';
+import { missingPrivilegeText } from './messages.ts';
+import { rootCauseLine, failureLine } from './task-log.ts';
 import { parseUpid } from './upid.ts';
-import { inWords } from './words.ts';
+import { explainPveError } from './words.ts';
 import { waitingFor } from '../waits.ts';
 
 /**
@@ -18,13 +18,13 @@ const POLL_SHARE = 0.03;
 const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 5000;
 /** How often the log is read during the task, which is only for people. */
-const LOG_MS = 1000;
+const LOG_INTERVAL_MS = 1000;
 /**
  * If a node loses its API for a moment (membership changes block it for 8 s, a restart of its daemons takes a little more), it
  * hasn't lost its task. The wait ends only after this long without any answer about the task, and three questions.
  */
-const SILENCE_MS = 60_000;
-const SILENT_POLLS_MIN = 3;
+const MAX_UNRESPONSIVE_MS = 60_000;
+const MIN_FAILED_POLLS = 3;
 /** Lines kept to explain a failure. */
 const LOG_TAIL = 100;
 
@@ -72,9 +72,9 @@ async function followTask(
   const log: string[] = [];
   let read = 0;
   let answeredAt = startedAt;
-  let silentPolls = 0;
+  let failedPolls = 0;
   let logAt = -Infinity;
-  let mute: string | null = null;
+  let logError: string | null = null;
 
   async function fetchLog(): Promise<void> {
     const lines = await api.taskLog(upid, { start: read, ...(signal === undefined ? {} : { signal }) });
@@ -91,33 +91,33 @@ async function followTask(
     try {
       const status: TaskStatus = await api.taskStatus(upid, signal === undefined ? {} : { signal });
       answeredAt = clock.now();
-      silentPolls = 0;
+      failedPolls = 0;
       // The log is read after the status: a task that has ended has written all of it.
-      if (!status.running || clock.now() - logAt >= LOG_MS) {
+      if (!status.running || clock.now() - logAt >= LOG_INTERVAL_MS) {
         logAt = clock.now();
-        mute = null;
+        logError = null;
         await fetchLog().catch((error: unknown) => {
           rethrowUnlessRequestFailed(error, signal);
-          mute = error.message;
+          logError = error.message;
         });
       }
-      silent = mute;
+      silent = logError;
       if (!status.running) end = status.exitstatus ?? '';
     } catch (error) {
       if (signal?.aborted === true) throw interrupted(name, signal);
-      if (!isTransient(error)) throw lost(name, error);
+      if (!isTransient(error)) throw unreadableStateError(name, error);
       silent = error.message;
-      silentPolls++;
+      failedPolls++;
       if ((await isDown?.()) === true)
         throw unknownEnd(`${name}: its node is offline, and the task with it (${error.message})`, error);
       const silentMs = clock.now() - answeredAt;
-      if (silentMs >= SILENCE_MS && silentPolls >= SILENT_POLLS_MIN)
+      if (silentMs >= MAX_UNRESPONSIVE_MS && failedPolls >= MIN_FAILED_POLLS)
         throw unknownEnd(
           `${name}: nothing was heard of it for ${Math.round(silentMs / 1000)} s (${error.message})`,
           error,
         );
     }
-    if (end !== null) return ended(name, parseUpid(upid)?.user ?? '', end, log);
+    if (end !== null) return resultOrThrow(name, parseUpid(upid)?.user ?? '', end, log);
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
     if (elapsedMs >= limitMs)
@@ -136,16 +136,16 @@ function isTransient(error: unknown): error is PveError {
   return error instanceof PveError && error.outcome !== 'refused';
 }
 
-function ended(name: string, user: string, exitstatus: string, log: readonly string[]): TaskResult {
-  if (succeeded(exitstatus)) return { exitstatus };
-  const line = decisiveLine(log);
+function resultOrThrow(name: string, user: string, exitstatus: string, log: readonly string[]): TaskResult {
+  if (isSuccessStatus(exitstatus)) return { exitstatus };
+  const line = failureLine(log);
   if (exitstatus === 'unexpected status' || exitstatus === '')
     throw unknownEnd(
       `${name} ended without a result (unexpected status): ${
-        line === null ? `its worker died or was killed${lastOf(log)}` : explained(name, line, log, user)
+        line === null ? `its worker died or was killed${lastOf(log)}` : explainFailure(name, line, log, user)
       }`,
     );
-  throw new PveError(`${name} failed: ${explained(name, line ?? exitstatus, log, user)}`, {
+  throw new PveError(`${name} failed: ${explainFailure(name, line ?? exitstatus, log, user)}`, {
     outcome: 'refused',
   });
 }
@@ -159,17 +159,17 @@ function lastOf(log: readonly string[]): string {
  * Explains the decisive line in a person's words. For the most frequent reasons, a program names the cause in the middle of the
  * log, and not in the line that says that the task failed.
  */
-function explained(name: string, line: string, log: readonly string[], user: string): string {
-  const lacking = lackedRight(line, user);
+function explainFailure(name: string, line: string, log: readonly string[], user: string): string {
+  const lacking = missingPrivilegeText(line, user);
   if (lacking !== null) return `${line}: ${lacking}`;
   const short = shortened(line);
   const full = log.find((each) => each.includes('inserting chunk on store'));
-  if (full !== undefined) return inWords(full, name);
+  if (full !== undefined) return explainPveError(full, name);
   if (log.some((each) => each.includes('No space left on device')))
     return `${short} (no space left on device)`;
   if (log.some((each) => /premature end|Unexpected EOF in archive/.test(each)))
     return `the archive is cut short or damaged (${short}) — choose another backup`;
-  return inWords(causeBehind(line, log) ?? short, name);
+  return explainPveError(rootCauseLine(line, log) ?? short, name);
 }
 
 /** PVE quotes whole pipelines, of which the beginning is enough for a person. */
@@ -195,11 +195,11 @@ export function createdArchive(log: readonly string[], storage: string): string 
 function taskName(upid: string): string {
   const parsed = parseUpid(upid);
   if (parsed === null) return `task ${upid}`;
-  return `${parsed.type}${/^\d+$/.test(parsed.id) ? ` of ${ctOrVm({ vmid: Number(parsed.id), type: parsed.type.startsWith('qm') ? 'qemu' : 'lxc' })}` : ''} on ${parsed.node}`;
+  return `${parsed.type}${/^\d+$/.test(parsed.id) ? ` of ${guestLabel({ vmid: Number(parsed.id), type: parsed.type.startsWith('qm') ? 'qemu' : 'lxc' })}` : ''} on ${parsed.node}`;
 }
 
 /** The error when the node refuses to say how the task ended: it has forgotten the task, or the token may not see it. */
-function lost(name: string, error: unknown): unknown {
+function unreadableStateError(name: string, error: unknown): unknown {
   return error instanceof PveError
     ? unknownEnd(`${name}: its state cannot be read — ${error.message}`, error)
     : error;

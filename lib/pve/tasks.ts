@@ -2,9 +2,9 @@
 import * as z from 'zod';
 import { InputError } from '../errors.ts';
 import type { PveApi } from './api.ts';
-import { get, path, stopTaskCall } from './calls.ts';
+import { getCall, path, stopTaskCall } from './calls.ts';
 import { taskEntries } from './guest.ts';
-import type { Rotation } from './rotation.ts';
+import type { EndpointRotation } from './rotation.ts';
 import { TaskLogReply, TasksReply, TaskStatusReply } from './schemas.ts';
 import { parseUpid } from './upid.ts';
 
@@ -15,14 +15,17 @@ const TASKS_MAX = 200;
 export type TaskMethods = Pick<PveApi, 'taskStatus' | 'taskLog' | 'tasks' | 'stopTask'>;
 
 /** `self`: the reading token or user, as UPIDs name it. */
-export function taskMethods({ read, write }: Pick<Rotation, 'read' | 'write'>, self: string): TaskMethods {
+export function taskMethods(
+  { read, write }: Pick<EndpointRotation, 'read' | 'write'>,
+  self: string,
+): TaskMethods {
   return {
     async stopTask(upid, options) {
       await write(stopTaskCall(nodeOf(upid), upid), z.unknown(), options);
     },
     async taskStatus(upid, options) {
       const node = nodeOf(upid);
-      const call = get(
+      const call = getCall(
         `reading the state of a task on ${node}`,
         node,
         path('nodes', node, 'tasks', upid, 'status'),
@@ -37,7 +40,7 @@ export function taskMethods({ read, write }: Pick<Rotation, 'read' | 'write'>, s
       for (let page = 0; page < LOG_PAGES_MAX; page++) {
         const start = (options.start ?? 0) + lines.length;
         const url = path('nodes', node, 'tasks', upid, 'log');
-        const call = get(`reading the log of a task on ${node}`, node, url, { start, limit: LOG_PAGE });
+        const call = getCall(`reading the log of a task on ${node}`, node, url, { start, limit: LOG_PAGE });
         const reply = await read(call, TaskLogReply, options);
         if (!Array.isArray(reply)) break;
         lines.push(...reply.map((line) => line.t ?? ''));
@@ -47,7 +50,7 @@ export function taskMethods({ read, write }: Pick<Rotation, 'read' | 'write'>, s
       return lines.length === 1 && lines[0] === 'no content' ? [] : lines;
     },
     async tasks(node, filter, options) {
-      const call = get(
+      const call = getCall(
         `reading the tasks ${filter.vmid === undefined ? '' : `of guest ${filter.vmid} `}on ${node}`,
         node,
         path('nodes', node, 'tasks'),

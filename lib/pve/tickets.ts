@@ -32,11 +32,11 @@ const MINUTE_MS = 60_000;
 /** From this age on a ticket is renewed, with the old one as the password, while work goes on with the old one. */
 const RENEW_MS = 90 * MINUTE_MS;
 /** Proxmox VE ends a ticket after two hours by the node's clock; ours may differ. */
-const LIFE_MS = 115 * MINUTE_MS;
+const TICKET_LIFETIME_MS = 115 * MINUTE_MS;
 /** How long an endpoint has for a login before another one is tried beside it: it may be dead. */
-const LEAD_MS = 1_000;
+const LOGIN_HEAD_START_MS = 1_000;
 /** A refused password is not sent again for this long, since more tries would only get the user locked out. */
-const REFUSED_MS = MINUTE_MS;
+const REFUSAL_BACKOFF_MS = MINUTE_MS;
 
 interface Ticket {
   readonly value: string;
@@ -50,25 +50,25 @@ export function createTicketLogin(
   { user, password }: { readonly user: string; readonly password: string },
   { cluster, transport, timeoutMs, clock }: LoginOptions,
 ): Login {
-  let held: Ticket | null = null;
+  let currentTicket: Ticket | null = null;
   let refusal: { readonly at: number; readonly error: RequestError } | null = null;
   const attempts = new Map<string, Promise<Ticket>>();
   const closing = new AbortController();
 
-  function valid(): Ticket | null {
-    const age = held === null ? NaN : clock.now() - held.at;
+  function validTicket(): Ticket | null {
+    const age = currentTicket === null ? NaN : clock.now() - currentTicket.at;
     // If the clock was set back, nobody knows how old the ticket is.
-    return age >= 0 && age < LIFE_MS ? held : null;
+    return age >= 0 && age < TICKET_LIFETIME_MS ? currentTicket : null;
   }
 
   /** Begins a login, one per endpoint at a time. The password is only sent after the endpoint's certificate has been accepted. */
-  function begin(endpoint: string): Promise<Ticket> {
+  function startLogin(endpoint: string): Promise<Ticket> {
     const known = attempts.get(endpoint);
     if (known !== undefined) return known;
     const made = logIn(endpoint)
       .then(
         (ticket) => {
-          held = ticket;
+          currentTicket = ticket;
           return ticket;
         },
         (error: unknown) => {
@@ -84,7 +84,7 @@ export function createTicketLogin(
   }
 
   async function logIn(endpoint: string): Promise<Ticket> {
-    const old = valid();
+    const old = validTicket();
     if (old !== null) {
       try {
         return await post(endpoint, old.value);
@@ -134,14 +134,14 @@ export function createTicketLogin(
       }),
     );
     if (others.length > 0 && !attempts.has(endpoint)) {
-      const lead = clock.sleep(LEAD_MS, closing.signal).then(
+      const lead = clock.sleep(LOGIN_HEAD_START_MS, closing.signal).then(
         () => null,
         () => null,
       );
       const early = await Promise.race([...elsewhere, Promise.allSettled(others).then(() => null), lead]);
       if (early !== null) return early;
     }
-    return Promise.race([valid() ?? begin(endpoint), ...elsewhere]);
+    return Promise.race([validTicket() ?? startLogin(endpoint), ...elsewhere]);
   }
 
   /** A ticket for this call. @throws RequestError: the call itself was not sent */
@@ -151,21 +151,21 @@ export function createTicketLogin(
     limitMs: number,
     signal: AbortSignal | undefined,
   ): Promise<Ticket> {
-    const known = valid();
+    const known = validTicket();
     if (known !== null) {
-      if (clock.now() - known.at >= RENEW_MS && !refusedLately()) void begin(endpoint);
+      if (clock.now() - known.at >= RENEW_MS && !wasRecentlyRefused()) void startLogin(endpoint);
       return known;
     }
     try {
-      if (refusal !== null && refusedLately()) throw refusal.error;
+      if (refusal !== null && wasRecentlyRefused()) throw refusal.error;
       return await withDeadline(clock, limitMs, signal, () => obtain(endpoint));
     } catch (error) {
       throw notSent(error, call, endpoint, limitMs, signal);
     }
   }
 
-  function refusedLately(): boolean {
-    return refusal !== null && Math.abs(clock.now() - refusal.at) < REFUSED_MS;
+  function wasRecentlyRefused(): boolean {
+    return refusal !== null && Math.abs(clock.now() - refusal.at) < REFUSAL_BACKOFF_MS;
   }
 
   function notSent(
@@ -195,7 +195,7 @@ export function createTicketLogin(
     async send(endpoint, call, schema, callOptions: CallOptions = {}) {
       const end = clock.now() + (callOptions.timeoutMs ?? timeoutMs);
       const left = (): number => Math.max(1, end - clock.now());
-      const before = held;
+      const before = currentTicket;
       const sendWith = (ticket: Ticket) =>
         transport.send(endpoint, call, schema, {
           ...callOptions,
@@ -208,7 +208,7 @@ export function createTicketLogin(
       } catch (error) {
         if (!(error instanceof RequestError) || error.status !== 401) throw error;
         // The ticket ended early: the password was changed, or a node's clock differs. The next call gets a new one.
-        if (held === ticket) held = null;
+        if (currentTicket === ticket) currentTicket = null;
         // A 401 says that nothing was carried out, so asking again is safe; with a new ticket it is useless. A write is not
         // repeated all the same: the 401 took three seconds and a login takes its own, while the conditions of the write (for a
         // start: reads of the last ten seconds, the lease) were checked before them.

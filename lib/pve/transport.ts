@@ -8,14 +8,14 @@ import { abortReason, DeadlineError, withDeadline } from '../clock.ts';
 import { ProxwardenError, PveError } from '../errors.ts';
 import type { Tls } from '../model/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { networkTrouble, neverConnected, RequestError } from './failure.ts';
-import { explainAnswer } from './messages.ts';
+import { describeNetworkError, neverConnected, RequestError } from './failure.ts';
+import { explainResponse } from './messages.ts';
 import { readReply } from './reply.ts';
 import { Envelope, ErrorBody } from './schemas.ts';
 import { redact } from '../redact.ts';
 import { formatDuration } from '../units.ts';
 import { plainText } from '../text.ts';
-import { watchStart } from './watch.ts';
+import { onRequestStartHook } from './watch.ts';
 import { waitingFor } from '../waits.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
@@ -68,9 +68,9 @@ export interface Transport {
 }
 
 /** All answers that we read are much smaller. A larger one is not from a PVE API. */
-const ANSWER_BYTES_MAX = 10 * 1024 * 1024;
+const MAX_RESPONSE_BYTES = 10 * 1024 * 1024;
 
-interface RawAnswer {
+interface RawResponse {
   readonly status: number;
   readonly reason: string;
   readonly contentType: string;
@@ -99,9 +99,9 @@ export function createTransport(options: TransportOptions): Transport {
     headers: Readonly<Record<string, string>>,
     signal: AbortSignal,
     started: () => void,
-  ): Promise<RawAnswer> {
+  ): Promise<RawResponse> {
     const { request } = await import('../undici.ts');
-    const dispatcher = watchStart(await dispatcherOf(endpoint), started);
+    const dispatcher = onRequestStartHook(await dispatcherOf(endpoint), started);
     const form = encode(call.params ?? {});
     const inQuery = call.method === 'GET' || call.method === 'DELETE';
     const query = inQuery && form !== '' ? `?${form}` : '';
@@ -123,9 +123,9 @@ export function createTransport(options: TransportOptions): Transport {
     return {
       status: response.statusCode,
       // A server may repeat the request in its answer, which is printed.
-      reason: said(response.statusText),
-      contentType: said(header('content-type')),
-      encoding: said(header('content-encoding')),
+      reason: sanitize(response.statusText),
+      contentType: sanitize(header('content-type')),
+      encoding: sanitize(header('content-encoding')),
       body: await readBody(response.body),
     };
   }
@@ -138,7 +138,7 @@ export function createTransport(options: TransportOptions): Transport {
   ): Promise<T> {
     const timeoutMs = callOptions.timeoutMs ?? options.timeoutMs;
     let sent = false;
-    let answer: RawAnswer;
+    let answer: RawResponse;
     try {
       answer = await waitingFor(
         `${call.node ?? new URL(endpoint).host.replace(/:8006$/, '')} to answer`,
@@ -160,7 +160,7 @@ export function createTransport(options: TransportOptions): Transport {
           cause: error,
         });
       }
-      const trouble = networkTrouble(error);
+      const trouble = describeNetworkError(error);
       const text = redact(
         error instanceof DeadlineError && !sent
           ? `no connection within ${formatDuration(timeoutMs)}`
@@ -176,13 +176,13 @@ export function createTransport(options: TransportOptions): Transport {
         cause: error,
       });
     }
-    return judge(endpoint, call, schema, answer);
+    return parseResponse(endpoint, call, schema, answer);
   }
 
-  function judge<T>(endpoint: string, call: Call, schema: z.ZodType<T>, answer: RawAnswer): T {
+  function parseResponse<T>(endpoint: string, call: Call, schema: z.ZodType<T>, answer: RawResponse): T {
     if (answer.status < 200 || answer.status >= 300) {
-      const raw = said(serverWords(answer));
-      const { message, ...rest } = explainAnswer({
+      const raw = sanitize(serverMessage(answer));
+      const { message, ...rest } = explainResponse({
         cluster,
         endpoint,
         who,
@@ -206,7 +206,7 @@ export function createTransport(options: TransportOptions): Transport {
       );
     if (answer.status !== 200)
       throw unusable(`its status is ${answer.status}, which a Proxmox VE never gives`);
-    if (answer.body === null) throw unusable(`it is larger than ${ANSWER_BYTES_MAX / 1024 / 1024} MiB`);
+    if (answer.body === null) throw unusable(`it is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`);
     if (answer.encoding !== '' && answer.encoding !== 'identity')
       throw unusable(`it is compressed (${plainText(answer.encoding, 20)}), which nobody asked for`);
     if (!/\bjson\b/i.test(answer.contentType))
@@ -216,8 +216,9 @@ export function createTransport(options: TransportOptions): Transport {
     const envelope = Envelope.safeParse(parsed);
     if (!envelope.success) throw unusable('it has no "data", so this is not a Proxmox VE API');
     const reply = readReply(schema, envelope.data.data);
-    if (!reply.ok) throw unusable(said(`it is not as expected — ${reply.problem}`));
-    for (const row of reply.skipped) skipped.add(said(`${call.what}: skipped an unreadable row (${row})`));
+    if (!reply.ok) throw unusable(sanitize(`it is not as expected — ${reply.problem}`));
+    for (const row of reply.skipped)
+      skipped.add(sanitize(`${call.what}: skipped an unreadable row (${row})`));
     return reply.data;
   }
 
@@ -246,11 +247,11 @@ function encode(params: NonNullable<Call['params']>): string {
 }
 
 /** A longer text from a server helps nobody. */
-const SAID_MAX = 1000;
+const MAX_SERVER_TEXT = 1000;
 
 /** Puts text from outside on one line, without secrets. */
-function said(words: string): string {
-  return plainText(redact(words), SAID_MAX);
+function sanitize(words: string): string {
+  return plainText(redact(words), MAX_SERVER_TEXT);
 }
 
 async function readBody(body: AsyncIterable<unknown>): Promise<string | null> {
@@ -260,21 +261,21 @@ async function readBody(body: AsyncIterable<unknown>): Promise<string | null> {
   for await (const chunk of body) {
     if (!(chunk instanceof Uint8Array)) continue;
     size += chunk.length;
-    if (size > ANSWER_BYTES_MAX) return null;
+    if (size > MAX_RESPONSE_BYTES) return null;
     chunks.push(Buffer.from(chunk));
   }
   return Buffer.concat(chunks).toString('utf8');
 }
 
 /** The server's description of an error: the reason phrase, completed by the body if that says more. */
-function serverWords({ reason, body }: RawAnswer): string {
+function serverMessage({ reason, body }: RawResponse): string {
   const parsed = ErrorBody.safeParse(parseJson(body ?? ''));
   const words = (reason === '' ? (parsed.data?.message ?? '') : reason).trim();
   const errors = Object.entries(parsed.data?.errors ?? {}).map(([name, text]) => `${name}: ${text.trim()}`);
   return errors.length === 0 ? words : `${words.replace(/\.$/, '')}: ${errors.join('; ')}`;
 }
 
-function describeType({ contentType, body }: RawAnswer): string {
+function describeType({ contentType, body }: RawResponse): string {
   if (/html/i.test(contentType) || /^\s*<(!doctype|html)/i.test(body ?? '')) return 'a web page';
   return contentType === '' ? 'without a content type' : `of type ${plainText(contentType, 60)}`;
 }

@@ -4,7 +4,7 @@
 type Entry = readonly [pattern: RegExp, meaning: string | null, advice?: string];
 
 /** The first entry that fits counts. Texts without a recording are marked. */
-const KNOWN: readonly Entry[] = [
+const KNOWN_ERRORS: readonly Entry[] = [
   [
     /no quorum|unable to open file '\/etc\/pve\/.*Permission denied/i,
     'the node has no quorum, so nothing can be written in its cluster',
@@ -292,16 +292,16 @@ const KNOWN: readonly Entry[] = [
  * Explains a refusal or a log line: its meaning, with PVE's own words in parentheses, and what helps behind a dash. `about`:
  * the subject that failed, from which the vmid in a command comes.
  */
-export function inWords(said: string, about: string): string {
-  const [, word, vmid = 'VMID'] = /(CT|VM) (\d+)/.exec(about) ?? [];
-  for (const [pattern, meaning, advice] of KNOWN) {
-    const match = pattern.exec(said);
+export function explainPveError(serverText: string, about: string): string {
+  const [, kindLabel, vmid = 'VMID'] = /(CT|VM) (\d+)/.exec(about) ?? [];
+  for (const [pattern, meaning, advice] of KNOWN_ERRORS) {
+    const match = pattern.exec(serverText);
     if (match === null) continue;
     const filled = (text: string): string =>
       text.replace('VMID', vmid).replaceAll(/\$(\d)/g, (_, group: string) => match[Number(group)] ?? '');
-    const what = meaning === null ? said : `${filled(meaning)} (${said})`;
+    const what = meaning === null ? serverText : `${filled(meaning)} (${serverText})`;
     if (advice === undefined) return what;
-    return `${what} — ${word === 'VM' ? filled(advice).replaceAll('`pct ', '`qm ') : filled(advice)}`;
+    return `${what} — ${kindLabel === 'VM' ? filled(advice).replaceAll('`pct ', '`qm ') : filled(advice)}`;
   }
-  return said;
+  return serverText;
 }

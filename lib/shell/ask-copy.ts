@@ -3,13 +3,13 @@
  * link with a carrier, so the copy gets one: its link is on no bridge, and the other end answers nothing and forwards nothing
  * (PROXMOX.md, “A copy that nobody hears”).
  */
-import type { CopyQuestion, ShellOrder } from '../model/runtime.ts';
+import type { InGuestProbe, ShellCommand } from '../model/runtime.ts';
 
 /**
  * Asks from the network in which `there` runs a program. Arguments: the parameters of the way to ask. A plugin runs without
  * root's privileges.
  */
-export const ASK_THERE = `
+export const CHECK_FUNCTION = `
 ask_there() {
   case $how in
     ping) if there ping -c 1 -W 3 "$1" >/dev/null 2>&1; then echo open; else echo 'closed no answer'; fi ;;
@@ -25,7 +25,7 @@ ask_there() {
 `;
 
 /** Arguments: the vmid, the program below, the way to ask, and its parameters. */
-export const ASK_COPY = `
+export const CHECK_CONTAINER_SCRIPT = `
 vmid=$1 program=$2 how=$3
 shift 3
 case $vmid in 999[0-9][0-9][0-9][0-9][0-9][0-9]) ;; *) refuse "CT $vmid is no test copy" ;; esac
@@ -42,16 +42,16 @@ for link in $(ip -o link | sed -n "s/^[0-9]*: \\\\(veth\${vmid}i[0-9]*\\\\)[@:].
   ip link set dev "$link" up
 done
 there() { nsenter -t "$pid" -n "$@"; }
-${ASK_THERE}
+${CHECK_FUNCTION}
 ask_there "$@"
 ended $?
 `;
 
 /** Seconds for a question and its answer. */
-const LIMIT = 10;
+const TIMEOUT_SECONDS = 10;
 
 /** Every node has Perl with these modules, since Proxmox VE itself is written in it. Certificates are not checked. */
-export const ASKING = `
+export const CHECK_PROGRAM = `
 use strict;
 use IO::Socket::IP;
 use MIME::Base64;
@@ -61,7 +61,7 @@ my ($state, $got) = ('closed no answer', '');
 sub done { print "$state\\n", encode_base64($got, ''), "\\n"; exit 0 }
 $SIG{ALRM} = \\&done;
 $SIG{PIPE} = 'IGNORE';
-alarm ${LIMIT};
+alarm ${TIMEOUT_SECONDS};
 my $type = $how eq 'udp' ? SOCK_DGRAM : SOCK_STREAM;
 my $socket = IO::Socket::IP->new(PeerHost => $host, PeerPort => $port, Type => $type);
 if (!$socket) { $state = "closed $@"; done() }
@@ -78,12 +78,12 @@ while (length($got) < 262144 && $socket->sysread(my $part, 65536)) { $got .= $pa
 done();
 `;
 
-export function askArguments({ vmid, ask }: Extract<ShellOrder, { kind: 'ask-copy' }>): string[] {
-  return [String(vmid), ASKING, ...wordsOf(ask)];
+export function askArguments({ vmid, ask }: Extract<ShellCommand, { kind: 'ask-copy' }>): string[] {
+  return [String(vmid), CHECK_PROGRAM, ...checkArguments(ask)];
 }
 
 /** The way to ask, and its parameters. */
-export function wordsOf(ask: CopyQuestion): string[] {
+export function checkArguments(ask: InGuestProbe): string[] {
   switch (ask.how) {
     case 'exec':
       return [ask.how, ask.path, ...ask.args];

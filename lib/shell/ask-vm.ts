@@ -4,8 +4,8 @@
  * config still has `link_down=1`, so that another start of the machine disturbs nobody either.
  */
 import { isIPv6 } from 'node:net';
-import type { ShellOrder } from '../model/runtime.ts';
-import { ASK_THERE, ASKING, wordsOf } from './ask-copy.ts';
+import type { ShellCommand } from '../model/runtime.ts';
+import { CHECK_FUNCTION, CHECK_PROGRAM, checkArguments } from './ask-copy.ts';
 
 const NAMESPACE = `
 vmid=$1
@@ -19,7 +19,7 @@ cards() { "$@" ip -o link | sed -n "s/^[0-9]*: \\\\(tap\${vmid}i[0-9]*\\\\)[@:].
  * Arguments: the vmid, pairs of the copy's address and one for the node's side, two programs, the way to ask, and its parameters. A card that
  * moves into a namespace leaves its bridge, that of Proxmox's firewall as well.
  */
-export const ASK_VM = `${NAMESPACE}
+export const CHECK_VM_SCRIPT = `${NAMESPACE}
 pairs=$2 program=$3 leasing=$4 how=$5
 shift 5
 leased=$(echo "$pairs" | tr ' ' '\\n' | grep -m 1 -v :)
@@ -43,7 +43,7 @@ for card in $(cards there); do
     setsid nsenter --net="/run/netns/$space" perl -e "$leasing" "$card" "\${pair%/*}" "\${pair#*/}" </dev/null >/dev/null 2>&1 &
   done
 done
-${ASK_THERE}
+${CHECK_FUNCTION}
 for card in $(cards there); do
   for pair in $pairs; do
     case $pair in *:*) bits=128 now=nodad ;; *) bits=32 now= ;; esac
@@ -58,7 +58,7 @@ ended 0
 `;
 
 /** Argument: the vmid. A card in the namespace belongs to a running machine. */
-export const FORGET_VM = `${NAMESPACE}
+export const REMOVE_NAMESPACE_SCRIPT = `${NAMESPACE}
 [ -e "/run/netns/$space" ] || ended 0
 [ -z "$(cards there)" ] || refuse "VM $vmid still runs on $node"
 for pid in $(ip netns pids "$space"); do kill "$pid"; done
@@ -67,19 +67,19 @@ ended $?
 `;
 
 /** Seconds after which the lease's program ends itself. No test takes longer. */
-const LEASING_SECONDS = 1_800;
+const DHCP_LIFETIME_SECONDS = 1_800;
 
 /**
  * Gives a machine that uses DHCP the address that its check goes to (RFC 2131): the network's own server reserves it for the
  * machine's MAC address, but can't be reached from here. For an IPv6 address it names the prefix every second, as a router does
  * (RFC 4861), and the machine makes the same address of it as ever. 25 is SO_BINDTODEVICE, 18 IPV6_MULTICAST_HOPS.
  */
-const LEASING = `
+const DHCP_PROGRAM = `
 use strict;
 use Socket;
 use IO::Socket::INET;
 my $card = $ARGV[0];
-alarm ${LEASING_SECONDS};
+alarm ${DHCP_LIFETIME_SECONDS};
 if ($ARGV[1] =~ /:/) {
   my $prefix = substr(Socket::inet_pton(AF_INET6, $ARGV[1]), 0, 8) . "\\0" x 8;
   socket(my $router, AF_INET6, SOCK_RAW, 58) or exit 1;
@@ -106,16 +106,20 @@ while (defined recv($socket, my $asked, 1500, 0)) {
 }
 `;
 
-export function askVmArguments({ vmid, addresses, ask }: Extract<ShellOrder, { kind: 'ask-vm' }>): string[] {
-  const pairs = addresses.map((address) => `${address}/${besides(address)}`);
-  return [String(vmid), pairs.join(' '), ASKING, LEASING, ...wordsOf(ask)];
+export function vmCheckArguments({
+  vmid,
+  addresses,
+  ask,
+}: Extract<ShellCommand, { kind: 'ask-vm' }>): string[] {
+  const pairs = addresses.map((address) => `${address}/${adjacentAddress(address)}`);
+  return [String(vmid), pairs.join(' '), CHECK_PROGRAM, DHCP_PROGRAM, ...checkArguments(ask)];
 }
 
 /**
  * The address for the node's side. It lies in every subnet of the copy's own address, and is never the first or the last one of
  * a subnet, since only the last two bits differ, and are 01 or 10.
  */
-export function besides(address: string): string {
+export function adjacentAddress(address: string): string {
   const radix = isIPv6(address) ? 16 : 10;
   const [last = ''] = /[^.:]*$/.exec(address) ?? [];
   const value = Number.parseInt(last || '0', radix);

@@ -3,12 +3,12 @@
  * output says how it went: `not begun` (certainly nothing was done), `begun`, or `ended` with an exit code.
  */
 import { HOLD_FILE, HOLD_INSTALLED, installHoldCommand, removeHoldCommand } from '../model/boot-hold.ts';
-import { DEAF, SAME_BOOT_MS } from '../model/left-alone.ts';
+import { QDEVICE_STOPPED_MARKER, SAME_BOOT_MS } from '../model/left-alone.ts';
 import { ONBOOT_MARK } from '../model/onboot-note.ts';
-import type { ShellOrder } from '../model/runtime.ts';
+import type { ShellCommand } from '../model/runtime.ts';
 import { DRILL_POOL } from '../roles.ts';
-import { ASK_COPY, askArguments } from './ask-copy.ts';
-import { ASK_VM, askVmArguments, FORGET_VM } from './ask-vm.ts';
+import { CHECK_CONTAINER_SCRIPT, askArguments } from './ask-copy.ts';
+import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './ask-vm.ts';
 
 /** How long pct is watched for a refusal; a restore that goes on has forked its worker by then. */
 const WATCH_SECONDS = 2;
@@ -20,7 +20,7 @@ const WATCH_SECONDS = 2;
 const STALE_SECONDS = 20;
 
 /** uname and not hostname, since Proxmox VE names its nodes by uname. */
-const HEAD = `
+const PREAMBLE = `
 PATH=$PATH:/usr/sbin:/sbin
 node=$1 root=$2
 shift 2
@@ -147,8 +147,8 @@ ended $?
 `;
 
 /** The exit code of `flock` (util-linux) when somebody else holds the lock. */
-const HELD = 99;
-const BUSY = 98;
+const LOCK_HELD_CODE = 99;
+const TASK_RUNNING_CODE = 98;
 
 /**
  * Argument: the vmid. Every running backup holds that file locked (PVE::VZDump). With the lock in our hands, a guest that is
@@ -160,7 +160,7 @@ config=$root/nodes/$node/lxc/$1.conf program=pct
 [ -f "$config" ] || config=$root/nodes/$node/qemu-server/$1.conf program=qm
 [ -f "$config" ] || refuse "$node has no config of guest $1"
 command -v "$program" >/dev/null || refuse "there is no $program on $node"
-flock -n -E ${HELD} /var/run/vzdump.lock sh -c '
+flock -n -E ${LOCK_HELD_CODE} /var/run/vzdump.lock sh -c '
 case $(sed -n "/^\\[/q; s/^lock: *//p" "$1") in
   backup) ;;
   snapshot | snapshot-delete)
@@ -168,11 +168,11 @@ case $(sed -n "/^\\[/q; s/^lock: *//p" "$1") in
     grep -E "^(\\[|snapstate:)" "$1" | grep -B1 "^snapstate:" | grep "^\\[" | grep -qvx "\\[vzdump]" && exit 0 ;;
   *) exit 0 ;;
 esac
-pgrep -af "^task UPID:([^:]*:){5}$2:" | grep -qv "proxy:$2:" && exit ${BUSY}
+pgrep -af "^task UPID:([^:]*:){5}$2:" | grep -qv "proxy:$2:" && exit ${TASK_RUNNING_CODE}
 exec "$3" unlock "$2" 2>&1' sh "$config" "$1" "$program"
 code=$?
-[ "$code" != ${HELD} ] || refuse "a backup runs on $node"
-[ "$code" != ${BUSY} ] || refuse "a task of guest $1 is running on $node"
+[ "$code" != ${LOCK_HELD_CODE} ] || refuse "a backup runs on $node"
+[ "$code" != ${TASK_RUNNING_CODE} ] || refuse "a task of guest $1 is running on $node"
 ended "$code"
 `;
 
@@ -187,8 +187,8 @@ if [ -e "$config" ]; then
   # From a backup server it is locked meanwhile, else it has a line of memory at most.
   [ -z "$left" ] || [ "$left" = 'memory: 128' ] || printf '%s\\n' "$left" | grep -q '^lock: *create' || refuse "VM $vmid on $node is more than what a restore has left"
   command -v qm >/dev/null || refuse "there is no qm on $node"
-  flock -n -E ${HELD} "/var/lock/qemu-server/lock-$vmid.conf" true
-  [ $? != ${HELD} ] || refuse "the restore of VM $vmid is still at work on $node"
+  flock -n -E ${LOCK_HELD_CODE} "/var/lock/qemu-server/lock-$vmid.conf" true
+  [ $? != ${LOCK_HELD_CODE} ] || refuse "the restore of VM $vmid is still at work on $node"
   qm unlock "$vmid" 2>&1 && qm destroy "$vmid" --destroy-unreferenced-disks 1 2>&1
   ended $?
 fi
@@ -196,8 +196,8 @@ config=$root/nodes/$node/lxc/$1.conf
 [ -e "$config" ] || ended 0
 [ "$(cat "$config")" = 'lock: create' ] || refuse "CT $vmid on $node is more than what a restore has left"
 command -v pct >/dev/null || refuse "there is no pct on $node"
-flock -n -E ${HELD} "/run/lock/lxc/pve-config-$vmid.lock" true
-[ $? != ${HELD} ] && ! pgrep -f "umount .*/var/lib/lxc/$vmid/" >/dev/null || refuse "the restore of CT $vmid is still at work on $node"
+flock -n -E ${LOCK_HELD_CODE} "/run/lock/lxc/pve-config-$vmid.lock" true
+[ $? != ${LOCK_HELD_CODE} ] && ! pgrep -f "umount .*/var/lib/lxc/$vmid/" >/dev/null || refuse "the restore of CT $vmid is still at work on $node"
 umount -R "/var/lib/lxc/$vmid/rootfs" 2>/dev/null
 pct unlock "$vmid" 2>&1 && pct destroy "$vmid" --destroy-unreferenced-disks 1 2>&1
 ended $?
@@ -227,7 +227,7 @@ read -r up rest </proc/uptime || refuse "when $node was started can't be read"
 booted=$(($(date +%s) - \${up%%.*}))
 `;
 
-const ASK_BOOT = `
+const READ_BOOT = `
 echo "booted $booted"
 echo "up \${up%%.*}"
 echo "votes $votes"
@@ -264,19 +264,19 @@ ended 0
 const ETC = '"${root%/*}"';
 const changeHold = (command: string): string => `{ ${command}; } 2>&1\nended $?\n`;
 
-const GREET = `
+const CHECK_SHELL = `
 [ -d "$root/nodes" ] || refuse "there is no $root/nodes on $node"
 command -v pct >/dev/null || refuse "there is no pct on $node, or it is not in the PATH of this user"
 grep -Eqs '^[[:space:]]*two_node:[[:space:]]*1' "$root/corosync.conf" && echo 'two_node: 1'
-grep -Eqs '^[[:space:]]*device[[:space:]]*[{]' "$root/corosync.conf" && ! systemctl is-active --quiet corosync-qdevice && echo '${DEAF}'
+grep -Eqs '^[[:space:]]*device[[:space:]]*[{]' "$root/corosync.conf" && ! systemctl is-active --quiet corosync-qdevice && echo '${QDEVICE_STOPPED_MARKER}'
 grep -qs '^ExecStartPre=-' ${ETC}/${HOLD_FILE} && echo '${HOLD_INSTALLED}'
 ended 0
 `;
 
 /** The script with its arguments, as `sh -c` takes them. `root`: the folder of the cluster's file system. */
-export function scriptOf(order: ShellOrder, node: string, root: string): string[] {
+export function scriptOf(order: ShellCommand, node: string, root: string): string[] {
   const call = (script: string, ...args: readonly string[]): string[] => [
-    `${HEAD}${script}`,
+    `${PREAMBLE}${script}`,
     // The script's $0, which the node's process list shows.
     `proxwarden-${order.kind}`,
     node,
@@ -307,15 +307,15 @@ export function scriptOf(order: ShellOrder, node: string, root: string): string[
     case 'list-onboot':
       return call(LIST_ONBOOT);
     case 'ask-boot':
-      return call(`${VOTES}${ASK_BOOT}`);
+      return call(`${VOTES}${READ_BOOT}`);
     case 'lower-votes':
       return call(`${VOTES}${LOWER_VOTES}`, String(Math.round(order.bootedAt / 1000)));
     case 'ask-copy':
-      return call(ASK_COPY, ...askArguments(order));
+      return call(CHECK_CONTAINER_SCRIPT, ...askArguments(order));
     case 'ask-vm':
-      return call(ASK_VM, ...askVmArguments(order));
+      return call(CHECK_VM_SCRIPT, ...vmCheckArguments(order));
     case 'forget-vm':
-      return call(FORGET_VM, String(order.vmid));
+      return call(REMOVE_NAMESPACE_SCRIPT, String(order.vmid));
     case 'power-off':
       return call(POWER_OFF);
     case 'install-hold':
@@ -323,6 +323,6 @@ export function scriptOf(order: ShellOrder, node: string, root: string): string[
     case 'remove-hold':
       return call(changeHold(removeHoldCommand(ETC)));
     case 'greet':
-      return call(GREET);
+      return call(CHECK_SHELL);
   }
 }

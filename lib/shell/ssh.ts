@@ -6,7 +6,7 @@ import { hostname } from 'node:os';
 import { readRegularFile } from '../file.ts';
 import type { ShellConfig } from '../model/inventory.ts';
 import type { ShellRequest, ShellResult } from '../model/runtime.ts';
-import { quoted, sh, type Ran } from '../system/sh.ts';
+import { shellQuote, sh, type CommandResult } from '../system/sh.ts';
 import { plainText } from '../text.ts';
 import { formatDuration } from '../units.ts';
 import { scriptOf } from './scripts.ts';
@@ -14,7 +14,7 @@ import { scriptOf } from './scripts.ts';
 const CONNECT_SECONDS = 10;
 const TIMEOUT_MS = 60_000;
 
-interface Places {
+interface ShellOptions {
   /** The PATH in which ssh is looked for. */
   readonly path: string;
   /** The folder of the cluster's file system on the nodes. */
@@ -26,23 +26,23 @@ interface Places {
 /** Runs an order on the node. Rejects only when the signal aborts. */
 export async function rootShell(
   request: ShellRequest,
-  { path, pmxcfs = '/etc/pve', timeoutMs = TIMEOUT_MS }: Places,
+  { path, pmxcfs = '/etc/pve', timeoutMs = TIMEOUT_MS }: ShellOptions,
 ): Promise<ShellResult> {
   const { node, order, signal } = request;
   const inner = ['-c', ...scriptOf(order, node, pmxcfs)];
   const target = sshTarget(request);
   if (target !== null && 'kind' in target) return target;
   const command =
-    target === null ? ['sh', ...inner] : ['ssh', ...target, ['sh', ...inner].map(quoted).join(' ')];
+    target === null ? ['sh', ...inner] : ['ssh', ...target, ['sh', ...inner].map(shellQuote).join(' ')];
   const $ = sh({ env: { PATH: path, LC_ALL: 'C' }, timeoutMs, signal });
-  return outcome(await $`${command}`, request, timeoutMs);
+  return parseShellResult(await $`${command}`, request, timeoutMs);
 }
 
 /** Arguments of ssh up to the host; null: the runner is that node. If ssh can't be used, it returns the result that says so. */
 function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult | null {
   if (!/^[0-9A-Za-z]([0-9A-Za-z.:_-]*[0-9A-Za-z])?$/.test(host))
     return { kind: 'not-sent', why: `its address ${JSON.stringify(host)} is none that ssh could take` };
-  const always = [
+  const commonOptions = [
     '-o BatchMode=yes',
     '-o StrictHostKeyChecking=yes',
     `-o ConnectTimeout=${CONNECT_SECONDS}`,
@@ -57,7 +57,7 @@ function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult 
     // Uses the same host keys as the nodes of a cluster among themselves (PVE::SSHInfo of 8.2 and later; unmeasured).
     const known = [`/etc/pve/nodes/${node}/ssh_known_hosts`, '/etc/pve/priv/known_hosts'].join(' ');
     return [
-      ...always,
+      ...commonOptions,
       '-o',
       `HostKeyAlias=${node}`,
       '-o',
@@ -69,7 +69,7 @@ function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult 
   const problem = keyProblem(shell);
   if (problem !== null) return { kind: 'not-sent', why: problem };
   return [
-    ...always,
+    ...commonOptions,
     ...(shell.key === null ? [] : ['-i', shell.key, '-o', 'IdentitiesOnly=yes']),
     ...(shell.knownHosts === null
       ? []
@@ -96,7 +96,10 @@ function keyProblem({ key, knownHosts }: Extract<ShellConfig, { kind: 'ssh' }>):
 }
 
 /** ssh's messages from before it could run anything, and the next step for a person. */
-const UNREACHED: readonly (readonly [RegExp, (request: ShellRequest) => { why: string; hint: string }])[] = [
+const CONNECTION_ERRORS: readonly (readonly [
+  RegExp,
+  (request: ShellRequest) => { why: string; hint: string },
+])[] = [
   [
     /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|No \S+ host key is known/,
     ({ host, node }) => ({
@@ -120,22 +123,22 @@ const UNREACHED: readonly (readonly [RegExp, (request: ShellRequest) => { why: s
   ],
 ];
 
-function outcome(
-  { exitCode, stdout, stderr, timedOut }: Ran,
+function parseShellResult(
+  { exitCode, stdout, stderr, timedOut }: CommandResult,
   request: ShellRequest,
   timeoutMs: number,
 ): ShellResult {
   const lines = stdout.trimEnd().split('\n');
   const last = lines.at(-1) ?? '';
-  const said = lines.slice(0, -1).join('\n').trim();
+  const scriptOutput = lines.slice(0, -1).join('\n').trim();
   const [, code] = /^proxwarden: ended (\d{1,3})$/.exec(last) ?? [];
   if (last === 'proxwarden: begun') return { kind: 'begun' };
-  if (code !== undefined) return { kind: 'ended', exitCode: Number(code), output: said };
+  if (code !== undefined) return { kind: 'ended', exitCode: Number(code), output: scriptOutput };
   if (last === 'proxwarden: not begun')
-    return { kind: 'not-sent', why: plainText(said, 300) || 'it could not be begun' };
+    return { kind: 'not-sent', why: plainText(scriptOutput, 300) || 'it could not be begun' };
   if (exitCode === 127 && request.shell.kind === 'ssh')
     return { kind: 'not-sent', why: 'there is no ssh on the runner', hint: 'install openssh-client' };
-  const unreached = timedOut ? undefined : UNREACHED.find(([pattern]) => pattern.test(stderr));
+  const unreached = timedOut ? undefined : CONNECTION_ERRORS.find(([pattern]) => pattern.test(stderr));
   const detail = plainText(stderr.trim().split('\n').at(-1) ?? '', 300);
   if (unreached !== undefined && exitCode === 255) {
     const { why, hint } = unreached[1](request);

@@ -7,17 +7,17 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { StateError } from '../errors.ts';
-import { makeSubfolder } from '../folder.ts';
-import { DurableJson, errnoOf, fileFailure, sweepTemps } from './durable.ts';
+import { createSubdirectory } from '../folder.ts';
+import { DurableJson, errnoOf, fileFailure, removeStaleTempFiles } from './durable.ts';
 
 const DAY_MS = 86_400_000;
 /** How many days are kept, today included. */
-export const DAYS_KEPT = 90;
+export const RETENTION_DAYS = 90;
 /** How many of the newest days are read completely; of older ones only each container's availability is read. */
-export const DAYS_WHOLE = 30;
+export const DETAILED_DAYS = 30;
 const NAME = /^(\d{4}-\d{2}-\d{2})\.json$/;
 
-export const ContainerDay = z.object({
+export const GuestDay = z.object({
   /**
    * Runs that have seen the container healthy or unhealthy. Times in which it was stopped by hand, in maintenance or out of
    * sight don't count.
@@ -38,21 +38,21 @@ export const ContainerDay = z.object({
    */
   hours: z.string().optional(),
 });
-export type ContainerDay = z.infer<typeof ContainerDay>;
+export type GuestDay = z.infer<typeof GuestDay>;
 
 const Day = z.object({
   version: z.literal(1),
   /** The date, UTC: `2026-11-30`. */
   date: z.string(),
-  containers: z.record(z.string(), ContainerDay),
+  containers: z.record(z.string(), GuestDay),
 });
 export type Day = z.infer<typeof Day>;
 
 /** The same file with fewer fields: for a large fleet this takes a tenth of the time. */
-const OldDay = Day.extend({
-  containers: z.record(z.string(), ContainerDay.pick({ seenMs: true, downMs: true })),
+const DaySummary = Day.extend({
+  containers: z.record(z.string(), GuestDay.pick({ seenMs: true, downMs: true })),
 });
-export type OldDay = z.infer<typeof OldDay>;
+export type DaySummary = z.infer<typeof DaySummary>;
 
 /** The date of a time, `2026-11-30`, in UTC like all times that are shown. */
 export function dateOf(at: number): string {
@@ -82,47 +82,47 @@ export function updateDay(dir: string, at: number, change: (day: Day) => void): 
   const date = dateOf(at);
   const file = fileOf(dir, date, Day);
   const known = file.read();
-  if (known === null) prepare(dir, at);
+  if (known === null) pruneDays(dir, at);
   const day = known ?? { version: 1, date, containers: {} };
   change(day);
   file.write(day);
 }
 
 /** Tidies up in the first run of a day. */
-function prepare(dir: string, now: number): void {
+function pruneDays(dir: string, now: number): void {
   const folder = join(dir, 'days');
   try {
-    makeSubfolder(folder, 0o700);
-    const oldest = firstOf(DAYS_KEPT, now);
+    createSubdirectory(folder, 0o700);
+    const oldest = firstOf(RETENTION_DAYS, now);
     for (const [name, date] of filesIn(folder))
       if (date < oldest) rmSync(join(folder, name), { force: true });
   } catch (error) {
     throw fileFailure(folder, `tidy up ${folder}`, error);
   }
-  sweepTemps(folder, now);
+  removeStaleTempFiles(folder, now);
 }
 
 export interface ReadDays {
   /** Oldest first; days without a run are missing. */
   readonly days: readonly Day[];
   /** The days before those. */
-  readonly older: readonly OldDay[];
+  readonly older: readonly DaySummary[];
   /** Why some days can't be read. */
   readonly problems: readonly string[];
 }
 
 /** The stored days in the state folder `dir`, up to that of `now`. */
 export function readDays(dir: string, now: number): ReadDays {
-  const [oldest, whole, newest] = [firstOf(DAYS_KEPT, now), firstOf(DAYS_WHOLE, now), dateOf(now)];
+  const [oldest, whole, newest] = [firstOf(RETENTION_DAYS, now), firstOf(DETAILED_DAYS, now), dateOf(now)];
   const days: Day[] = [];
-  const older: OldDay[] = [];
+  const older: DaySummary[] = [];
   const problems: string[] = [];
   try {
     for (const [, date] of filesIn(join(dir, 'days'))) {
       if (date < oldest || date > newest) continue;
       try {
         if (date < whole) {
-          const day = fileOf(dir, date, OldDay).read();
+          const day = fileOf(dir, date, DaySummary).read();
           if (day !== null) older.push(day);
         } else {
           const day = fileOf(dir, date, Day).read();

@@ -7,18 +7,18 @@ import * as z from 'zod';
 import { StateError } from '../errors.ts';
 import { DurableJson } from './durable.ts';
 
-const Told = z.object({
+const HeartbeatRecord = z.object({
   version: z.literal(1),
   /** Times of the last calls, epoch ms, newest last. */
   calls: z.array(z.number()),
   /** The last message that the monitor has received; null: the last call did not reach it. */
   heard: z.enum(['done', 'fail']).nullable(),
 });
-export type Told = Omit<z.infer<typeof Told>, 'version'>;
+export type HeartbeatRecord = Omit<z.infer<typeof HeartbeatRecord>, 'version'>;
 
-function fileIn(dir: string): DurableJson<z.infer<typeof Told>> {
+function heartbeatFile(dir: string): DurableJson<z.infer<typeof HeartbeatRecord>> {
   return new DurableJson(join(dir, 'heartbeat.json'), {
-    schema: Told,
+    schema: HeartbeatRecord,
     version: 1,
     what: 'record of heartbeats',
     advice: 'move it away: nothing is lost with it',
@@ -27,9 +27,9 @@ function fileIn(dir: string): DurableJson<z.infer<typeof Told>> {
 }
 
 /** `dir`: the folder with files that only this machine's runs use. Null: nothing is known. */
-export function readTold(dir: string): Told | null {
+export function readHeartbeatRecord(dir: string): HeartbeatRecord | null {
   try {
-    return fileIn(dir).read();
+    return heartbeatFile(dir).read();
   } catch (error) {
     if (error instanceof StateError) return null;
     throw error;
@@ -37,9 +37,9 @@ export function readTold(dir: string): Told | null {
 }
 
 /** Notes the calls. A full disk must not silence the heartbeat: if they can't be noted, the monitor is called again. */
-export function noteTold(dir: string, told: Told): void {
+export function writeHeartbeatRecord(dir: string, record: HeartbeatRecord): void {
   try {
-    fileIn(dir).write({ ...told, version: 1 });
+    heartbeatFile(dir).write({ ...record, version: 1 });
   } catch (error) {
     if (!(error instanceof StateError)) throw error;
   }

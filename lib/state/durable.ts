@@ -9,7 +9,7 @@ import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
 import { StandbyError, StateError } from '../errors.ts';
 import { readRegularFile } from '../file.ts';
-import { syncFolder } from '../folder.ts';
+import { syncDirectory } from '../folder.ts';
 import { plainText } from '../text.ts';
 import { replaceFile } from '../write.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './folder/pmxcfs.ts';
@@ -85,7 +85,7 @@ export function writeDurable(path: string, text: string | Buffer, beforeReplace?
     throw fileFailure(path, `write ${path}`, error);
   }
   try {
-    syncFolder(dirname(path));
+    syncDirectory(dirname(path));
   } catch (error) {
     throw fileFailure(
       path,
@@ -99,7 +99,7 @@ export function writeDurable(path: string, text: string | Buffer, beforeReplace?
 const ABANDONED_MS = 3_600_000;
 
 /** Removes temp files of writers that were killed more than an hour ago. Throws FailedError. */
-export function sweepTemps(folder: string, now: number): void {
+export function removeStaleTempFiles(folder: string, now: number): void {
   try {
     for (const name of readdirSync(folder)) {
       if (!name.startsWith('.') || !name.endsWith('.tmp')) continue;
@@ -185,7 +185,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
     const bytes = readBytes(this.path);
     if (bytes === null) return null;
     if (this.#seen?.bytes.equals(bytes) !== true) this.#seen = { bytes, data: this.#dataOf(bytes) };
-    return frozen(this.#seen.data);
+    return deepFreeze(this.#seen.data);
   }
 
   #dataOf(bytes: Buffer): T {
@@ -206,8 +206,8 @@ export class DurableJson<T> implements SyncAdapter<T> {
       throw new Error(`bug: what should be written to the ${what} is wrong at ${firstIssue(checked.error)}`);
     // The keys are now in the schema's order, so `version` comes first.
     const short = JSON.stringify(checked.data);
-    const asItIs = packed || indent === 0 || short.length > READABLE_LENGTH;
-    const plain = Buffer.from(`${asItIs ? short : JSON.stringify(checked.data, null, indent)}\n`);
+    const isCompact = packed || indent === 0 || short.length > READABLE_LENGTH;
+    const plain = Buffer.from(`${isCompact ? short : JSON.stringify(checked.data, null, indent)}\n`);
     if (plain.length > MAX_BYTES)
       throw new StateError(
         `cannot write ${this.path}: it would be larger than 64 MiB — nothing was changed; use several state folders, each for a part of the guests`,
@@ -284,9 +284,9 @@ export function readHead(path: string, most = HEAD_BYTES): string {
 }
 
 /** Freezes the value and everything in it, so that a change causes an error at once, and not a mystery elsewhere. */
-export function frozen<T>(value: T): T {
+export function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
-  for (const inner of Object.values(value)) frozen(inner);
+  for (const inner of Object.values(value)) deepFreeze(inner);
   return Object.freeze(value);
 }
 

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '../clock.ts';
-import { syncFolder } from '../folder.ts';
+import { syncDirectory } from '../folder.ts';
 import { errnoOf, fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { EventRecord } from '../model/operation.ts';
@@ -41,7 +41,7 @@ export function appendEvents(dir: string, events: readonly EventRecord[]): void 
       const bytes = Buffer.from(endsInLine(file) ? text : `\n${text}`);
       for (let done = 0; done < bytes.length;) done += writeSync(file, bytes, done);
       fsyncSync(file);
-      if (isNew) syncFolder(dir);
+      if (isNew) syncDirectory(dir);
     } finally {
       closeSync(file);
     }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { errnoOf } from './durable.ts';
 
 /** Notes a quick look. `dir`: the folder with files that only this machine's runs use; `at`: epoch ms. Whole runs notice a full disk. */
-export function noteGlance(dir: string, at: number): void {
+export function recordQuickPoll(dir: string, at: number): void {
   try {
     const file = openSync(join(dir, 'glanced'), 'a', 0o600);
     try {
@@ -21,10 +21,10 @@ export function noteGlance(dir: string, at: number): void {
  * When the services were last looked at, epoch ms, given the last whole run. Quick looks follow it for a minute at most, so a
  * later time belongs to a copied folder, or to a clock that was set.
  */
-export function lastLook(dir: string, lastRunAt: number): number {
-  const glanced = Math.round(statSync(join(dir, 'glanced'), { throwIfNoEntry: false })?.mtimeMs ?? 0);
-  return glanced > lastRunAt && glanced <= lastRunAt + GLANCES_MS ? glanced : lastRunAt;
+export function lastPollAt(dir: string, lastRunAt: number): number {
+  const polledAt = Math.round(statSync(join(dir, 'glanced'), { throwIfNoEntry: false })?.mtimeMs ?? 0);
+  return polledAt > lastRunAt && polledAt <= lastRunAt + QUICK_POLL_WINDOW_MS ? polledAt : lastRunAt;
 }
 
 /** For this long after a whole run it is enough to ask the services. */
-export const GLANCES_MS = 60_000;
+export const QUICK_POLL_WINDOW_MS = 60_000;

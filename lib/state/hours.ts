@@ -28,14 +28,19 @@ export function hoursOf(text: string): Hour[] {
 export function withRun(text: string, at: number, healthy: boolean, latencyMs: number | null): string {
   const hour = new Date(at).getUTCHours();
   const hours = hoursOf(text);
-  const known = hours.find((one) => one.hour === hour) ?? { hour, runs: 0, healthy: 0, latencyMs: 0 };
+  const known = hours.find((candidate) => candidate.hour === hour) ?? {
+    hour,
+    runs: 0,
+    healthy: 0,
+    latencyMs: 0,
+  };
   const now: Hour = {
     hour,
     runs: known.runs + 1,
     healthy: known.healthy + (healthy ? 1 : 0),
     latencyMs: known.latencyMs + (latencyMs ?? 0),
   };
-  return [...hours.filter((one) => one !== known), now]
+  return [...hours.filter((candidate) => candidate !== known), now]
     .map((one) => `${one.hour}:${one.runs}/${one.healthy}/${Number(one.latencyMs.toFixed(1))}`)
     .join(' ');
 }

@@ -5,9 +5,9 @@ import { StateError } from '../errors.ts';
 import { plainText } from '../text.ts';
 import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
-import { makeSubfolder } from '../folder.ts';
+import { createSubdirectory } from '../folder.ts';
 
-export function journal(path: string): DurableJson<Operation> {
+export function journalFile(path: string): DurableJson<Operation> {
   return new DurableJson(path, {
     schema: Operation,
     version: 2,
@@ -19,7 +19,7 @@ export function journal(path: string): DurableJson<Operation> {
 }
 
 export function readJournal(path: string): Operation | null {
-  const found = journal(path).read();
+  const found = journalFile(path).read();
   if (found !== null && !path.endsWith(`/${found.id}.json`))
     throw new StateError(
       `operation journal ${path} is that of another operation, ${plainText(found.id, 80)} — it was left as it is; move the copy away`,
@@ -28,7 +28,7 @@ export function readJournal(path: string): Operation | null {
 }
 
 /** The operation in that file; null when it runs, can't be read, or is gone. */
-export function endedAt(path: string): Operation | null {
+export function readEndedJournal(path: string): Operation | null {
   try {
     const op = readJournal(path);
     return op === null || op.status === 'running' ? null : op;
@@ -44,7 +44,7 @@ const WEEK_MS = 7 * 86_400_000;
  * Whether the operation began more than a week ago and has ended, by the file's name and one line of its text, since checking
  * all of it takes much longer.
  */
-export function isPast(path: string, now: number): boolean {
+export function isOldJournal(path: string, now: number): boolean {
   const day = new Date(now - WEEK_MS).toISOString().slice(0, 10).replaceAll('-', '');
   return basename(path) < `op-${day}` && /^ {2}"status": "(?!running")\w+",?$/m.test(readText(path) ?? '');
 }
@@ -60,16 +60,16 @@ export function journalNames(folder: string): string[] {
   }
 }
 
-export function openFolder(folder: string): void {
+export function createJournalDirectory(folder: string): void {
   try {
-    makeSubfolder(folder, 0o700);
+    createSubdirectory(folder, 0o700);
   } catch (error) {
     throw fileFailure(folder, `make the folder ${folder}`, error);
   }
 }
 
 /** The container of a broken journal: its name is among the first lines, which may have survived. */
-export function containerIn(path: string): string | null {
+export function guestNameInJournal(path: string): string | null {
   let text: string | null;
   try {
     text = readText(path);

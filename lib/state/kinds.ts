@@ -18,12 +18,12 @@ type Guests = z.infer<typeof Kinds>['guests'];
 
 export interface KindsFile {
   /** Returns the state with the missing kinds filled in. Throws StateError. */
-  complete(state: State): State;
+  fillIn(state: State): State;
   /** Writes the state's kinds, if they are new. Throws StateError, and the errors of `assertHeld`. */
-  keep(state: State, assertHeld: () => void): void;
+  save(state: State, assertHeld: () => void): void;
 }
 
-function fileIn(folder: string): DurableJson<z.infer<typeof Kinds>> {
+function kindsFile(folder: string): DurableJson<z.infer<typeof Kinds>> {
   return new DurableJson(join(folder, 'kinds.json'), {
     schema: Kinds,
     version: 1,
@@ -34,14 +34,14 @@ function fileIn(folder: string): DurableJson<z.infer<typeof Kinds>> {
 
 /** The names of all known virtual machines; none if the folder doesn't exist. Throws StateError. */
 export function virtualMachines(folder: string): string[] {
-  return Object.keys(fileIn(folder).peek()?.guests ?? {});
+  return Object.keys(kindsFile(folder).peek()?.guests ?? {});
 }
 
 /** `folder`: the folder of state.json. */
 export function openKinds(folder: string): KindsFile {
-  const file = fileIn(folder);
+  const file = kindsFile(folder);
   return {
-    complete(state) {
+    fillIn(state) {
       const lacking = Object.entries(file.peek()?.guests ?? {}).flatMap(([name, { cluster, vmid, type }]) => {
         const record = state.containers[name];
         const current = record?.current ?? null;
@@ -54,7 +54,7 @@ export function openKinds(folder: string): KindsFile {
         ? state
         : { ...state, containers: { ...state.containers, ...Object.fromEntries(lacking) } };
     },
-    keep({ containers }, assertHeld) {
+    save({ containers }, assertHeld) {
       const guests: Guests = Object.fromEntries(
         Object.entries(containers).flatMap(([name, { current }]) =>
           current?.type === 'qemu'

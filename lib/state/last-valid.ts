@@ -6,9 +6,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { DurableJson, readHead } from './durable.ts';
-import { placeOf } from './folder/place.ts';
+import { stateLocation } from './folder/place.ts';
 
-const Kept = z.object({
+const LastValidFile = z.object({
   version: z.literal(1),
   /** The same for the same files, programs and folder. It comes first, so that a run need not read the rest. */
   stamp: z.string(),
@@ -17,15 +17,15 @@ const Kept = z.object({
   files: z.array(z.object({ file: z.string(), data: z.record(z.string(), z.json()) })),
   programs: z.record(z.string(), z.string()),
 });
-export type KeptInventory = Omit<z.infer<typeof Kept>, 'version'>;
+export type StoredInventory = Omit<z.infer<typeof LastValidFile>, 'version'>;
 
 const HEAD = /^\{"version":1,"stamp":"([0-9a-f]{64})"/;
 const HEAD_BYTES = 96;
 
 /** `local`: the folder for files that other runners don't need (folder/place.ts). */
-function fileIn(local: string): DurableJson<z.infer<typeof Kept>> {
+function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>> {
   return new DurableJson(join(local, 'last-valid.json'), {
-    schema: Kept,
+    schema: LastValidFile,
     version: 1,
     what: 'last valid inventory',
     advice: 'move it away: the next run with a valid inventory writes it anew',
@@ -34,20 +34,20 @@ function fileIn(local: string): DurableJson<z.infer<typeof Kept>> {
 }
 
 /** Whether the very same inventory is stored already. Throws StateError. */
-export function isKept(local: string, stamp: string): boolean {
-  return HEAD.exec(readHead(fileIn(local).path, HEAD_BYTES))?.[1] === stamp;
+export function isInventoryStored(local: string, stamp: string): boolean {
+  return HEAD.exec(readHead(lastValidFile(local).path, HEAD_BYTES))?.[1] === stamp;
 }
 
 /** Throws StateError. */
-export function keepInventory(local: string, kept: KeptInventory): void {
-  fileIn(local).write({ version: 1, ...kept });
+export function storeInventory(local: string, stored: StoredInventory): void {
+  lastValidFile(local).write({ version: 1, ...stored });
 }
 
 /** The stored inventory of this very folder; null: there is none. Throws StateError. */
-export function keptInventory(local: string, dir: string): KeptInventory | null {
-  const file = fileIn(local);
+export function readStoredInventory(local: string, dir: string): StoredInventory | null {
+  const file = lastValidFile(local);
   // There may be no state folder either, if a person only validates.
   if (!existsSync(file.path)) return null;
-  const kept = file.read();
-  return kept !== null && placeOf(kept.dir).dir === placeOf(dir).dir ? kept : null;
+  const stored = file.read();
+  return stored !== null && stateLocation(stored.dir).dir === stateLocation(dir).dir ? stored : null;
 }

@@ -7,17 +7,17 @@ import { DurableJson } from './durable.ts';
 import { formatDuration } from '../units.ts';
 
 /** The advice when there is no usable observation. */
-export const LOOK = '`proxwarden check` looks again';
+export const RUN_CHECK_HINT = '`proxwarden check` looks again';
 
 /** Small differences come from adjusted clocks. An observation further in the future was made before the clock was set. */
-const AHEAD_MS = 5_000;
+const MAX_FUTURE_MS = 5_000;
 
 function observationFile(dir: string): DurableJson<Observation> {
   return new DurableJson(join(dir, 'observation.json'), {
     schema: Observation,
     version: 2,
     what: 'observation',
-    advice: LOOK,
+    advice: RUN_CHECK_HINT,
     indent: 0,
   });
 }
@@ -49,17 +49,18 @@ export function readObservation(
   options: { readonly now: number; readonly maxAgeMs: number },
 ): Observation {
   const observation = observationFile(dir).read();
-  if (observation === null) throw new InconclusiveError(`nobody has looked yet, says ${dir}`, { hint: LOOK });
+  if (observation === null)
+    throw new InconclusiveError(`nobody has looked yet, says ${dir}`, { hint: RUN_CHECK_HINT });
   const ageMs = options.now - observation.at;
   if (ageMs > options.maxAgeMs)
     throw new InconclusiveError(
       `the last look was ${formatDuration(ageMs)} ago, and only one of the last ${formatDuration(options.maxAgeMs)} counts`,
-      { hint: LOOK },
+      { hint: RUN_CHECK_HINT },
     );
-  if (ageMs < -AHEAD_MS)
+  if (ageMs < -MAX_FUTURE_MS)
     throw new InconclusiveError(
       `the last look is dated ${formatDuration(-ageMs)} in the future (the clock was set back)`,
-      { hint: LOOK },
+      { hint: RUN_CHECK_HINT },
     );
   return observation;
 }
@@ -67,12 +68,12 @@ export function readObservation(
 /** The last observation of this very inventory, no older than two intervals. Throws as readObservation does. */
 export function freshObservation(
   dir: string,
-  { containers, digest }: Pick<Inventory, 'containers' | 'digest'>,
+  { guests, digest }: Pick<Inventory, 'guests' | 'digest'>,
   now: number,
 ): Observation {
-  const intervals = Object.values(containers).map((c) => c.intervalMs);
+  const intervals = Object.values(guests).map((c) => c.intervalMs);
   const observation = readObservation(dir, { now, maxAgeMs: 2 * Math.max(60_000, ...intervals) });
   if (observation.inventory !== digest)
-    throw new InconclusiveError('the inventory has changed since the last look', { hint: LOOK });
+    throw new InconclusiveError('the inventory has changed since the last look', { hint: RUN_CHECK_HINT });
   return observation;
 }

@@ -11,22 +11,30 @@ import { errnoOf, fileFailure } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { isOffline } from './folder/members.ts';
 import type { Operation } from '../model/operation.ts';
-import { placeOf } from './folder/place.ts';
+import { stateLocation } from './folder/place.ts';
 import {
   describeOwner,
-  isAlive,
-  leaseIsGood,
+  livenessOf,
+  isLeaseValid,
   sameOwner,
   thisProcess,
   type Liveness,
   type Owner,
 } from './lock/owner.ts';
-import { journal, readJournal, endedAt, isPast, journalNames, openFolder, containerIn } from './journals.ts';
+import {
+  journalFile,
+  readJournal,
+  readEndedJournal,
+  isOldJournal,
+  journalNames,
+  createJournalDirectory,
+  guestNameInJournal,
+} from './journals.ts';
 
 /** How many ended journals are kept as the audit trail. */
-const KEPT = 200;
+const MAX_JOURNALS = 200;
 /** How many of the newest are kept in any case. Older ones make room in two rounds: see pruneEnded. */
-const NEWEST = 20;
+const ALWAYS_RETAINED = 20;
 const OPERATION_ID = /^op-\d{8}T\d{6}-[0-9a-f]{6}$/;
 
 /** An operation before it has an owner. */
@@ -73,7 +81,7 @@ export interface OperationStore {
    * Whether an operation could only be taken over because its owner, who can't be seen from here, has been silent for long.
    * Clocks may be wrong, so its heartbeat has to be watched between reading `op` and claiming it.
    */
-  isUnheard(op: Operation): boolean;
+  isRemoteLeaseExpired(op: Operation): boolean;
   /**
    * Takes over a running operation whose owner is dead. True: it is ours, and `op` now has the journal's content (the owner may
    * have gone on since `op` was read). False: the operation has ended, its owner lives, or an invisible owner has had a
@@ -108,7 +116,7 @@ export interface OperationDeps {
  * On a node without quorum pmxcfs goes on showing an old journal, so there a write proves a lease: it must have been renewed no
  * longer ago than this.
  */
-const PROVEN_MS = 2_000;
+const LEASE_PROOF_MS = 2_000;
 
 /** Makes an id that sorts by time: `op-20261122T201647-a1b2c3`. `now` in epoch ms. */
 export function newOperationId(now: number, randomHex: (bytes: number) => string): string {
@@ -120,7 +128,7 @@ export function newOperationId(now: number, randomHex: (bytes: number) => string
  * has to back up the copy, since after the copy's start a failover never touches the original. And the remains of a test or a
  * standby on a dead node don't keep anybody from making another one elsewhere.
  */
-function mayRunBeside(draft: OperationDraft, running: Operation): boolean {
+function mayRunConcurrently(draft: OperationDraft, running: Operation): boolean {
   return (
     running.data.left === true ||
     (draft.kind === 'reconcile' && running.kind === 'failover' && running.data.live !== null)
@@ -128,14 +136,14 @@ function mayRunBeside(draft: OperationDraft, running: Operation): boolean {
 }
 
 /** Opens the journals in the state folder `given`, which openState has checked. */
-export function openOperations(given: string, deps: OperationDeps): OperationStore {
+export function openOperations(stateDir: string, deps: OperationDeps): OperationStore {
   const { clock, self = thisProcess() } = deps;
-  const { dir } = placeOf(given);
+  const { dir } = stateLocation(stateDir);
   const onCluster = isOnClusterFs(dir);
   const folder = join(dir, deps.folder ?? 'operations');
 
   function liveness(owner: Operation['lease']): Liveness {
-    const seen = (deps.liveness ?? isAlive)(owner);
+    const seen = (deps.liveness ?? livenessOf)(owner);
     return seen === 'unknown' && onCluster && isOffline(owner.host) ? 'offline' : seen;
   }
 
@@ -153,7 +161,7 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
         if (operation !== null) operations.push(operation);
       } catch (error) {
         if (!(error instanceof StateError)) throw error;
-        problems.push({ path, container: containerIn(path), message: messageOf(error) });
+        problems.push({ path, container: guestNameInJournal(path), message: messageOf(error) });
       }
     }
     // Ids from the same second have no order.
@@ -162,7 +170,7 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
   }
 
   function recent(): Journals {
-    return list((path) => !isPast(path, clock.now()));
+    return list((path) => !isOldJournal(path, clock.now()));
   }
 
   function readOwn(op: Operation): Operation {
@@ -188,7 +196,7 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
   function renew(op: Operation): void {
     withLockSync(dir, { clock }, (assertHeld) => {
       const renewed: Operation = { ...readOwnRunning(op), lease: ownLease() };
-      journal(join(folder, `${op.id}.json`)).write(renewed, assertHeld);
+      journalFile(join(folder, `${op.id}.json`)).write(renewed, assertHeld);
       op.lease = renewed.lease;
     });
   }
@@ -203,9 +211,9 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
     if (problem !== undefined)
       throw new BlockedError(`no operation of ${draft.container} can begin: ${problem.message}`);
     const running = operations.find(
-      (o) => o.container === draft.container && o.status === 'running' && !mayRunBeside(draft, o),
+      (o) => o.container === draft.container && o.status === 'running' && !mayRunConcurrently(draft, o),
     );
-    if (running !== undefined && leaseIsGood(running.lease, clock.now(), liveness))
+    if (running !== undefined && isLeaseValid(running.lease, clock.now(), liveness))
       throw new LockedError(
         `operation ${running.id} of ${draft.container} is being executed by ${describeOwner(running.lease)}`,
         { hint: 'wait for its end' },
@@ -226,14 +234,14 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
    */
   function pruneEnded(own: string): void {
     const names = journalNames(folder);
-    let surplus = names.length - KEPT;
+    let surplus = names.length - MAX_JOURNALS;
     if (surplus <= 0) return;
-    const others = names.slice(0, -NEWEST).filter((name) => name !== `${own}.json`);
+    const others = names.slice(0, -ALWAYS_RETAINED).filter((name) => name !== `${own}.json`);
     try {
       for (const wanted of [(op: Operation) => op.kind === 'reconcile', () => true])
         for (const name of others) {
           if (surplus <= 0) return;
-          const op = endedAt(join(folder, name));
+          const op = readEndedJournal(join(folder, name));
           if (op === null || !wanted(op)) continue;
           rmSync(join(folder, name), { force: true });
           surplus -= 1;
@@ -256,11 +264,11 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
     create(draft, admit) {
       if (!OPERATION_ID.test(draft.id)) throw new Error(`bug: ${draft.id} is not an operation id`);
       return withLockSync(dir, { clock }, (assertHeld) => {
-        openFolder(folder);
+        createJournalDirectory(folder);
         const running = refuseSecond(draft);
         admit?.(running);
         const operation: Operation = { ...draft, lease: ownLease() };
-        journal(join(folder, `${draft.id}.json`)).write(operation, assertHeld);
+        journalFile(join(folder, `${draft.id}.json`)).write(operation, assertHeld);
         return operation;
       });
     },
@@ -271,7 +279,7 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
         if (before.status !== 'running' && op.status === 'running')
           throw new Error(`bug: the ended operation ${op.id} was to run again`);
         const lease = ownLease();
-        journal(join(folder, `${op.id}.json`)).write({ ...op, lease }, assertHeld);
+        journalFile(join(folder, `${op.id}.json`)).write({ ...op, lease }, assertHeld);
         op.lease = lease;
         if (op.status !== 'running') pruneEnded(op.id);
       });
@@ -289,24 +297,24 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
         );
       return found;
     },
-    isUnheard: ({ lease }) =>
-      liveness(lease) === 'unknown' && !sameOwner(lease, self) && !leaseIsGood(lease, clock.now(), liveness),
+    isRemoteLeaseExpired: ({ lease }) =>
+      liveness(lease) === 'unknown' && !sameOwner(lease, self) && !isLeaseValid(lease, clock.now(), liveness),
     claim(op) {
       // A process that waits for the end of a living owner doesn't take the lock for this.
       const seen = readJournal(join(folder, `${op.id}.json`));
       if (seen === null || seen.status !== 'running') return false;
-      if (!sameOwner(seen.lease, self) && leaseIsGood(seen.lease, clock.now(), liveness)) return false;
+      if (!sameOwner(seen.lease, self) && isLeaseValid(seen.lease, clock.now(), liveness)) return false;
       return withLockSync(dir, { clock }, (assertHeld) => {
         const path = join(folder, `${op.id}.json`);
         const found = readJournal(path);
         if (found === null || found.status !== 'running') return false;
         if (!sameOwner(found.lease, self)) {
-          if (leaseIsGood(found.lease, clock.now(), liveness)) return false;
+          if (isLeaseValid(found.lease, clock.now(), liveness)) return false;
           if (liveness(found.lease) === 'unknown' && found.lease.heartbeatAt !== op.lease.heartbeatAt)
             return false;
         }
         const claimed: Operation = { ...found, lease: ownLease() };
-        journal(path).write(claimed, assertHeld);
+        journalFile(path).write(claimed, assertHeld);
         Object.assign(op, claimed);
         return true;
       });
@@ -316,12 +324,12 @@ export function openOperations(given: string, deps: OperationDeps): OperationSto
         const path = join(folder, `${id}.json`);
         const found = readJournal(path);
         if (found?.status === 'running')
-          journal(path).write({ ...change(found), lease: ownLease() }, assertHeld);
+          journalFile(path).write({ ...change(found), lease: ownLease() }, assertHeld);
       });
     },
     assertLease(op) {
       readOwnRunning(op);
-      if (!onCluster || clock.now() - op.lease.heartbeatAt < PROVEN_MS) return;
+      if (!onCluster || clock.now() - op.lease.heartbeatAt < LEASE_PROOF_MS) return;
       renew(op);
     },
   };

@@ -5,15 +5,15 @@ import { Plan } from '../model/decision.ts';
 import { BlockedError, InputError, StateError } from '../errors.ts';
 import { plainText } from '../text.ts';
 import { DurableJson, errnoOf, fileFailure } from './durable.ts';
-import { makeSubfolder } from '../folder.ts';
+import { createSubdirectory } from '../folder.ts';
 
 /** An id becomes a file name. */
 const PLAN_ID = /^[0-9a-z]{4,64}$/;
 /** Expired plans are kept for a while, so that a late `--plan ID` gets the right message. */
-const KEPT_AFTER_EXPIRY_MS = 24 * 3_600_000;
-const KEPT = 100;
-/** See AHEAD_MS in observation.ts: a plan from the future would be valid for too long. */
-const AHEAD_MS = 5_000;
+const RETAIN_EXPIRED_MS = 24 * 3_600_000;
+const MAX_PLANS = 100;
+/** See MAX_FUTURE_MS in observation.ts: a plan from the future would be valid for too long. */
+const MAX_FUTURE_MS = 5_000;
 
 function planFile(dir: string, id: string): DurableJson<Plan> {
   return new DurableJson(join(dir, 'plans', `${id}.json`), {
@@ -29,7 +29,7 @@ export function savePlan(dir: string, plan: Plan, now: number): void {
   if (!PLAN_ID.test(plan.id)) throw new Error(`bug: the plan id ${plan.id} can't be a file name`);
   const folder = join(dir, 'plans');
   try {
-    makeSubfolder(folder, 0o700);
+    createSubdirectory(folder, 0o700);
   } catch (error) {
     throw fileFailure(folder, `make the folder ${folder}`, error);
   }
@@ -60,7 +60,7 @@ export function loadPlan(dir: string, id: string, now: number): Plan {
     throw new BlockedError(
       `plan ${id} is stale: it expired ${Math.round((now - plan.expiresAt) / 60_000)} min ago; run \`proxwarden check\` and \`proxwarden decide\` again`,
     );
-  if (plan.at - now > AHEAD_MS)
+  if (plan.at - now > MAX_FUTURE_MS)
     throw new BlockedError(
       `plan ${id} is stale: it is dated in the future (the clock was set back); run \`proxwarden check\` and \`proxwarden decide\` again`,
     );
@@ -68,16 +68,18 @@ export function loadPlan(dir: string, id: string, now: number): Plan {
 }
 
 /** Deletes plans that expired a day ago, and the oldest when there are too many. Unreadable files are left alone. */
-function prune(dir: string, keep: string, now: number): void {
+function prune(dir: string, currentId: string, now: number): void {
   const folder = join(dir, 'plans');
   try {
     const others = readdirSync(folder)
-      .filter((name) => name.endsWith('.json') && name !== `${keep}.json` && PLAN_ID.test(name.slice(0, -5)))
+      .filter(
+        (name) => name.endsWith('.json') && name !== `${currentId}.json` && PLAN_ID.test(name.slice(0, -5)),
+      )
       .map((name) => ({ path: join(folder, name), expiresAt: expiryOf(dir, name.slice(0, -5)) }))
       .filter((plan): plan is { path: string; expiresAt: number } => plan.expiresAt !== null)
       .toSorted((a, b) => b.expiresAt - a.expiresAt);
     for (const [index, { path, expiresAt }] of others.entries())
-      if (index >= KEPT - 1 || now - expiresAt > KEPT_AFTER_EXPIRY_MS) rmSync(path, { force: true });
+      if (index >= MAX_PLANS - 1 || now - expiresAt > RETAIN_EXPIRED_MS) rmSync(path, { force: true });
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
     throw fileFailure(folder, `delete old plans in ${folder}`, error, 'the new plan is written');

@@ -5,54 +5,54 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeFolder } from '../folder.ts';
+import { createDirectory } from '../folder.ts';
 import { fileFailure, readText, writeDurable } from './durable.ts';
 import type { StateStore } from './store.ts';
 
 type Store = Pick<StateStore, 'local'>;
 
-function pathOf({ local }: Store, container: string, epoch: number, type: 'conf' | 'digest'): string {
-  return join(local, 'configs', `${container}@${epoch}.${type}`);
+function pathOf({ local }: Store, guest: string, epoch: number, type: 'conf' | 'digest'): string {
+  return join(local, 'configs', `${guest}@${epoch}.${type}`);
 }
 
 /** The file with the config of a guest's copy; undefined: none was saved. */
-export function savedConfig(store: Store, container: string, epoch: number): string | undefined {
-  const path = pathOf(store, container, epoch, 'conf');
+export function savedConfig(store: Store, guest: string, epoch: number): string | undefined {
+  const path = pathOf(store, guest, epoch, 'conf');
   return existsSync(path) ? path : undefined;
 }
 
 /** Proxmox's digest of the config that was saved; null: none was. Throws StateError. */
-export function savedDigest(store: Store, container: string, epoch: number): string | null {
-  return readText(pathOf(store, container, epoch, 'digest'));
+export function savedDigest(store: Store, guest: string, epoch: number): string | null {
+  return readText(pathOf(store, guest, epoch, 'digest'));
 }
 
 /** Saves a copy's config, and removes those of the guest's earlier copies. Throws StateError. */
 export function saveConfig(
   store: Store,
-  container: string,
+  guest: string,
   { epoch, text, digest }: { readonly epoch: number; readonly text: string; readonly digest: string },
 ): void {
   const directory = join(store.local, 'configs');
   try {
-    makeFolder(directory, 0o700);
+    createDirectory(directory, 0o700);
   } catch (error) {
     throw fileFailure(directory, `create ${directory}`, error);
   }
-  writeDurable(pathOf(store, container, epoch, 'conf'), text);
+  writeDurable(pathOf(store, guest, epoch, 'conf'), text);
   // The digest comes last, so that an interrupted save is repeated.
-  writeDurable(pathOf(store, container, epoch, 'digest'), digest);
-  removeConfigs(store, container, epoch);
+  writeDurable(pathOf(store, guest, epoch, 'digest'), digest);
+  removeConfigs(store, guest, epoch);
 }
 
 /** Removes the saved configs of a guest's copies with an epoch below `below`. Throws StateError. */
-export function removeConfigs({ local }: Store, container: string, below = Infinity): void {
+export function removeConfigs({ local }: Store, guest: string, below = Infinity): void {
   const directory = join(local, 'configs');
   try {
     for (const file of existsSync(directory) ? readdirSync(directory) : []) {
       const [, name, epoch] = /^(.+)@(\d+)\.(?:conf|digest)$/.exec(file) ?? [];
-      if (name === container && Number(epoch) < below) rmSync(join(directory, file), { force: true });
+      if (name === guest && Number(epoch) < below) rmSync(join(directory, file), { force: true });
     }
   } catch (error) {
-    throw fileFailure(directory, `remove the saved configs of ${container} in ${directory}`, error);
+    throw fileFailure(directory, `remove the saved configs of ${guest} in ${directory}`, error);
   }
 }

@@ -7,16 +7,16 @@ import * as z from 'zod';
 import type { Clock } from '../clock.ts';
 import { Standby } from '../model/standby.ts';
 import { DurableJson } from './durable.ts';
-import { placeOf } from './folder/place.ts';
+import { stateLocation } from './folder/place.ts';
 import { withLockSync } from './lock/lock.ts';
 
-const Known = Standby.extend({
+const StoredStandby = Standby.extend({
   /** Bytes that the standby's disks may take; null: not said. */
   bytes: z.number().nullable(),
   /** Why only a person may delete the standby; null: it is as it was made. */
   kept: z.string().nullable(),
 });
-export type KnownStandby = z.infer<typeof Known>;
+export type KnownStandby = z.infer<typeof StoredStandby>;
 
 const Refreshed = z.object({
   /** When the standby was last refreshed or checked. */
@@ -26,19 +26,19 @@ const Refreshed = z.object({
   /** Why there is no standby of that backup; null: there is one. */
   problem: z.string().nullable(),
 });
-const Kept = z.object({
+const StandbysFile = z.object({
   version: z.literal(1),
   /** When newer backups were last looked for. */
   lookedAt: z.number().nullable(),
   containers: z.record(z.string(), Refreshed),
-  standbys: z.array(Known),
+  standbys: z.array(StoredStandby),
 });
-type Kept = z.infer<typeof Kept>;
-export type StandbyRecord = Omit<Kept, 'version'>;
+type StandbysFile = z.infer<typeof StandbysFile>;
+export type StandbyRecord = Omit<StandbysFile, 'version'>;
 
-function fileIn(dir: string): DurableJson<Kept> {
+function standbysFile(dir: string): DurableJson<StandbysFile> {
   return new DurableJson(join(dir, 'standbys.json'), {
-    schema: Kept,
+    schema: StandbysFile,
     version: 1,
     what: 'record of standbys',
     advice: 'move it away: the next `proxwarden standby refresh` writes it anew',
@@ -49,20 +49,20 @@ function fileIn(dir: string): DurableJson<Kept> {
 const EMPTY: StandbyRecord = { lookedAt: null, containers: {}, standbys: [] };
 
 /** `given`: the state folder. Throws StateError. */
-export function readStandbys(given: string): StandbyRecord {
-  return fileIn(placeOf(given).dir).read() ?? EMPTY;
+export function readStandbys(stateDir: string): StandbyRecord {
+  return standbysFile(stateLocation(stateDir).dir).read() ?? EMPTY;
 }
 
 /** Throws StateError and LockedError. */
-export function changeStandbys(
-  given: string,
+export function updateStandbys(
+  stateDir: string,
   clock: Clock,
-  by: (before: StandbyRecord) => Partial<StandbyRecord>,
+  update: (before: StandbyRecord) => Partial<StandbyRecord>,
 ): void {
-  const { dir } = placeOf(given);
-  const file = fileIn(dir);
+  const { dir } = stateLocation(stateDir);
+  const file = standbysFile(dir);
   withLockSync(dir, { clock }, (assertHeld) => {
     const before = file.read() ?? EMPTY;
-    file.write({ ...before, ...by(before), version: 1 }, assertHeld);
+    file.write({ ...before, ...update(before), version: 1 }, assertHeld);
   });
 }

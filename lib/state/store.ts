@@ -5,14 +5,14 @@ import { LowSync } from 'lowdb';
 import type { Clock } from '../clock.ts';
 import { InputError, StateError } from '../errors.ts';
 import { isOnClusterFs } from './folder/pmxcfs.ts';
-import { DurableJson, errnoOf, fileFailure, frozen, sweepTemps } from './durable.ts';
+import { DurableJson, errnoOf, fileFailure, deepFreeze, removeStaleTempFiles } from './durable.ts';
 import { openKinds } from './kinds.ts';
 import { withLock } from './lock/lock.ts';
 import { assertQuorum } from './folder/members.ts';
-import { emptyState, ITSELF, State } from '../model/state.ts';
-import { actAsOwner } from './folder/owner.ts';
-import { assertFit, assertOnClusterFs, placeOf } from './folder/place.ts';
-import { makeFolder } from '../folder.ts';
+import { emptyState, SYSTEM_AUTHOR, State } from '../model/state.ts';
+import { becomeOwner } from './folder/owner.ts';
+import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './folder/place.ts';
+import { createDirectory } from '../folder.ts';
 
 export interface StateStore {
   /** Absolute path of the state folder. */
@@ -20,7 +20,7 @@ export interface StateStore {
   /** The folder for files that other runners don't need (place.ts). */
   readonly local: string;
   /** Throws InputError when the folder's file system is known to be unsafe for a state. */
-  assertFit(): void;
+  assertSupported(): void;
   /** The same, and StandbyError when the state can't be written here now: on pmxcfs without quorum. */
   assertWritable(): void;
   /**
@@ -31,7 +31,7 @@ export interface StateStore {
   /**
    * Reads the state, lets `mutate` change it, and writes it, all under the lock; returns the written state, frozen. Nothing is
    * written when `mutate` throws. `mutate` must be synchronous and must not use anything else that takes the lock. Throws
-   * LockedError, StateError, and InputError as assertFit.
+   * LockedError, StateError, and InputError as assertSupportedFileSystem.
    */
   update(mutate: (state: State) => void): Promise<State>;
 }
@@ -42,19 +42,19 @@ export interface StateStore {
  */
 export function openState(dir: string, { clock }: { readonly clock: Clock }): StateStore {
   refuseLink(resolve(dir));
-  const place = placeOf(dir);
+  const place = stateLocation(dir);
   const { dir: folder, local } = place;
   if (isOnClusterFs(folder)) {
     assertOnClusterFs(place);
     refuseLink(local);
-    openFolder(local);
-  } else actAsOwner(folder);
-  openFolder(folder);
+    ensureStateDirectory(local);
+  } else becomeOwner(folder);
+  ensureStateDirectory(folder);
   const file = stateFile(folder);
   const kinds = openKinds(folder);
   let seen = false;
   /** The state when there is no file. Throws StateError when there has been one. */
-  const instead = (): State => {
+  const missingState = (): State => {
     if (seen)
       throw new StateError(
         `state file ${file.path} has vanished while this run was using it — nothing is written in its place; see who removed it, or whether ${folder} is still mounted`,
@@ -66,42 +66,42 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
     const adapter = {
       read: () => {
         const state = file.read();
-        return state === null ? null : kinds.complete(state);
+        return state === null ? null : kinds.fillIn(state);
       },
       write: (data: State) => {
         file.write(data, assertHeld);
-        kinds.keep(data, assertHeld);
+        kinds.save(data, assertHeld);
       },
     };
-    const there = existsSync(file.path);
-    if (there) seen = true;
-    const database = new LowSync<State>(adapter, there ? emptyState() : instead());
+    const fileExists = existsSync(file.path);
+    if (fileExists) seen = true;
+    const database = new LowSync<State>(adapter, fileExists ? emptyState() : missingState());
     database.read();
     return database;
   };
   return {
     dir: folder,
     local,
-    assertFit: () => assertFit(folder),
+    assertSupported: () => assertSupportedFileSystem(folder),
     assertWritable() {
-      assertFit(folder);
+      assertSupportedFileSystem(folder);
       if (isOnClusterFs(folder)) assertQuorum();
     },
     read() {
       const state = file.peek();
-      if (state === null) return instead();
+      if (state === null) return missingState();
       seen = true;
-      return kinds.complete(state);
+      return kinds.fillIn(state);
     },
     async update(mutate) {
-      assertFit(folder);
+      assertSupportedFileSystem(folder);
       return withLock(folder, { clock }, (assertHeld) => {
         for (const part of ['.', 'operations', 'drills', 'rehearsals', 'standbys', 'plans'])
-          sweepTemps(join(folder, part), clock.now());
+          removeStaleTempFiles(join(folder, part), clock.now());
         const database = open(assertHeld);
         database.update(mutate);
         seen = true;
-        return frozen(database.data);
+        return deepFreeze(database.data);
       });
     },
   };
@@ -110,7 +110,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
 /** On pmxcfs the file is packed: it grows with the fleet, and each 4 KiB of it are a message to all nodes. */
 function stateFile(folder: string): DurableJson<State> {
   const packed = isOnClusterFs(folder);
-  if (packed && look(join(folder, 'state.json')) !== undefined)
+  if (packed && tryLstat(join(folder, 'state.json')) !== undefined)
     throw new InputError(
       `there is a state.json in ${folder}, where it is kept packed: run gzip ${join(folder, 'state.json')}, or move it away`,
     );
@@ -138,23 +138,23 @@ function wasUsed(local: string): boolean {
  */
 function lostState(path: string, now: number): State {
   const reason = `${path} is gone: put a backup of it back, or see that no pause, maintenance or error in it still matters`;
-  return { ...emptyState(), paused: { since: now, until: null, by: ITSELF, reason } };
+  return { ...emptyState(), paused: { since: now, until: null, by: SYSTEM_AUTHOR, reason } };
 }
 
 /** A link is refused, since somebody can change its target between two reads. */
 function refuseLink(folder: string): void {
-  if (look(folder)?.isSymbolicLink() === true)
+  if (tryLstat(folder)?.isSymbolicLink() === true)
     throw new InputError(
       `the state folder ${folder} is a symbolic link; name the folder itself with --state`,
     );
 }
 
 /** Anybody who can write into the folder can make a run fail over, or prevent that. */
-function openFolder(folder: string): void {
-  const found = look(folder);
+function ensureStateDirectory(folder: string): void {
+  const found = tryLstat(folder);
   if (found === undefined) {
     try {
-      makeFolder(folder, 0o700);
+      createDirectory(folder, 0o700);
     } catch (error) {
       throw fileFailure(folder, `make the state folder ${folder}`, error);
     }
@@ -168,7 +168,7 @@ function openFolder(folder: string): void {
     );
 }
 
-function look(folder: string): Stats | undefined {
+function tryLstat(folder: string): Stats | undefined {
   try {
     return lstatSync(folder, { throwIfNoEntry: false });
   } catch (error) {

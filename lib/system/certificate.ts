@@ -26,7 +26,7 @@ export function certificateOptions(tls: Tls): Pick<ConnectionOptions, 'ca' | 're
 }
 
 /** Why this is not the server whose certificate is pinned, whoever signed it; null: it is, or no certificate is pinned. */
-export function strangeness(socket: unknown, tls: Tls): string | null {
+export function fingerprintMismatch(socket: unknown, tls: Tls): string | null {
   if (tls.kind !== 'fingerprint') return null;
   const shown = fingerprintOf(socket);
   if (shown !== undefined && tls.sha256.some((pin) => pin.toUpperCase() === shown)) return null;
@@ -34,7 +34,7 @@ export function strangeness(socket: unknown, tls: Tls): string | null {
 }
 
 /** Adds advice for the server's owner to the error of a failed handshake. */
-export function withWayOut(why: string): string {
+export function withCertificateHint(why: string): string {
   return /self-signed certificate|unable to (get|verify)\b.*\bcertificate/.test(why)
     ? `${why}; if that server is yours, name its certificate: tls: { fingerprint: … }`
     : why;

@@ -10,10 +10,10 @@ const STDERR = 2;
  * present process group is ended (by a terminal, `timeout`, or the clean-up of cron or CI). systemd ends whole control groups,
  * so the unit has to say KillMode=process.
  */
-export function detachProcess(words: readonly string[], env: Runtime['env']): Promise<void> {
+export function detachProcess(args: readonly string[], env: Runtime['env']): Promise<void> {
   const log = isLog(STDERR, env) ? STDERR : 'ignore';
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [...process.execArgv, process.argv[1] ?? '', ...words], {
+    const child = spawn(process.execPath, [...process.execArgv, process.argv[1] ?? '', ...args], {
       detached: true,
       stdio: ['ignore', log, log],
       // A GitHub runner finds the processes to end after a job by this variable (actions/runner#598).

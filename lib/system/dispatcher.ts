@@ -10,16 +10,16 @@ import { FingerprintError, InputError } from '../errors.ts';
 import type { Tls } from '../model/references.ts';
 import { once } from '../once.ts';
 import { beginWait } from '../waits.ts';
-import { certificateOptions, strangeness } from './certificate.ts';
-import { fewConnections } from './few-connections.ts';
+import { certificateOptions, fingerprintMismatch } from './certificate.ts';
+import { limitConnections } from './few-connections.ts';
 
 /** The options of a connection. The time limit includes a slow name server. */
 const CONNECT = {
   timeout: 3000,
   lookup: ((name, options, callback) => {
-    const found = beginWait(`the name server to find ${name}`, 'cause');
+    const endWait = beginWait(`the name server to find ${name}`, 'cause');
     lookup(name, options, (...answer) => {
-      found();
+      endWait();
       callback(...answer);
     });
   }) satisfies LookupFunction,
@@ -37,7 +37,7 @@ export async function endpointDispatcher(endpoint: string, tls: Tls): Promise<Di
     throw new InputError(
       `${url.origin} is not https: there is no certificate to check, and what is secret would be readable on the way.`,
     );
-  return fewConnections(new Pool(url.origin, { ...POOL, connect: connector(url.origin, tls) }));
+  return limitConnections(new Pool(url.origin, { ...POOL, connect: connector(url.origin, tls) }));
 }
 
 /** A dispatcher for any HTTP(S) address; certificates are checked against the roots that Node comes with. */
@@ -64,11 +64,11 @@ function pinned(origin: string, tls: Tls): buildConnector.connector {
     connect(options, (...args) => {
       const [error, socket] = args;
       if (error !== null) return callback(error, null);
-      const strange = strangeness(socket, tls);
-      if (strange === null) return callback(null, socket);
+      const mismatch = fingerprintMismatch(socket, tls);
+      if (mismatch === null) return callback(null, socket);
       socket.destroy();
       return callback(
-        new FingerprintError(`${origin}: ${strange}.`, {
+        new FingerprintError(`${origin}: ${mismatch}.`, {
           outcome: 'not-sent',
           hint: 'If its certificate was renewed, compare the new fingerprint on the node and put it into the inventory in place of the old one.',
         }),

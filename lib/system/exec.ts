@@ -28,7 +28,7 @@ const STOPPED_TOGETHER_MS = 200;
 /** The exit codes that a shell reports for a program that SIGINT or SIGTERM has ended. */
 const STOPPED_CODES: readonly (number | null)[] = [130, 143];
 
-export interface How {
+export interface ExecOptions {
   /** The program has nothing to tidy up, so it gets no SIGTERM first. */
   readonly killAtOnce?: boolean;
   /** Gets every whole line of either stream as soon as it is there; the result then has no output. */
@@ -58,7 +58,7 @@ export function killGroup(pid: number, signal: NodeJS.Signals | 0): boolean {
  * its parent after an ordinary exit is left alone.
  * Rejects only when `request.signal` aborts, with its reason, after the group was killed.
  */
-export async function execFile(request: ExecRequest, how: How = {}): Promise<ExecResult> {
+export async function execFile(request: ExecRequest, options: ExecOptions = {}): Promise<ExecResult> {
   if (request.signal?.aborted === true) throw abortReason(request.signal);
   let child: ChildProcess;
   try {
@@ -73,15 +73,15 @@ export async function execFile(request: ExecRequest, how: How = {}): Promise<Exe
     // Node throws at once for some errors (argument list too long, a null byte) and emits the others.
     return { exitCode: null, stdout: '', stderr: '', failure: startFailure(error), ...notFound(error) };
   }
-  const { onLine } = how;
+  const { onLine } = options;
   const read = (from: 'stdout' | 'stderr'): (() => string) =>
     onLine === undefined ? collect(child[from]) : readLines(child[from], (line) => onLine(line, from));
   const [stdout, stderr] = [read('stdout'), read('stderr')];
   feed(child, request.stdin);
-  track(child.pid);
+  trackProcessGroup(child.pid);
   let missing: Pick<ExecResult, 'notFound'> = {};
   child.once('error', (error) => (missing = notFound(error)));
-  const end = await ended(child, request, how);
+  const end = await waitForExit(child, request, options);
   if (end.exited) await drained(child);
   // A grandchild may still hold the other ends of the pipes, and would keep our process alive.
   child.stdin?.destroy();
@@ -91,7 +91,7 @@ export async function execFile(request: ExecRequest, how: How = {}): Promise<Exe
   return { exitCode: end.exitCode, stdout: stdout(), stderr: stderr(), failure: end.failure, ...missing };
 }
 
-interface End {
+interface ExitInfo {
   /** false: it could not be started, or not even SIGKILL ended it. */
   readonly exited: boolean;
   readonly exitCode: number | null;
@@ -100,7 +100,11 @@ interface End {
 }
 
 /** Resolves when the child is gone or given up. */
-function ended(child: ChildProcess, request: ExecRequest, { killAtOnce = false }: How): Promise<End> {
+function waitForExit(
+  child: ChildProcess,
+  request: ExecRequest,
+  { killAtOnce = false }: ExecOptions,
+): Promise<ExitInfo> {
   return new Promise((resolve) => {
     let why: 'timeout' | 'abort' | undefined;
     let killTimer: NodeJS.Timeout | undefined;
@@ -114,7 +118,7 @@ function ended(child: ChildProcess, request: ExecRequest, { killAtOnce = false }
       // The rest of the group has had its SIGTERM and keeps its two seconds. If the group is empty, nobody has to be killed.
       if (child.pid === undefined || why === undefined || !killGroup(child.pid, 0)) {
         clearTimeout(killTimer);
-        untrack(child.pid);
+        untrackProcessGroup(child.pid);
       }
       const timedOut = `timed out after ${formatDuration(request.timeoutMs)}`;
       resolve(
@@ -129,7 +133,7 @@ function ended(child: ChildProcess, request: ExecRequest, { killAtOnce = false }
       why = reason;
       const kill = (): void => {
         killGroup(pid, 'SIGKILL');
-        untrack(pid);
+        untrackProcessGroup(pid);
         reapTimer = setTimeout(() => finish(false, null, undefined), REAP_GRACE_MS);
       };
       if (killAtOnce) kill();
@@ -240,7 +244,7 @@ function startFailure(error: unknown): string {
 }
 
 /** Makes the process group end with our process, if that ends first. */
-export function track(pid: number | undefined): void {
+export function trackProcessGroup(pid: number | undefined): void {
   if (pid === undefined) return;
   groups.add(pid);
   if (watchesExit) return;
@@ -251,6 +255,6 @@ export function track(pid: number | undefined): void {
   });
 }
 
-export function untrack(pid: number | undefined): void {
+export function untrackProcessGroup(pid: number | undefined): void {
   if (pid !== undefined) groups.delete(pid);
 }

@@ -1,20 +1,20 @@
 /** Keeps connections few: a handshake costs both sides more than most answers do. */
 import type { Dispatcher } from 'undici';
-import { passOn } from './pass-on.ts';
+import { forwardingHandler } from './pass-on.ts';
 
 /** So many requests are sent at once. */
-const AT_ONCE = 2;
+const MAX_CONCURRENT = 2;
 /** Each further one first waits this long for one of them to end. Some take seconds: those about a node that hangs. */
-const PATIENCE_MS = 100;
+const MAX_QUEUE_MS = 100;
 
 /** A dispatcher that sends at most two requests at once as long as they are answered quickly. */
-export function fewConnections(dispatcher: Dispatcher, patienceMs = PATIENCE_MS): Dispatcher {
+export function limitConnections(dispatcher: Dispatcher, maxQueueMs = MAX_QUEUE_MS): Dispatcher {
   const waiting = new Set<() => void>();
   let sent = 0;
   const ended = (): void => {
     sent -= 1;
     const [next] = waiting;
-    if (sent < AT_ONCE) next?.();
+    if (sent < MAX_CONCURRENT) next?.();
   };
   return dispatcher.compose((dispatch) => (options, handler) => {
     const send = (): boolean => {
@@ -23,7 +23,7 @@ export function fewConnections(dispatcher: Dispatcher, patienceMs = PATIENCE_MS)
       sent += 1;
       return dispatch(
         options,
-        passOn(handler, {
+        forwardingHandler(handler, {
           onResponseEnd(...args) {
             // undici makes the connection free one turn later, and we come right after that.
             queueMicrotask(() => setImmediate(ended));
@@ -36,7 +36,7 @@ export function fewConnections(dispatcher: Dispatcher, patienceMs = PATIENCE_MS)
         }),
       );
     };
-    const timer = sent < AT_ONCE ? undefined : setTimeout(send, patienceMs);
+    const timer = sent < MAX_CONCURRENT ? undefined : setTimeout(send, maxQueueMs);
     if (timer === undefined) return send();
     waiting.add(send);
     return true;

@@ -1,9 +1,9 @@
 import type { Dispatcher } from 'undici';
 
 /** A handler that passes all events of a request on, except those that `instead` handles. */
-export function passOn(
+export function forwardingHandler(
   handler: Dispatcher.DispatchHandler,
-  instead: Dispatcher.DispatchHandler,
+  overrides: Dispatcher.DispatchHandler,
 ): Dispatcher.DispatchHandler {
   return {
     onRequestStart: (...args) => handler.onRequestStart?.(...args),
@@ -12,6 +12,6 @@ export function passOn(
     onResponseData: (...args) => handler.onResponseData?.(...args),
     onResponseEnd: (...args) => handler.onResponseEnd?.(...args),
     onResponseError: (...args) => handler.onResponseError?.(...args),
-    ...instead,
+    ...overrides,
   };
 }

@@ -5,9 +5,9 @@
 import { plainText } from '../text.ts';
 import { formatDuration } from '../units.ts';
 import { waitingFor } from '../waits.ts';
-import { killGroup, releasePipes, track, untrack } from './exec.ts';
+import { killGroup, releasePipes, trackProcessGroup, untrackProcessGroup } from './exec.ts';
 
-export interface Surroundings {
+export interface ShOptions {
   /** The complete environment; nothing is inherited. */
   readonly env: Readonly<Record<string, string>>;
   /** After this time the command is killed, with all its children. */
@@ -15,7 +15,7 @@ export interface Surroundings {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface Ran {
+export interface CommandResult {
   /** The command line, as a shell takes it. */
   readonly line: string;
   /** Null: a signal has ended it. */
@@ -31,10 +31,10 @@ export interface Ran {
 export type Sh = (
   pieces: TemplateStringsArray,
   ...words: readonly (string | readonly string[])[]
-) => Promise<Ran>;
+) => Promise<CommandResult>;
 
 /** Makes a `$` like that of zx. It rejects only when the signal aborts, with its reason. */
-export function sh({ env, timeoutMs, signal }: Surroundings): Sh {
+export function sh({ env, timeoutMs, signal }: ShOptions): Sh {
   return async (pieces, ...words) => {
     // Loaded here: most runs have no use for it, and zx is 30 ms of start-up.
     const { $ } = await import('zx/core');
@@ -48,10 +48,10 @@ export function sh({ env, timeoutMs, signal }: Surroundings): Sh {
       stdio: ['ignore', 'pipe', 'pipe'],
       shell: 'sh',
       prefix: '',
-      quote: quoted,
+      quote: shellQuote,
     })(pieces, ...words);
     releasePipes(run.child);
-    track(run.pid);
+    trackProcessGroup(run.pid);
     let timedOut = false;
     const kill = (): void => {
       if (run.pid !== undefined) killGroup(run.pid, 'SIGKILL');
@@ -71,13 +71,13 @@ export function sh({ env, timeoutMs, signal }: Surroundings): Sh {
       return { line: run.cmd, exitCode, stdout, stderr, timedOut, failure };
     } finally {
       clearTimeout(timer);
-      untrack(run.pid);
+      untrackProcessGroup(run.pid);
       signal?.removeEventListener('abort', kill);
     }
   };
 }
 
 /** Quotes a word for any POSIX shell, here or on another machine, whatever is in it. */
-export function quoted(word: string): string {
+export function shellQuote(word: string): string {
   return `'${word.replaceAll("'", "'\\''")}'`;
 }

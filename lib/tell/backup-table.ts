@@ -1,11 +1,11 @@
 /** Shows backups to people and scripts: `backup list` and `backup prune`. Pure. */
 import type { BackupChoice } from '../decide/backups/choose.ts';
-import { wordFor } from '../model/guest-kind.ts';
-import { kindOf } from '../model/volid.ts';
+import { guestNoun } from '../model/guest-kind.ts';
+import { guestKindOfVolid } from '../model/volid.ts';
 import type { BackupView } from '../model/storage.ts';
-import { parseNotes } from '../decide/backups/notes.ts';
+import { parseBackupNotes } from '../decide/backups/notes.ts';
 import type { PruneEntry } from '../decide/backups/prune.ts';
-import { whoseIs, type WhoseRules } from '../decide/backups/identity.ts';
+import { identifyBackup, type BackupOwnerRules } from '../decide/backups/identity.ts';
 import { formatSpan, formatSize, formatStamp } from '../units.ts';
 import { table } from './tables.ts';
 import { INTERNAL } from '../model/internal.ts';
@@ -35,19 +35,19 @@ export interface BackupRow {
   readonly verdict: string;
 }
 
-export function backupRow(backup: BackupView, rules: WhoseRules, choice: BackupChoice): BackupRow {
-  const whose = whoseIs(backup, rules);
+export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: BackupChoice): BackupRow {
+  const whose = identifyBackup(backup, rules);
   const use = choice.chosen?.volid === backup.volid;
   const rejected = choice.rejected.find((r) => r.what === backup.volid)?.why;
   const whoseWhy = 'why' in whose ? whose.why : 'its copy is retired';
   return {
-    container: rules.container.name,
+    container: rules.guest.name,
     volid: backup.volid,
     at: backup.at,
     size: backup.size,
     of: whose.kind,
     epoch: 'epoch' in whose ? whose.epoch : null,
-    byProxwarden: parseNotes(backup.notes)?.container === rules.container.name,
+    byProxwarden: parseBackupNotes(backup.notes)?.container === rules.guest.name,
     notes: backup.notes,
     verification: backup.verification,
     protected: backup.protected,
@@ -63,7 +63,7 @@ export function backupRow(backup: BackupView, rules: WhoseRules, choice: BackupC
 
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
   // If there is only one container, its name is known.
-  const name = wordFor(rows.map(({ volid }) => ({ type: kindOf(volid) }))).toUpperCase();
+  const name = guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase();
   const one = new Set(rows.map((row) => row.container)).size === 1 ? [name] : [];
   return table(
     [name, 'VOLID', 'MADE', 'AGE', 'SIZE', 'OF', 'VERIFIED', 'FLAGS', 'USE'],
@@ -111,7 +111,7 @@ export function pruneRow(
 export function pruneTable(rows: readonly PruneRow[], columns: number): string {
   return table(
     [
-      wordFor(rows.map(({ volid }) => ({ type: kindOf(volid) }))).toUpperCase(),
+      guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase(),
       'VOLID',
       'MADE',
       'SIZE',

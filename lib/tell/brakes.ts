@@ -1,9 +1,9 @@
 /** Describes people's brakes: for `status`, for every run, for `maintenance list`. Pure. */
-import { pauseText, restOf } from '../decide/brakes.ts';
+import { pauseText, suspensionEndText } from '../decide/brakes.ts';
 import type { Observation } from '../model/observation.ts';
-import type { Brake, State } from '../model/state.ts';
+import type { Suspension, State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
-import { pastSafeStep } from '../model/phase.ts';
+import { isPastSafeRollback } from '../model/phase.ts';
 import { formatAgo, formatUntil } from '../units.ts';
 import { table } from './tables.ts';
 
@@ -66,11 +66,11 @@ export function maintenanceTable(rows: readonly MaintenanceRow[], now: number, w
 }
 
 /** Describes a maintenance: `web is in maintenance for another 2 h (new disk)`. */
-export function maintenanceLine(name: string, brake: Brake, now: number): string {
-  return `${name.includes('/') ? `node ${name}` : name} is in maintenance ${restOf(brake, now)}`;
+export function maintenanceLine(name: string, brake: Suspension, now: number): string {
+  return `${name.includes('/') ? `node ${name}` : name} is in maintenance ${suspensionEndText(brake, now)}`;
 }
 
-export interface InHand {
+export interface RunningOperationInfo {
   readonly operation: string;
   readonly container: string;
   readonly kind: Operation['kind'];
@@ -80,17 +80,23 @@ export interface InHand {
 }
 
 /** Returns the running operations, and whether each goes on after a brake is put on. */
-export function inHandOf(running: readonly Operation[]): InHand[] {
+export function describeRunningOperations(running: readonly Operation[]): RunningOperationInfo[] {
   return running.map((op) => ({
     operation: op.id,
     container: op.container,
     kind: op.kind,
     step: op.steps.at(-1)?.name ?? 'its beginning',
-    goesOn: pastSafeStep(op),
+    goesOn: isPastSafeRollback(op),
   }));
 }
 
-export function inHandLine({ operation, container, kind, step, goesOn }: InHand): string {
+export function runningOperationLine({
+  operation,
+  container,
+  kind,
+  step,
+  goesOn,
+}: RunningOperationInfo): string {
   const what = `${container}: ${kind} ${operation} is under way (${step})`;
   return goesOn
     ? `${what}: it goes on to its end, since half of it would be worse`

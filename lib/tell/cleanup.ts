@@ -1,7 +1,7 @@
 /** Shows the plan of `cleanup` to people and scripts. Pure. */
-import { removable, type CleanupPlan } from '../decide/leftovers/cleanup.ts';
+import { removableEntries, type CleanupPlan } from '../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../model/guest-config.ts';
-import { incarnationKey } from '../decide/copies/names.ts';
+import { copyKey } from '../decide/copies/names.ts';
 import { formatSize } from '../units.ts';
 import { table } from './tables.ts';
 
@@ -19,14 +19,14 @@ export interface CleanupRow {
 }
 
 export function cleanupRows(plan: CleanupPlan, only: readonly number[]): CleanupRow[] {
-  const going = removable(plan);
+  const toDelete = removableEntries(plan);
   const gate = plan.gates.find((g) => !g.ok);
   return plan.entries.map((entry) => {
     const { old, disks, stays } = entry;
     const chosen = only.length === 0 || only.includes(old.vmid);
-    const remove = chosen && going.includes(entry);
+    const remove = chosen && toDelete.includes(entry);
     return {
-      copy: incarnationKey(old),
+      copy: copyKey(old),
       node: old.node,
       vmid: old.vmid,
       disks: disks.map((d) => d.source),
@@ -44,7 +44,7 @@ export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], colu
       `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to change that: ${flip}`}`,
   );
   const gate = plan.gates.find((g) => !g.ok);
-  const going = rows.filter((r) => r.remove);
+  const toDelete = rows.filter((r) => r.remove);
   return [
     ...(rows.length === 0
       ? []
@@ -65,7 +65,7 @@ export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], colu
       r.why === null || gate?.evidence === r.why ? [] : [`  keep  ${r.copy}: ${r.why}`],
     ),
     // Proxmox VE can't mount disks of virtual machines.
-    ...going.flatMap(({ node, vmid }) =>
+    ...toDelete.flatMap(({ node, vmid }) =>
       plan.entries.some(({ old }) => old.vmid === vmid && old.type === 'qemu')
         ? []
         : [
@@ -73,10 +73,10 @@ export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], colu
           ],
     ),
     // The side effects of a delete without `purge` are from Proxmox's source, and unmeasured.
-    ...(going.length === 0
+    ...(toDelete.length === 0
       ? []
       : [
-          `  with it go its firewall rules and permissions on /vms/${going.map((r) => r.vmid).join(', ')}; its backups stay, and so does its vmid in backup and replication jobs`,
+          `  with it go its firewall rules and permissions on /vms/${toDelete.map((r) => r.vmid).join(', ')}; its backups stay, and so does its vmid in backup and replication jobs`,
         ]),
   ].join('\n');
 }

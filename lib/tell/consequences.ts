@@ -1,19 +1,19 @@
 /** Shows `doctor`'s predictions in a table for people. Pure. */
 import type { Consequence } from '../decide/doctor/consequences.ts';
 import type { FailoverAction } from '../model/decision.ts';
-import { isLeftAlone } from '../decide/health/stopped-by-hand.ts';
-import { targetName } from '../decide/copies/clusters-and-vmids.ts';
-import { backText } from '../decide/times/expected.ts';
+import { isGuestStoppedManually } from '../decide/health/stopped-by-hand.ts';
+import { targetLabel } from '../decide/copies/clusters-and-vmids.ts';
+import { recoveryEstimateText } from '../decide/times/expected.ts';
 import { groupBy } from '../lists.ts';
-import { wordFor } from '../model/guest-kind.ts';
+import { guestNoun } from '../model/guest-kind.ts';
 import { listed } from '../text.ts';
 import { formatAgo, formatDuration, formatSpan } from '../units.ts';
-import { fill, hanging } from './wrap.ts';
-import { nodeAt } from '../model/node.ts';
+import { wrapText, wrapHanging } from './wrap.ts';
+import { parseNodeKey } from '../model/node.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { stoppingGate } from '../decide/gate.ts';
 
-export interface Outcome {
+export interface PredictionRow {
   readonly event: string;
   readonly containers: readonly string[];
   /** Absent: all of them are containers. */
@@ -31,36 +31,44 @@ export interface Outcome {
 }
 
 /** The rows of one cluster's table: by event, and containers with the same fate together. `now`: epoch ms. */
-export function outcomes(consequences: readonly Consequence[], now: number): Outcome[] {
-  const all = [...new Set(consequences.map((one) => one.container))];
+export function predictionRows(consequences: readonly Consequence[], now: number): PredictionRow[] {
+  const all = [...new Set(consequences.map((consequence) => consequence.container))];
   const isCut = ({ event }: Consequence): boolean => event === 'node-cut-off';
-  const remedyOf = (one: Consequence): string | null =>
-    isCut(one) || one.outcome !== 'blocked' ? null : remedy(one);
-  const groups = groupBy(consequences, (one) =>
+  const remedyOf = (consequence: Consequence): string | null =>
+    isCut(consequence) || consequence.outcome !== 'blocked' ? null : remedy(consequence);
+  const groups = groupBy(consequences, (consequence) =>
     JSON.stringify([
-      one.event,
+      consequence.event,
       // The text about a dead node has its name, so each node keeps a row of its own.
-      one.event === 'node-dies' ? one.node : '',
-      isCut(one) ? cutOff(one, consequences) : sentence([alike(one)], 0),
-      isCut(one) ? [] : one.commands.filter((command) => command !== moveOf(one.container)),
-      remedyOf(one),
+      consequence.event === 'node-dies' ? consequence.node : '',
+      isCut(consequence)
+        ? partitionText(consequence, consequences)
+        : outcomeText([withoutDetails(consequence)], 0),
+      isCut(consequence)
+        ? []
+        : consequence.commands.filter((command) => command !== failoverCommand(consequence.container)),
+      remedyOf(consequence),
     ]),
   );
-  const nodes = new Set(consequences.map((one) => one.node)).size;
-  return [...groups.values()].flatMap((ones) => {
-    const [first] = ones;
+  const nodes = new Set(consequences.map((consequence) => consequence.node)).size;
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
     if (first === undefined) return [];
-    const containers = [...new Set(ones.map((one) => one.container))];
+    const guests = [...new Set(group.map((consequence) => consequence.container))];
     return {
-      text: isCut(first) ? cutOff(first, consequences) : sentence(ones, now),
+      text: isCut(first) ? partitionText(first, consequences) : outcomeText(group, now),
       // The commands are the same as for a dead node, and are shown there.
-      commands: isCut(first) ? [] : first.event === 'service-dies' ? oneByOne(ones) : commandsOf(ones),
+      commands: isCut(first)
+        ? []
+        : first.event === 'service-dies'
+          ? singleGuestCommands(group)
+          : commandsOf(group),
       remedy: remedyOf(first),
-      event: eventText(ones, nodes),
-      back: lastBack(ones),
-      loss: lossText(ones, now),
-      containers: containers.length === all.length && all.length > 3 ? ['all'] : containers,
-      ...(wordFor(ones.flatMap(({ decision }) => decision.current ?? [])) === 'guest'
+      event: eventText(group, nodes),
+      back: recoveryTimeText(group),
+      loss: lossText(group, now),
+      containers: guests.length === all.length && all.length > 3 ? ['all'] : guests,
+      ...(guestNoun(group.flatMap(({ decision }) => decision.current ?? [])) === 'guest'
         ? { type: 'qemu' }
         : {}),
     };
@@ -68,52 +76,57 @@ export function outcomes(consequences: readonly Consequence[], now: number): Out
 }
 
 /** The consequence without details that may differ within a row: the node that takes the container, and the age of its backup. */
-function alike(one: Consequence): Consequence {
-  const { action } = one;
-  if (action === null) return one;
+function withoutDetails(consequence: Consequence): Consequence {
+  const { action } = consequence;
+  if (action === null) return consequence;
   const backupAt = action.backupAt === null ? null : 0;
-  return { ...one, action: { ...action, backupAt, target: { ...action.target, node: '' } } };
+  return { ...consequence, action: { ...action, backupAt, target: { ...action.target, node: '' } } };
 }
 
-function moveOf(container: string): string {
-  return `proxwarden failover ${container}`;
+function failoverCommand(guest: string): string {
+  return `proxwarden failover ${guest}`;
 }
 
 /** The commands for all containers, each one once: one command can move several containers. */
 export function commandsOf(
-  ones: readonly { readonly container: string; readonly commands: readonly string[] }[],
+  group: readonly { readonly container: string; readonly commands: readonly string[] }[],
 ): string[] {
-  const moved = ones.flatMap(({ container, commands }) =>
-    commands.includes(moveOf(container)) ? [container] : [],
+  const moved = group.flatMap(({ container, commands }) =>
+    commands.includes(failoverCommand(container)) ? [container] : [],
   );
-  const others = ones.flatMap(({ container, commands }) =>
-    commands.filter((one) => one !== moveOf(container)),
+  const others = group.flatMap(({ container, commands }) =>
+    commands.filter((command) => command !== failoverCommand(container)),
   );
-  return [...new Set(others), ...(moved.length === 0 ? [] : [moveOf([...new Set(moved)].join(' '))])];
+  return [
+    ...new Set(others),
+    ...(moved.length === 0 ? [] : [failoverCommand([...new Set(moved)].join(' '))]),
+  ];
 }
 
 /** The commands if only one of the containers has failed. The others run, and must not be moved with it. */
-function oneByOne(ones: readonly Consequence[]): string[] {
-  const all = [...new Set(ones.flatMap(({ commands }) => commands))];
-  const others = all.filter((command) => !ones.some(({ container }) => command === moveOf(container)));
-  return all.length - others.length > 1 ? [...others, moveOf('NAME')] : all;
+function singleGuestCommands(group: readonly Consequence[]): string[] {
+  const all = [...new Set(group.flatMap(({ commands }) => commands))];
+  const others = all.filter(
+    (command) => !group.some(({ container }) => command === failoverCommand(container)),
+  );
+  return all.length - others.length > 1 ? [...others, failoverCommand('NAME')] : all;
 }
 
 /** The time of the last container: `back in about 4 min`. */
-function lastBack(ones: readonly Consequence[]): string | null {
-  const known = ones.flatMap(({ back }) => back ?? []).toSorted((a, b) => b.ms - a.ms);
+function recoveryTimeText(group: readonly Consequence[]): string | null {
+  const known = group.flatMap(({ back }) => back ?? []).toSorted((a, b) => b.ms - a.ms);
   const [last] = known;
-  if (last === undefined || known.length < ones.length) return null;
-  const after = ones[0]?.outcome === 'by-hand' ? ' after that' : '';
-  return `${ones.length > 1 ? 'all ' : ''}${backText(last.ms, last)}${after}`;
+  if (last === undefined || known.length < group.length) return null;
+  const after = group[0]?.outcome === 'by-hand' ? ' after that' : '';
+  return `${group.length > 1 ? 'all ' : ''}${recoveryEstimateText(last.ms, last)}${after}`;
 }
 
 /** The largest loss: `data lost: 4 h, at worst 1 d`. */
-function lossText(ones: readonly Consequence[], now: number): string | null {
-  const worst = Math.max(...ones.map(({ worstLossMs }) => worstLossMs ?? 0));
-  const lost = Math.max(...ones.map(({ action }) => now - (action?.backupAt ?? now)));
+function lossText(group: readonly Consequence[], now: number): string | null {
+  const worst = Math.max(...group.map(({ worstLossMs }) => worstLossMs ?? 0));
+  const lost = Math.max(...group.map(({ action }) => now - (action?.backupAt ?? now)));
   // With only one container, the sentence already says how old the backup is.
-  if (worst === 0 && (ones.length === 1 || lost === 0)) return null;
+  if (worst === 0 && (group.length === 1 || lost === 0)) return null;
   return `data lost: ${formatSpan(lost)}${worst > lost ? `, at worst ${formatDuration(worst)}` : ''}`;
 }
 
@@ -125,14 +138,14 @@ export function unmeasured(consequences: readonly Consequence[]): string | null 
   return returning.length === 0 || returning.some(({ back }) => back !== undefined) ? null : UNMEASURED;
 }
 
-function eventText(ones: readonly Consequence[], all: number): string {
-  const nodes = [...new Set(ones.map((one) => one.node))];
+function eventText(group: readonly Consequence[], all: number): string {
+  const nodes = [...new Set(group.map((consequence) => consequence.node))];
   const node = nodes.length > 1 && nodes.length === all ? 'a node' : nodes.join(' or ');
-  switch (ones[0]?.event) {
+  switch (group[0]?.event) {
     case undefined:
       return '';
     case 'node-dies':
-      return ones[0].isDown ? `${node} is down` : `${node} dies`;
+      return group[0].isDown ? `${node} is down` : `${node} dies`;
     case 'service-dies':
       return 'a service dies';
     case 'node-cut-off':
@@ -143,22 +156,23 @@ function eventText(ones: readonly Consequence[], all: number): string {
 }
 
 /** The sentence for containers that differ only in the details that `alike` leaves out. */
-function sentence(ones: readonly Consequence[], now: number): string {
-  const [one] = ones;
-  if (one === undefined) return '';
-  const actions = ones.flatMap(({ action }) => action ?? []);
-  const first = one.restarts ? 'restarted in place once; then ' : '';
-  switch (one.outcome) {
+function outcomeText(group: readonly Consequence[], now: number): string {
+  const [consequence] = group;
+  if (consequence === undefined) return '';
+  const actions = group.flatMap(({ action }) => action ?? []);
+  const first = consequence.restarts ? 'restarted in place once; then ' : '';
+  switch (consequence.outcome) {
     case 'automatic':
       return `${first}automatic: ${actionText(actions, now)}`;
     case 'by-hand':
-      return `${first}waits for you, because ${reason(one)}: ${one.needsConfirmation ? 'confirm it' : 'type this'}, and ${actionText(actions, now)}`;
+      return `${first}waits for you, because ${blockReason(consequence)}: ${consequence.needsConfirmation ? 'confirm it' : 'type this'}, and ${actionText(actions, now)}`;
     case 'blocked':
-      return `${first}blocked: ${reason(one)}`;
+      return `${first}blocked: ${blockReason(consequence)}`;
     case 'nothing':
-      if (isLeftAlone(one.decision.verdict)) return `it stays off: ${one.decision.verdict.reason}`;
+      if (isGuestStoppedManually(consequence.decision.verdict))
+        return `it stays off: ${consequence.decision.verdict.reason}`;
       // The failed checks differ between guests, and the doubt is the same for all.
-      return `nothing is done: ${doubtOf(one) ?? one.decision.why}`;
+      return `nothing is done: ${doubtOf(consequence) ?? consequence.decision.why}`;
   }
 }
 
@@ -167,39 +181,40 @@ function doubtOf({ decision }: Consequence): string | undefined {
 }
 
 /** The evidence of the gate that blocks. The text of a proof is long, so only the copy at its beginning is named. */
-export function reason(one: Consequence): string {
-  const { stuck, node } = one;
+export function blockReason(consequence: Consequence): string {
+  const { stuck, node } = consequence;
   if (stuck === null) return 'nothing can be done';
   // The last node gets quorum once somebody has dealt with the dead one.
-  if (isLastOne(one) && one.outcome === 'by-hand') return `nothing proves ${node} off`;
-  if (isLastOne(one))
+  if (losesQuorum(consequence) && consequence.outcome === 'by-hand') return `nothing proves ${node} off`;
+  if (losesQuorum(consequence))
     return `without ${node} the rest has no quorum, and without quorum nothing can be restored`;
   if (stuck.gate !== 'proof') return stuck.evidence;
-  return isAboutAnother(one)
+  return isBlockedByOlderCopy(consequence)
     ? (stuck[INTERNAL]?.unproven?.summary ?? stuck.evidence)
     : `nothing proves that ${node} is off`;
 }
 
 /** Whether an older copy on a healthy node blocks. */
-function isAboutAnother({ stuck, cluster, node }: Consequence): boolean {
+function isBlockedByOlderCopy({ stuck, cluster, node }: Consequence): boolean {
   const copy = stuck?.[INTERNAL]?.unproven?.copy;
   return stuck?.gate === 'proof' && (copy?.cluster !== cluster || copy.node !== node);
 }
 
 /** Whether the others have no quorum without the dead node, so that nobody can act. */
-function isLastOne({ stuck, event }: Consequence): boolean {
+function losesQuorum({ stuck, event }: Consequence): boolean {
   return event === 'node-dies' && stuck?.gate === 'quorum';
 }
 
-export function remedy(one: Consequence): string | null {
+export function remedy(consequence: Consequence): string | null {
   // `fence confirm` only works if the inventory lists `manual` as a fence.
-  if (one.stuck?.gate === 'proof' && !isAboutAnother(one))
-    return `give ${one.node} a fence in the inventory: a smart plug, or \`manual\`, your word`;
-  if (!isLastOne(one)) return one.stuck?.flip ?? null;
-  if (one.offline.length > 0)
-    return `bring ${listed(one.offline)} back now: with it the rest keeps the quorum`;
-  if (one.voteAgain !== null) return `${one.voteAgain}: with the third vote the rest keeps the quorum`;
-  return `bring ${one.node} back; a QDevice, set up before, keeps the quorum`;
+  if (consequence.stuck?.gate === 'proof' && !isBlockedByOlderCopy(consequence))
+    return `give ${consequence.node} a fence in the inventory: a smart plug, or \`manual\`, your word`;
+  if (!losesQuorum(consequence)) return consequence.stuck?.flip ?? null;
+  if (consequence.offline.length > 0)
+    return `bring ${listed(consequence.offline)} back now: with it the rest keeps the quorum`;
+  if (consequence.voteAgain !== null)
+    return `${consequence.voteAgain}: with the third vote the rest keeps the quorum`;
+  return `bring ${consequence.node} back; a QDevice, set up before, keeps the quorum`;
 }
 
 function actionText(actions: readonly FailoverAction[], now: number): string {
@@ -207,10 +222,10 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
   if (action === undefined) return 'nothing';
   const { fence, sourceAlive, retire, standby } = action;
   const targets = [
-    ...new Set(actions.map(({ target, from }) => targetName(target, from.cluster))),
+    ...new Set(actions.map(({ target, from }) => targetLabel(target, from.cluster))),
   ].toSorted();
   const to = [targets.slice(0, -1).join(', '), targets.at(-1)].filter(Boolean).join(' or ');
-  const nodes = fence.map((key) => nodeAt(key).node);
+  const nodes = fence.map((key) => parseNodeKey(key).node);
   const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} is powered off, `;
   if (sourceAlive) return `it is stopped, backed up, and moved to ${to}`;
   const ages = new Set(
@@ -225,24 +240,24 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
 }
 
 /** Describes a node that is cut off, and goes on running. The outcome depends on whether its services still answer this machine. */
-function cutOff(one: Consequence, all: readonly Consequence[]): string {
-  const dead = all.find((c) => c.event === 'node-dies' && c.container === one.container);
+function partitionText(consequence: Consequence, all: readonly Consequence[]): string {
+  const nodeFailure = all.find((c) => c.event === 'node-dies' && c.container === consequence.container);
   const first =
-    one.outcome === 'nothing' && one.decision.verdict.kind === 'healthy'
-      ? `nothing while its ${one.askedByApi ? 'API answers' : 'services answer this machine'}; after that `
-      : `${sentence([one], 0)}; when its services are silent, `;
-  if (dead === undefined) return `${first}nobody knows`;
+    consequence.outcome === 'nothing' && consequence.decision.verdict.kind === 'healthy'
+      ? `nothing while its ${consequence.askedByApi ? 'API answers' : 'services answer this machine'}; after that `
+      : `${outcomeText([consequence], 0)}; when its services are silent, `;
+  if (nodeFailure === undefined) return `${first}nobody knows`;
   const same = `${first}the same as if it had died`;
-  if (dead.twoCopies)
+  if (nodeFailure.twoCopies)
     return `${same}, while it runs on: two copies until the link is mended (proof: offline-accepted takes that risk)`;
-  if (dead.outcome === 'automatic') return `${same}: it is really powered off before the copy starts`;
-  if (dead.needsConfirmation) return `${same}, but it runs on: power it off before you confirm`;
+  if (nodeFailure.outcome === 'automatic') return `${same}: it is really powered off before the copy starts`;
+  if (nodeFailure.needsConfirmation) return `${same}, but it runs on: power it off before you confirm`;
   return same;
 }
 
 /** `columns`: Infinity means that no line is broken. */
-export function outcomeTable(rows: readonly Outcome[], columns: number): string {
-  const header = ['WHEN', wordFor(rows).toUpperCase(), 'THEN'] as const;
+export function predictionTable(rows: readonly PredictionRow[], columns: number): string {
+  const header = ['WHEN', guestNoun(rows).toUpperCase(), 'THEN'] as const;
   const width = (cells: readonly string[], most: number): number =>
     Math.min(Math.max(...cells.map((c) => c.length)), most);
   const first = width([header[0], ...rows.map((r) => r.event)], columns < 100 ? 14 : 24);
@@ -251,16 +266,16 @@ export function outcomeTable(rows: readonly Outcome[], columns: number): string 
   const lines = [line([header[0]], [header[1]], [header[2]], first, second)];
   let before = '';
   for (const row of rows) {
-    const event = row.event === before ? [''] : fill(row.event, first, '');
+    const event = row.event === before ? [''] : wrapText(row.event, first, '');
     before = row.event;
     const then = [
-      ...fill(row.text, rest, ''),
+      ...wrapText(row.text, rest, ''),
       ...(row.back === null ? [] : [row.back]),
       ...(row.loss === null ? [] : [row.loss]),
       ...row.commands.map((command) => `$ ${command}`),
-      ...(row.remedy === null ? [] : hanging(`→ ${row.remedy}`, rest, '')),
+      ...(row.remedy === null ? [] : wrapHanging(`→ ${row.remedy}`, rest, '')),
     ];
-    lines.push(line(event, fill(row.containers.join(', '), second, ''), then, first, second));
+    lines.push(line(event, wrapText(row.containers.join(', '), second, ''), then, first, second));
   }
   return lines.join('\n');
 }

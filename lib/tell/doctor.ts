@@ -1,10 +1,10 @@
 /** Writes the output of `doctor`: findings first, then a line for every checked subject, then the predictions. Pure. */
 import type { Diagnosis, SubjectLine } from '../decide/doctor/diagnose.ts';
-import type { Finding, Level, Subject, SubjectKind } from '../decide/doctor/facts.ts';
-import { outcomes, outcomeTable, unmeasured } from './consequences.ts';
-import { fill, hanging } from './wrap.ts';
+import type { DoctorFinding, FindingLevel, Subject, SubjectKind } from '../decide/doctor/facts.ts';
+import { predictionRows, predictionTable, unmeasured } from './consequences.ts';
+import { wrapText, wrapHanging } from './wrap.ts';
 import { groupBy } from '../lists.ts';
-import { wordFor } from '../model/guest-kind.ts';
+import { guestNoun } from '../model/guest-kind.ts';
 import { listed } from '../text.ts';
 
 const LABEL: Readonly<Record<SubjectLine['level'], string>> = {
@@ -16,9 +16,9 @@ const LABEL: Readonly<Record<SubjectLine['level'], string>> = {
 };
 const INDENT = ' '.repeat(6);
 /** If there are more names than this, they are only counted. */
-const NAMED = 6;
+const MAX_NAMED = 6;
 /** If no other place names them, this many are named. */
-const EACH = 20;
+const MAX_LISTED = 20;
 
 /** `columns`: Infinity means that no line is broken. `now`: epoch ms. */
 export function doctorReport(diagnosis: Diagnosis, columns: number, now: number): string {
@@ -35,18 +35,18 @@ export function doctorReport(diagnosis: Diagnosis, columns: number, now: number)
     );
   for (const cluster of clusters) {
     const those = diagnosis.consequences.filter((c) => c.cluster === cluster);
-    const rows = outcomes(those, now);
+    const rows = predictionRows(those, now);
     if (cluster === null || rows.length === 0) continue;
-    blocks.push(`What would happen in ${cluster}\n\n${outcomeTable(rows, columns)}`);
+    blocks.push(`What would happen in ${cluster}\n\n${predictionTable(rows, columns)}`);
     const unknown = unmeasured(those);
-    if (unknown !== null) blocks.push(fill(unknown, columns, '').join('\n'));
+    if (unknown !== null) blocks.push(wrapText(unknown, columns, '').join('\n'));
   }
-  blocks.push(verdict(diagnosis));
+  blocks.push(summaryLine(diagnosis));
   return blocks.join('\n\n');
 }
 
-function verdict({ findings, blind }: Diagnosis): string {
-  const count = (level: Level): number => findings.filter((f) => f.level === level).length;
+function summaryLine({ findings, blind }: Diagnosis): string {
+  const count = (level: FindingLevel): number => findings.filter((f) => f.level === level).length;
   const [fails, warns, notes] = [count('fail'), count('warn'), count('note')];
   const some = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
   if (blind) return 'No cluster could be seen: nothing can be said of a failover.';
@@ -56,7 +56,7 @@ function verdict({ findings, blind }: Diagnosis): string {
 }
 
 /** Groups findings of the same kind about several subjects. */
-export function groupedFindings(findings: readonly Finding[]): Finding[][] {
+export function groupedFindings(findings: readonly DoctorFinding[]): DoctorFinding[][] {
   return [
     ...groupBy(
       findings,
@@ -69,49 +69,53 @@ export function groupedFindings(findings: readonly Finding[]): Finding[][] {
 export function kindText(ones: readonly Subject[]): string {
   const [first] = ones;
   if (first?.kind !== 'container') return first?.kind ?? '';
-  return ones.every(({ type }) => type === 'qemu') ? 'VM' : wordFor(ones);
+  return ones.every(({ type }) => type === 'qemu') ? 'VM' : guestNoun(ones);
 }
 
 /** The text about one kind of finding, with its fix. */
-export function findingBlock(group: readonly Finding[], columns: number): string {
+export function findingBlock(group: readonly DoctorFinding[], columns: number): string {
   const [first] = group;
   if (first === undefined) return '';
   const where = first.cluster === null || first.kind === 'cluster' ? '' : ` in ${first.cluster}`;
-  const same = new Set(group.map((one) => one.fix)).size === 1;
-  const names = [...new Set(group.map((one) => one.name))];
+  const same = new Set(group.map((finding) => finding.fix)).size === 1;
+  const names = [...new Set(group.map((finding) => finding.name))];
   const many = names.length > 1;
   const kind = `${kindText(group)}${many ? 's' : ''}`;
   // Each one has a line of its own below.
-  const said = names.length > NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
+  const said = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
   const about = names[0] === first.kind ? first.kind : said.join(' ');
   const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${about}${where}`];
   // If several findings have the same text, it is shown once.
   for (const alike of groupBy(group, ({ text, fix }) => JSON.stringify([text, same ? '' : fix])).values()) {
-    const [one = first] = alike;
+    const [finding = first] = alike;
     const who =
-      alike.length === group.length && names.length <= NAMED ? 'each' : listed(alike.map(({ name }) => name));
-    lines.push(...fill(many ? `${who}: ${one.text}` : one.text, columns, INDENT));
-    if (!same) lines.push(...advice(one.fix, commandsFor(alike), columns));
+      alike.length === group.length && names.length <= MAX_NAMED
+        ? 'each'
+        : listed(alike.map(({ name }) => name));
+    lines.push(...wrapText(many ? `${who}: ${finding.text}` : finding.text, columns, INDENT));
+    if (!same) lines.push(...advice(finding.fix, commandsFor(alike), columns));
   }
   if (same) lines.push(...advice(first.fix, commandsFor(group), columns));
-  for (const trouble of first.troubles ?? []) lines.push(...hanging(trouble, columns, INDENT));
+  for (const trouble of first.troubles ?? []) lines.push(...wrapHanging(trouble, columns, INDENT));
   return lines.join('\n');
 }
 
 /** Each command once. If many differ only in a name, a pattern is shown. */
-function commandsFor(group: readonly Finding[]): string[] {
+function commandsFor(group: readonly DoctorFinding[]): string[] {
   const all = [...new Set(group.flatMap(({ commands }) => commands))];
   const shapes = new Set(
     group.flatMap(({ name, commands }) =>
-      commands.map((one) => (one.endsWith(` ${name}`) ? `${one.slice(0, -name.length)}NAME` : one)),
+      commands.map((command) =>
+        command.endsWith(` ${name}`) ? `${command.slice(0, -name.length)}NAME` : command,
+      ),
     ),
   );
-  return all.length > NAMED && shapes.size === 1 ? [...shapes] : all;
+  return all.length > MAX_NAMED && shapes.size === 1 ? [...shapes] : all;
 }
 
 function advice(fix: string | null, commands: readonly string[], columns: number): string[] {
   return [
-    ...(fix === null ? [] : hanging(`→ ${fix}`, columns, INDENT)),
+    ...(fix === null ? [] : wrapHanging(`→ ${fix}`, columns, INDENT)),
     ...commands.map((command) => `${INDENT}  $ ${command}`),
   ];
 }
@@ -133,7 +137,7 @@ function subjectBlock(cluster: string | null, all: readonly SubjectLine[], colum
   const names = Math.min(Math.max(...sorted.map((line) => line.name.length)), 32);
   const rows = sorted.flatMap((line) => {
     const head = `  ${LABEL[line.level].padEnd(5)} ${line.label.padEnd(10)}  ${line.name.padEnd(names)}  `;
-    const [text = '', ...more] = fill(says(line), Math.max(columns - head.length, 24), '');
+    const [text = '', ...more] = wrapText(subjectText(line), Math.max(columns - head.length, 24), '');
     return [`${head}${text}`, ...more.map((one) => `${' '.repeat(head.length)}${one}`)].map((row) =>
       row.trimEnd(),
     );
@@ -148,11 +152,11 @@ function folded(lines: readonly SubjectLine[]): (SubjectLine & { readonly label:
   );
   return [...groups.values()].flatMap((ones) => {
     const [first] = ones;
-    if (first === undefined || ones.length <= NAMED)
-      return ones.map((one) => ({ ...one, label: kindText([one]) }));
+    if (first === undefined || ones.length <= MAX_NAMED)
+      return ones.map((line) => ({ ...line, label: kindText([line]) }));
     const names = listed(
       ones.map(({ name }) => name),
-      EACH,
+      MAX_LISTED,
     );
     return {
       ...first,
@@ -164,7 +168,7 @@ function folded(lines: readonly SubjectLine[]): (SubjectLine & { readonly label:
 }
 
 /** The ids of the subject's findings, which are explained above, and its summary. */
-function says({ summary, findings }: SubjectLine): string {
+function subjectText({ summary, findings }: SubjectLine): string {
   const ids = idsOf({ findings });
   return ids === '' ? summary : summary === '' ? ids : `${ids} (${summary})`;
 }
@@ -191,25 +195,25 @@ export function doctorJson(diagnosis: Diagnosis, now: number): unknown {
       level,
       summary,
     })),
-    consequences: diagnosis.consequences.map((one) => ({
-      cluster: one.cluster,
-      event: one.event,
-      node: one.node,
-      container: one.container,
-      outcome: one.outcome,
-      restartedFirst: one.restarts,
-      twoCopies: one.twoCopies,
-      commands: one.commands,
-      blockedBy: one.stuck,
-      action: one.action,
-      backMs: one.back?.ms ?? null,
-      worstLossMs: one.worstLossMs ?? null,
+    consequences: diagnosis.consequences.map((consequence) => ({
+      cluster: consequence.cluster,
+      event: consequence.event,
+      node: consequence.node,
+      container: consequence.container,
+      outcome: consequence.outcome,
+      restartedFirst: consequence.restarts,
+      twoCopies: consequence.twoCopies,
+      commands: consequence.commands,
+      blockedBy: consequence.stuck,
+      action: consequence.action,
+      backMs: consequence.back?.ms ?? null,
+      worstLossMs: consequence.worstLossMs ?? null,
       text:
-        outcomes(
+        predictionRows(
           [
-            one,
+            consequence,
             ...diagnosis.consequences.filter(
-              (c) => c.event === 'node-dies' && c.container === one.container && c !== one,
+              (c) => c.event === 'node-dies' && c.container === consequence.container && c !== consequence,
             ),
           ],
           now,

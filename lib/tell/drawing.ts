@@ -3,14 +3,14 @@ import type { DefaultRenderer, Listr, ListrTask, ListrTaskWrapper, SimpleRendere
 import { redact } from '../redact.ts';
 import { printable } from '../text.ts';
 import { toAscii } from './ascii.ts';
-import { placeFor, type Look } from './screen.ts';
+import { createTaskSlot, type TerminalInfo } from './screen.ts';
 
 type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'cut'; readonly note: string };
 
 type Task = ListrTaskWrapper<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
 type Steps = Listr<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
 
-export interface Drawing {
+export interface OperationView {
   begin(step: string): void;
   /** The step that comes next, or goes on; undefined: none is left. */
   next(): string | undefined;
@@ -41,10 +41,14 @@ const MARGIN = 10;
 /** The number of lines for unplanned steps: another target, an undo. */
 const EXTRA = 40;
 
-export function createDrawing(title: string, planned: readonly string[], look: Look): Drawing {
+export function createOperationView(
+  title: string,
+  planned: readonly string[],
+  terminal: TerminalInfo,
+): OperationView {
   const slots = new Map<string, Slot>(planned.map((name) => [name, createSlot(name)]));
   const first = [...slots.values()];
-  const places = Array.from({ length: EXTRA }, () => placeFor<Slot>());
+  const places = Array.from({ length: EXTRA }, () => createTaskSlot<Slot>());
   let used = 0;
 
   function extra(name: string): Slot {
@@ -73,7 +77,7 @@ export function createDrawing(title: string, planned: readonly string[], look: L
       // If a planned step was skipped for an unplanned one, it is drawn again after that.
       (known === undefined || known.settled ? extra(step) : known).begun = true;
     },
-    next: () => [...slots.values()].find((one) => !one.settled)?.name,
+    next: () => [...slots.values()].find((slot) => !slot.settled)?.name,
     show(step, text) {
       const slot = slots.get(step);
       if (slot === undefined) return;
@@ -81,7 +85,7 @@ export function createDrawing(title: string, planned: readonly string[], look: L
       slot.show(text);
     },
     hint(text) {
-      const slot = [...slots.values()].find((one) => one.begun && !one.settled);
+      const slot = [...slots.values()].find((candidate) => candidate.begun && !candidate.settled);
       if (slot?.progresses === false) slot.show(text);
     },
     finish: (step, result) => (slots.get(step) ?? extra(step)).settle(result),
@@ -90,19 +94,19 @@ export function createDrawing(title: string, planned: readonly string[], look: L
       for (const { take } of places) take(null);
     },
     draw(task) {
-      task.title = fitted(title, look);
+      task.title = fitToWidth(title, terminal);
       return task.newListr(
         [
           ...first.map((slot): ListrTask<unknown, typeof DefaultRenderer> => ({
-            title: fitted(slot.name, look),
-            task: (_, step) => drawStep(slot, step, look),
+            title: fitToWidth(slot.name, terminal),
+            task: (_, step) => drawStep(slot, step, terminal),
           })),
           ...places.map(({ taken }): ListrTask<unknown, typeof DefaultRenderer> => ({
             async task(_, step) {
               const slot = await taken;
               if (slot === null) return;
-              step.title = fitted(slot.name, look);
-              await drawStep(slot, step, look);
+              step.title = fitToWidth(slot.name, terminal);
+              await drawStep(slot, step, terminal);
             },
           })),
         ],
@@ -113,15 +117,15 @@ export function createDrawing(title: string, planned: readonly string[], look: L
 }
 
 /** Rejects when the step has failed, so that Listr2 draws it in red. This does not decide about the operation. */
-async function drawStep(slot: Slot, task: Task, look: Look): Promise<void> {
-  slot.show = (text) => (task.title = fitted(`${slot.name} ${text}`.trimEnd(), look));
+async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise<void> {
+  slot.show = (text) => (task.title = fitToWidth(`${slot.name} ${text}`.trimEnd(), terminal));
   if (slot.text !== '') slot.show(slot.text);
   const { kind, note } = await slot.result;
   if (kind === 'skipped') {
-    task.skip(fitted(`${slot.name} (${note})`, look));
+    task.skip(fitToWidth(`${slot.name} (${note})`, terminal));
     return;
   }
-  task.title = fitted(kind === 'cut' ? `${slot.name}: interrupted` : `${slot.name}: ${note}`, look);
+  task.title = fitToWidth(kind === 'cut' ? `${slot.name}: interrupted` : `${slot.name}: ${note}`, terminal);
   if (kind !== 'done') throw new Error(task.title);
 }
 
@@ -150,11 +154,11 @@ function createSlot(name: string): Slot {
  */
 const ARCHIVE = /\S+\/vzdump-(?:lxc|qemu)-\d+-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_\d\d\.[\w.]*\w/g;
 
-function fitted(text: string, { columns, ascii }: Look): string {
+function fitToWidth(text: string, { columns, ascii }: TerminalInfo): string {
   const line = printable(redact(text).replaceAll(/\s+/g, ' '));
-  const room = Math.max(columns() - MARGIN, 8);
-  const short = line.length > room ? line.replaceAll(ARCHIVE, 'backup $1-$2-$3 $4:$5') : line;
+  const width = Math.max(columns() - MARGIN, 8);
+  const short = line.length > width ? line.replaceAll(ARCHIVE, 'backup $1-$2-$3 $4:$5') : line;
   const plain = ascii ? toAscii(short) : short;
   const dots = ascii ? '...' : '…';
-  return plain.length > room ? `${plain.slice(0, room - dots.length)}${dots}` : plain;
+  return plain.length > width ? `${plain.slice(0, width - dots.length)}${dots}` : plain;
 }

@@ -6,23 +6,23 @@
 import { withDeadline } from '../clock.ts';
 import { EXIT, FailedError, messageOf, type ExitCode } from '../errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
-import type { Listener } from '../model/references.ts';
+import type { MonitorEndpoint } from '../model/references.ts';
 import { redact } from '../redact.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { noteTold, readTold, type Told } from '../state/beats.ts';
-import { withWayOut } from '../system/certificate.ts';
+import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from '../state/beats.ts';
+import { withCertificateHint } from '../system/certificate.ts';
 import { waitingFor } from '../waits.ts';
-import { refusalIn } from './refusal.ts';
+import { errorInResponse } from './refusal.ts';
 
-const LIMIT_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 /** healthchecks.io stores this much of a body. */
 const TAIL_BYTES = 10_000;
-const ANSWER_MAX = 4_096;
+const MAX_RESPONSE_LENGTH = 4_096;
 
 const MINUTE_MS = 60_000;
-const MOST_A_MINUTE = 4;
+const MAX_CALLS_PER_MINUTE = 4;
 /** An unchanged result is sent again after this time. Runs that cron begins every minute don't end exactly a minute apart. */
-const AGAIN_MS = 45_000;
+const RESEND_MS = 45_000;
 
 /** The exit codes of runs that have not done their job: the service should raise an alarm at once. */
 const FAILED: ReadonlySet<ExitCode> = new Set([EXIT.failed, EXIT.usage, EXIT.inconclusive]);
@@ -48,11 +48,11 @@ function callOf(base: string, what: Beat): { readonly url: string; readonly meth
 }
 
 /** Whether a call is due: at once if the result has changed, or the last call did not arrive, and otherwise once a minute. */
-function isDue({ calls, heard }: Told, what: Beat, now: number): boolean {
+function isDue({ calls, heard }: HeartbeatRecord, what: Beat, now: number): boolean {
   // Calls in the future were made before the clock was set back.
   const ages = calls.map((at) => now - at).filter((age) => age >= 0 && age < MINUTE_MS);
-  if (ages.length >= MOST_A_MINUTE) return false;
-  return heard !== what || Math.min(...ages) >= AGAIN_MS;
+  if (ages.length >= MAX_CALLS_PER_MINUTE) return false;
+  return heard !== what || Math.min(...ages) >= RESEND_MS;
 }
 
 export interface Heartbeat {
@@ -64,7 +64,7 @@ export interface Heartbeat {
 
 interface Options {
   /** Null: no heartbeat is configured, and nothing is sent. */
-  readonly listener: Listener | null;
+  readonly listener: MonitorEndpoint | null;
   /** The folder with files that only this machine's runs use. */
   readonly folder: string;
   readonly runtime: Pick<Runtime, 'clock' | 'env' | 'httpDispatcher' | 'dispatcher'>;
@@ -73,7 +73,7 @@ interface Options {
 
 export function createHeartbeat({ listener, folder, runtime, signal }: Options): Heartbeat {
   const { clock } = runtime;
-  let unheard: string | null = null;
+  let lastError: string | null = null;
   let last: Promise<void> = Promise.resolve();
   if (listener === null) return { beat: () => undefined, end: () => Promise.resolve(null) };
   const ref = listener;
@@ -88,7 +88,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
         tls === undefined
           ? await runtime.httpDispatcher()
           : await runtime.dispatcher(new URL(url).origin, tls);
-      const said = withDeadline(clock, LIMIT_MS, signal, async (inner) => {
+      const pending = withDeadline(clock, TIMEOUT_MS, signal, async (inner) => {
         const answer = await request(url, {
           dispatcher,
           method,
@@ -102,29 +102,29 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
         let text = '';
         for await (const chunk of answer.body) {
           text += String(chunk);
-          if (text.length > ANSWER_MAX) break;
+          if (text.length > MAX_RESPONSE_LENGTH) break;
         }
-        return refusalIn(text);
+        return errorInResponse(text);
       });
-      return await waitingFor(`${new URL(url).host} to take the heartbeat`, said);
+      return await waitingFor(`${new URL(url).host} to take the heartbeat`, pending);
     } catch (error) {
-      return withWayOut(messageOf(error));
+      return withCertificateHint(messageOf(error));
     }
   }
 
-  async function tell(what: Beat, log: readonly string[]): Promise<void> {
-    const told = readTold(folder) ?? { calls: [], heard: null };
+  async function send(what: Beat, log: readonly string[]): Promise<void> {
+    const record = readHeartbeatRecord(folder) ?? { calls: [], heard: null };
     const now = clock.now();
-    if (!isDue(told, what, now)) return;
-    const calls = [...told.calls, now].slice(-MOST_A_MINUTE);
+    if (!isDue(record, what, now)) return;
+    const calls = [...record.calls, now].slice(-MAX_CALLS_PER_MINUTE);
     // Noted first, since a run that is killed meanwhile has called, too.
-    noteTold(folder, { calls, heard: null });
+    writeHeartbeatRecord(folder, { calls, heard: null });
     const tail = Buffer.from(redact(log.join('\n')))
       .subarray(-TAIL_BYTES)
       .toString();
     const why = await call(what, tail);
-    unheard = why === null ? null : redact(why);
-    if (why === null) noteTold(folder, { calls, heard: what });
+    lastError = why === null ? null : redact(why);
+    if (why === null) writeHeartbeatRecord(folder, { calls, heard: what });
   }
 
   return {
@@ -134,11 +134,11 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
       const what = FAILED.has(code) ? 'fail' : 'done';
       const lines = [...log];
       // Calls are made one after the other, since the monitor uses the last one that it gets.
-      last = last.then(() => tell(what, lines));
+      last = last.then(() => send(what, lines));
     },
     async end() {
       await last;
-      return unheard === null ? null : `the heartbeat was not heard: ${unheard}`;
+      return lastError === null ? null : `the heartbeat was not heard: ${lastError}`;
     },
   };
 }

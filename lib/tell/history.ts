@@ -1,11 +1,11 @@
 /** Lists the operations on containers, with their steps and times, from the journals. Pure. */
-import { costOf, type Cost } from '../decide/times/cost.ts';
-import { kindOnly, wordFor } from '../model/guest-kind.ts';
+import { failoverCost, type FailoverCost } from '../decide/times/cost.ts';
+import { storedKind, guestNoun } from '../model/guest-kind.ts';
 import type { Operation } from '../model/operation.ts';
 import { formatDuration, formatStamp } from '../units.ts';
 import { table } from './tables.ts';
 
-export interface HistoryRow extends Cost {
+export interface HistoryRow extends FailoverCost {
   readonly operation: string;
   readonly kind: Operation['kind'];
   readonly container: string;
@@ -47,7 +47,7 @@ function rowOf(op: Operation): HistoryRow {
     operation: op.id,
     kind: op.kind,
     container: op.container,
-    ...kindOnly({ type: data.type ?? action?.from.type }),
+    ...storedKind({ type: data.type ?? action?.from.type }),
     cluster: action?.from.cluster ?? null,
     status: op.status,
     startedAt: op.createdAt,
@@ -57,7 +57,7 @@ function rowOf(op: Operation): HistoryRow {
       action === null || !moved
         ? null
         : `${action.from.node}/${action.from.vmid} → ${data.target?.node ?? action.target.node}/${data.live?.vmid ?? action.vmid}`,
-    ...costOf(op),
+    ...failoverCost(op),
     steps: op.steps.map(({ name, status, startedAt, endedAt, note, task }) => ({
       step: name,
       status,
@@ -74,7 +74,7 @@ const NARROW = 120;
 
 /** A table with one line per operation. */
 export function historyTable(rows: readonly HistoryRow[], width: number): string {
-  const name = wordFor(rows).toUpperCase();
+  const name = guestNoun(rows).toUpperCase();
   if (width < NARROW)
     return table(
       ['WHEN', name, 'WHAT', 'STATUS', 'OPERATION', 'MOVED'],

@@ -10,7 +10,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
 }
 
 /** Text from outside that stays text: no markup, no HTML, no `@name` that would notify somebody. */
-export function plain(text: string): string {
+export function escapeMarkdown(text: string): string {
   return oneLine(text)
     .replaceAll(/[\\`*_[\]|#~]/g, '\\$&')
     .replaceAll('&', '&amp;')

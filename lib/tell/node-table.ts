@@ -1,8 +1,8 @@
 /** Describes the nodes for `status` and `report`, from the state and the last observation. Pure. */
 import { maintenanceGate, nodeInMaintenance } from '../decide/brakes.ts';
-import { isSeen } from '../decide/nodes/silent-since.ts';
-import { givePower, switchedOff } from '../decide/nodes/switched-off.ts';
-import { contradiction, offAmong } from '../model/fence.ts';
+import { showsSignOfLife } from '../decide/nodes/silent-since.ts';
+import { powerOnAdvice, poweredOffTime } from '../decide/nodes/switched-off.ts';
+import { fenceContradiction, findOffReading } from '../model/fence.ts';
 import type { Inventory } from '../model/inventory.ts';
 import type { FenceStatus, Observation } from '../model/observation.ts';
 import type { State } from '../model/state.ts';
@@ -15,7 +15,7 @@ import { addTo } from '../lists.ts';
  * The fate of a container, in `doctor`'s words: `automatic` is failed over, `by-hand` waits for a person, with `nothing` and
  * `blocked` it stays down.
  */
-export type Fate = NonNullable<NonNullable<State['ahead']>['ifNodeDies']>[string];
+export type NodeFailureOutcome = NonNullable<NonNullable<State['ahead']>['ifNodeDies']>[string];
 
 export interface NodeRow {
   readonly cluster: string;
@@ -31,7 +31,10 @@ export interface NodeRow {
   /** The reason of its maintenance; null: the node isn't in maintenance. */
   readonly maintenance: string | null;
   /** The inventory's containers on the node, each with its fate if the node dies; null: nobody has looked yet. */
-  readonly containers: readonly { readonly container: string; readonly ifNodeDies: Fate | null }[];
+  readonly containers: readonly {
+    readonly container: string;
+    readonly ifNodeDies: NodeFailureOutcome | null;
+  }[];
   /** How many other guests run there that are not in the inventory; null: not known. */
   readonly others: number | null;
   /** Remarks in words. */
@@ -43,7 +46,7 @@ export interface NodesInput {
   readonly state: State;
   readonly observation: Observation | null;
   /** By container, from a look just now; undefined: the results of the last daily look ahead are used. */
-  readonly fates?: ReadonlyMap<string, Fate> | undefined;
+  readonly fates?: ReadonlyMap<string, NodeFailureOutcome> | undefined;
   /** Only the nodes of these containers, and those of a cluster that is named as a whole; undefined: all. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly now: number;
@@ -52,34 +55,34 @@ export interface NodesInput {
 /** The nodes of the inventory's clusters, as they were last seen. */
 export function nodeRows(input: NodesInput): NodeRow[] {
   const { inventory, state, observation, only } = input;
-  const held = containersByNode(input);
+  const held = guestsByNode(input);
   return Object.values(inventory.clusters).flatMap(({ name, nodes }) => {
     const seen = state.clusters[name]?.nodes ?? observation?.clusters[name]?.nodes ?? [];
     const names = seen.length > 0 ? seen.map((node) => node.name) : Object.keys(nodes);
-    const own = Object.values(inventory.containers).filter((c) => c.cluster === name);
+    const own = Object.values(inventory.guests).filter((c) => c.cluster === name);
     const whole = only === undefined || (own.length > 0 && own.every((c) => only.has(c.name)));
     return names
       .map((node) => rowOf(input, name, node, held.get(`${name}/${node}`) ?? []))
-      .filter((row) => whole || row.containers.some((one) => only.has(one.container)));
+      .filter((row) => whole || row.containers.some((guest) => only.has(guest.container)));
   });
 }
 
-function containersByNode(input: NodesInput): Map<string, NodeRow['containers'][number][]> {
+function guestsByNode(input: NodesInput): Map<string, NodeRow['containers'][number][]> {
   const { inventory, state } = input;
   const found = new Map<string, NodeRow['containers'][number][]>();
-  for (const { name, mode } of Object.values(inventory.containers)) {
+  for (const { name, mode } of Object.values(inventory.guests)) {
     const current = state.containers[name]?.current ?? null;
     if (mode === 'off' || current === null) continue;
     addTo(found, `${current.cluster}/${current.node}`, {
       container: name,
-      ifNodeDies: mode === 'protect' ? fateOf(name, input) : 'nothing',
+      ifNodeDies: mode === 'protect' ? outcomeOf(name, input) : 'nothing',
     });
   }
   return found;
 }
 
 /** The fate of a container if its node dies. The daily look ahead does not know of a later pause, maintenance or error. */
-function fateOf(name: string, { state, observation, fates, now }: NodesInput): Fate | null {
+function outcomeOf(name: string, { state, observation, fates, now }: NodesInput): NodeFailureOutcome | null {
   if (fates !== undefined) return fates.get(name) ?? null;
   const fate = state.ahead?.ifNodeDies?.[name] ?? null;
   const { error = null, current = null } = state.containers[name] ?? {};
@@ -96,24 +99,25 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
   const observation: Pick<Observation, 'at' | 'clusters'> = input.observation ?? { at: 0, clusters: {} };
   const place = `${cluster}/${node}`;
   const view = observation.clusters[cluster];
-  const seen = view?.via == null ? undefined : view.nodes.find((one) => one.name === node);
+  const seen = view?.via == null ? undefined : view.nodes.find((candidate) => candidate.name === node);
   const when = (is: boolean): number => (is ? observation.at : 0);
   // Without quorum a node is only known by its own answer.
-  const own = view?.via === null ? view.endpoints.find((one) => one.ok && one.node === node) : undefined;
+  const own =
+    view?.via === null ? view.endpoints.find((endpoint) => endpoint.ok && endpoint.node === node) : undefined;
   // Another runner may have written the state after this one's last look. The newest answer counts.
   const answered = Math.max(
     state.lastSeenOnline[place] ?? 0,
-    when(own !== undefined || (seen !== undefined && isSeen(seen))),
+    when(own !== undefined || (seen !== undefined && showsSignOfLife(seen))),
   );
   const silent = Math.max(
     state.silent[place]?.at ?? 0,
     state.clusters[cluster]?.silent?.at ?? 0,
-    when(seen !== undefined && !isSeen(seen)),
+    when(seen !== undefined && !showsSignOfLife(seen)),
   );
   const known = Math.max(answered, silent);
   const blind = when(view?.via === null);
-  const switchedOffAt = switchedOff(state, place, answered);
-  const read = powerOf(view?.fences.filter((one) => one.node === node) ?? []);
+  const switchedOffAt = poweredOffTime(state, place, answered);
+  const read = powerOf(view?.fences.filter((fence) => fence.node === node) ?? []);
   const here = new Set(containers.map(({ container }) => state.containers[container]?.current?.vmid));
   const row: Omit<NodeRow, 'detail'> = {
     cluster,
@@ -145,8 +149,8 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
 
 /** Combines the reads of the node's fences. */
 function powerOf(reads: readonly FenceStatus[]): NodeRow['power'] {
-  const against = contradiction(reads);
-  const read = offAmong(reads) ?? reads.find(({ power }) => power === 'on') ?? reads[0];
+  const against = fenceContradiction(reads);
+  const read = findOffReading(reads) ?? reads.find(({ power }) => power === 'on') ?? reads[0];
   if (read === undefined) return null;
   const { power, at, driver, detail } = read;
   return against === null
@@ -165,7 +169,7 @@ function detailOf(
     ...(maintenance === null ? [] : [maintenance]),
     ...(switchedOffAt === null
       ? []
-      : [`switched off by ProxWarden ${formatAgo(switchedOffAt, now)}: ${givePower(inventory, row)}`]),
+      : [`switched off by ProxWarden ${formatAgo(switchedOffAt, now)}: ${powerOnAdvice(inventory, row)}`]),
     ...(row.state === 'unknown'
       ? [
           row.lastAnswerAt === null && observation === null
@@ -177,7 +181,11 @@ function detailOf(
       ? ['somebody has shut it down']
       : []),
     ...(row.state === 'online'
-      ? [isAlone ? 'it has no quorum: what runs there runs on, and nothing can be started' : ifItDies(row)]
+      ? [
+          isAlone
+            ? 'it has no quorum: what runs there runs on, and nothing can be started'
+            : nodeFailureText(row),
+        ]
       : names === ''
         ? []
         : [`${names} ${containers.length === 1 ? 'was' : 'were'} there`]),
@@ -190,10 +198,10 @@ function isShutDown({ nodeStops }: State, { cluster, node }: Pick<NodeRow, 'clus
 }
 
 /** The prediction: `if it dies: dns and web move by themselves; db waits for you; wiki and 2 other guests stay down`. */
-function ifItDies({ containers, others }: Pick<NodeRow, 'containers' | 'others'>): string {
-  const of = (...fates: readonly (Fate | null)[]): string[] =>
-    containers.filter((one) => fates.includes(one.ifNodeDies)).map(({ container }) => container);
-  const said = (names: readonly string[], one: string, many: string): string[] =>
+function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'others'>): string {
+  const of = (...fates: readonly (NodeFailureOutcome | null)[]): string[] =>
+    containers.filter((guest) => fates.includes(guest.ifNodeDies)).map(({ container }) => container);
+  const phrase = (names: readonly string[], one: string, many: string): string[] =>
     names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? one : many}`];
   const more = others === null || others === 0 ? [] : [counted(others, 'other guest')];
   const unknown = of(null);
@@ -203,11 +211,11 @@ function ifItDies({ containers, others }: Pick<NodeRow, 'containers' | 'others'>
   }
   if (containers.length === 0 && more.length === 0) return 'nothing runs there';
   return `if it dies: ${[
-    ...said(of('automatic'), 'moves by itself', 'move by themselves'),
-    ...said(of('by-hand'), 'waits for you', 'wait for you'),
-    ...said(of('blocked'), 'can’t be moved', 'can’t be moved'),
-    ...said(unknown, 'has not been looked at yet', 'have not been looked at yet'),
-    ...said([...of('nothing'), ...more], (others ?? 0) > 1 ? 'stay down' : 'stays down', 'stay down'),
+    ...phrase(of('automatic'), 'moves by itself', 'move by themselves'),
+    ...phrase(of('by-hand'), 'waits for you', 'wait for you'),
+    ...phrase(of('blocked'), 'can’t be moved', 'can’t be moved'),
+    ...phrase(unknown, 'has not been looked at yet', 'have not been looked at yet'),
+    ...phrase([...of('nothing'), ...more], (others ?? 0) > 1 ? 'stay down' : 'stays down', 'stay down'),
   ].join('; ')}${of('by-hand', 'blocked').length === 0 ? '' : ' (`proxwarden doctor` says why)'}`;
 }
 

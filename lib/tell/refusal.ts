@@ -13,15 +13,15 @@ const Refusal = z.looseObject({
 });
 
 /** Why the message did not arrive, by the text of an answer with a good status; null: it did, as far as is known. */
-export function refusalIn(text: string): string | null {
+export function errorInResponse(text: string): string | null {
   const [, why] = /^\s*OK \(([^()]{1,100})\)\s*$/i.exec(text) ?? [];
   if (why === 'not found') return 'its address is unknown there ("OK (not found)"); copy it once more';
   if (why !== undefined) return `it answers "OK (${plainText(why)})"`;
   if (!/^\s*\{/.test(text)) return null;
   try {
-    const said = Refusal.safeParse(JSON.parse(text)).data;
-    if (said === undefined) return null;
-    return `it answers "${plainText(said.msg ?? said.error ?? said.description ?? 'ok: false', 200)}"`;
+    const body = Refusal.safeParse(JSON.parse(text)).data;
+    if (body === undefined) return null;
+    return `it answers "${plainText(body.msg ?? body.error ?? body.description ?? 'ok: false', 200)}"`;
   } catch {
     return null;
   }

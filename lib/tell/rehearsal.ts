@@ -1,8 +1,8 @@
 /** Describes a rehearsal to the person who has to agree to it. */
 import type { RehearsalPlan } from '../act/rehearsal/plan.ts';
-import { WAITED_MS } from '../act/rehearsal/steps.ts';
+import { MAX_POWER_OFF_MS } from '../act/rehearsal/steps.ts';
 import { fenceName } from '../model/fence.ts';
-import { guestName } from '../model/rehearsal.ts';
+import { labelWithName } from '../model/rehearsal.ts';
 import { listed } from '../text.ts';
 import { formatDuration, formatSize } from '../units.ts';
 
@@ -12,7 +12,7 @@ const LIST_MAX = 50;
 export function rehearsalText({ place, make, fence, guests }: RehearsalPlan): string {
   const { node } = place;
   const here = guests.filter((guest) => guest.node === node);
-  const others = listed(here.map(guestName), LIST_MAX);
+  const others = listed(here.map(labelWithName), LIST_MAX);
   const made =
     make.volid === null
       ? `A small virtual machine is made on ${node}, with an empty disk and without a network, and backed up.`
@@ -22,7 +22,7 @@ export function rehearsalText({ place, make, fence, guests }: RehearsalPlan): st
     here.length === 0 ? `Nothing else runs on ${node}.` : `These are shut down: ${others}.`,
     `The ${fenceName(fence)} fence cuts the power of ${node}.`,
     'The small guest comes back on another node by itself, as yours would.',
-    `You give ${node} its power again, within ${formatDuration(WAITED_MS)}. After that, what ran there is failed over from its backups.`,
+    `You give ${node} its power again, within ${formatDuration(MAX_POWER_OFF_MS)}. After that, what ran there is failed over from its backups.`,
     `All that ran is started again, and the small guest is deleted.`,
   ];
   return [

@@ -1,19 +1,19 @@
 /** Draws one list of Listr2 on the terminal, with room for operations that begin meanwhile. */
 import { Listr, Spinner, type DefaultRenderer, type ListrTask } from 'listr2';
-import type { Drawing } from './drawing.ts';
-import { drawAlone } from '../waits.ts';
+import type { OperationView } from './drawing.ts';
+import { reserveTerminal } from '../waits.ts';
 
 /** The properties of this terminal. */
-export interface Look {
+export interface TerminalInfo {
   /** Its present width, since it may be resized. */
   readonly columns: () => number;
   /** The terminal doesn't know UTF-8. */
   readonly ascii: boolean;
 }
 
-export interface Screen {
+export interface TaskList {
   /** Draws this operation, too; false: there is no room left. */
-  take(drawing: Drawing): boolean;
+  take(drawing: OperationView): boolean;
   /** Ends the list. No other operation can be added. */
   close(): void;
   /** Resolves when everything is on the screen. */
@@ -21,7 +21,7 @@ export interface Screen {
 }
 
 /** A free place in a list. Listr2 needs all tasks before it begins, and hides those without a title. */
-export interface Place<T> {
+export interface TaskSlot<T> {
   readonly taken: Promise<T | null>;
   readonly take: (what: T | null) => void;
 }
@@ -41,17 +41,17 @@ const ASCII_ICONS = {
 };
 
 /** A slower spinner. Each turn draws all lines anew, in the same process that fails containers over, and must not slow that down. */
-class CalmSpinner extends Spinner {
+class SlowSpinner extends Spinner {
   override start(turned?: () => void): void {
     super.start(turned, TURN_MS);
   }
 }
 
-class AsciiSpinner extends CalmSpinner {
+class AsciiSpinner extends SlowSpinner {
   override spinner = ['-', '\\', '|', '/'];
 }
 
-export function placeFor<T>(): Place<T> {
+export function createTaskSlot<T>(): TaskSlot<T> {
   let take: (what: T | null) => void = () => undefined;
   const taken = new Promise<T | null>((resolve) => (take = resolve));
   return { taken, take };
@@ -64,8 +64,8 @@ export async function after(before: Promise<void>, what: () => Promise<void> | v
 }
 
 /** Begins to draw when `before` is on the screen. */
-export function openScreen({ ascii }: Look, before: Promise<void>): Screen {
-  const places = Array.from({ length: OPERATIONS }, () => placeFor<Drawing>());
+export function openTaskList({ ascii }: TerminalInfo, before: Promise<void>): TaskList {
+  const places = Array.from({ length: OPERATIONS }, () => createTaskSlot<OperationView>());
   let used = 0;
   const list = new Listr(
     places.map(({ taken }): ListrTask<unknown, typeof DefaultRenderer> => ({
@@ -84,7 +84,7 @@ export function openScreen({ ascii }: Look, before: Promise<void>): Screen {
         collapseSubtasks: false,
         // The lines are short enough already, and wrapping would measure each letter.
         formatOutput: 'truncate',
-        ...(ascii ? { icon: ASCII_ICONS, spinner: new AsciiSpinner() } : { spinner: new CalmSpinner() }),
+        ...(ascii ? { icon: ASCII_ICONS, spinner: new AsciiSpinner() } : { spinner: new SlowSpinner() }),
       },
     },
   );
@@ -99,11 +99,11 @@ export function openScreen({ ascii }: Look, before: Promise<void>): Screen {
       for (const { take } of places) take(null);
     },
     drawn: after(before, async () => {
-      const over = drawAlone();
+      const releaseTerminal = reserveTerminal();
       try {
         await list.run();
       } finally {
-        over();
+        releaseTerminal();
       }
     }),
   };

@@ -1,13 +1,13 @@
 /** Shows standbys to people. Pure. */
 import type { StandbyOverview } from '../decide/standby/overview.ts';
-import { wordFor } from '../model/guest-kind.ts';
+import { guestNoun } from '../model/guest-kind.ts';
 import { formatSize, formatSpan } from '../units.ts';
 import { table } from './tables.ts';
 
 export function standbyTable(rows: readonly StandbyOverview[], now: number, columns: number): string {
   return table(
     [
-      wordFor(rows.flatMap(({ ready, others }) => [ready ?? [], others].flat())).toUpperCase(),
+      guestNoun(rows.flatMap(({ ready, others }) => [ready ?? [], others].flat())).toUpperCase(),
       'NODE',
       'VMID',
       'BACKUP OF',

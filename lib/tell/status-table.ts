@@ -2,11 +2,11 @@
 import { maintenanceGate } from '../decide/brakes.ts';
 import { remainingText } from '../decide/times/expected.ts';
 import { failoversWithinDay } from '../decide/limits.ts';
-import { incarnationKey } from '../decide/copies/names.ts';
-import { kindOnly, wordFor } from '../model/guest-kind.ts';
+import { copyKey } from '../decide/copies/names.ts';
+import { storedKind, guestNoun } from '../model/guest-kind.ts';
 import type { Observation, ProbeResult } from '../model/observation.ts';
-import type { Container, Inventory } from '../model/inventory.ts';
-import { emptyContainerState, type ContainerState, type State } from '../model/state.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
+import { emptyGuestState, type GuestState, type State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
 import { stepsAt } from '../model/phase.ts';
 import { formatAgo, formatDuration, formatSince, formatUntil } from '../units.ts';
@@ -30,7 +30,7 @@ export interface StatusRow {
   /** The reason of its maintenance; null: neither the container nor its node is in maintenance. */
   readonly maintenance: string | null;
   /** The error for which ProxWarden leaves the container alone until `ack`. */
-  readonly error: ContainerState['error'];
+  readonly error: GuestState['error'];
   readonly detail: string;
 }
 
@@ -48,42 +48,39 @@ export function statusRows(
   running: readonly Operation[],
   now: number,
 ): StatusRow[] {
-  return Object.values(inventory.containers)
+  return Object.values(inventory.guests)
     .filter((c) => c.mode !== 'off')
-    .map((container) => {
-      const record = state.containers[container.name];
-      const op = running.find((o) => o.container === container.name);
-      const probes = observation?.probes[container.name] ?? [];
+    .map((guest) => {
+      const record = state.containers[guest.name];
+      const op = running.find((o) => o.container === guest.name);
+      const probes = observation?.probes[guest.name] ?? [];
       return {
-        container: container.name,
-        ...kindOnly(record?.current ?? {}),
-        mode: container.mode,
+        container: guest.name,
+        ...storedKind(record?.current ?? {}),
+        mode: guest.mode,
         verdict: record?.verdict?.kind ?? 'unknown',
-        failures: `${record?.failures ?? 0}/${container.failureThreshold}`,
-        where:
-          record?.current == null
-            ? `${container.cluster}/?`
-            : incarnationKey(record.current, container.cluster),
+        failures: `${record?.failures ?? 0}/${guest.failureThreshold}`,
+        where: record?.current == null ? `${guest.cluster}/?` : copyKey(record.current, guest.cluster),
         latencyMs: slowest(probes),
-        cooldownUntil: cooldownUntil(container, record ?? emptyContainerState()),
-        failoversWithinDay: failoversWithinDay(record ?? emptyContainerState(), now).length,
-        maintenance: maintenanceOf(container, { state, observation, now }),
+        cooldownUntil: cooldownUntil(guest, record ?? emptyGuestState()),
+        failoversWithinDay: failoversWithinDay(record ?? emptyGuestState(), now).length,
+        maintenance: maintenanceOf(guest, { state, observation, now }),
         error: record?.error ?? null,
-        detail: detailOf(container, op, { state, observation, now }),
+        detail: detailOf(guest, op, { state, observation, now }),
       };
     });
 }
 
 /** Containers that were failed over and that the inventory no longer names, by the state alone. */
 export function leftInventory(
-  inventory: Pick<Inventory, 'containers'>,
+  inventory: Pick<Inventory, 'guests'>,
   state: State,
 ): { readonly container: string; readonly where: string | null; readonly text: string }[] {
   return Object.keys(state.followed)
-    .filter((name) => !Object.hasOwn(inventory.containers, name))
+    .filter((name) => !Object.hasOwn(inventory.guests, name))
     .map((name) => {
       const current = state.containers[name]?.current ?? null;
-      const where = current === null ? null : incarnationKey(current);
+      const where = current === null ? null : copyKey(current);
       return {
         container: name,
         where,
@@ -97,9 +94,9 @@ function slowest(probes: readonly ProbeResult[]): number | null {
   return times.length === 0 ? null : Math.round(Math.max(...times));
 }
 
-function detailOf(container: Container, op: Operation | undefined, input: BrakesInput): string {
+function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: BrakesInput): string {
   const { state, now } = input;
-  const record = state.containers[container.name] ?? emptyContainerState();
+  const record = state.containers[guest.name] ?? emptyGuestState();
   const stuck = op && stepsAt(op, 'rollback').find((s) => s.status === 'failed');
   if (op !== undefined && stuck !== undefined)
     return `${op.kind} under way: ${stuck.name} can't be done yet (${op.id}): ${stuck.note}`;
@@ -107,9 +104,9 @@ function detailOf(container: Container, op: Operation | undefined, input: Brakes
     return `${answerText(op, record, now)}${op.kind} under way: ${op.steps.at(-1)?.name ?? 'beginning'}${remainingText(op, now)} (${op.id})`;
   if (record.error !== null)
     return `HANDS OFF for ${formatSince(record.error.at, now)} (${record.error.operation}): ${record.error.reason}`;
-  const maintenance = maintenanceOf(container, input);
+  const maintenance = maintenanceOf(guest, input);
   const failedOver = record.lastFailoverAt !== null && record.verdict?.kind === 'healthy';
-  const cooled = cooldownUntil(container, record);
+  const cooled = cooldownUntil(guest, record);
   const flaps = failoversWithinDay(record, now).length;
   return [
     ...(maintenance === null ? [] : [maintenance]),
@@ -120,7 +117,7 @@ function detailOf(container: Container, op: Operation | undefined, input: Brakes
       : [
           `not moved again by itself for another ${formatUntil(cooled, now)}, unless its node is off (cooldown)`,
         ]),
-    ...(flaps < container.failover.maxPerDay
+    ...(flaps < guest.failover.maxPerDay
       ? []
       : [
           `moved by itself ${['never', 'once', 'twice'][flaps] ?? `${flaps} times`} within 24 h: next time it waits for you (maxPerDay)`,
@@ -129,19 +126,19 @@ function detailOf(container: Container, op: Operation | undefined, input: Brakes
 }
 
 /** The container answers, but its failover goes on until the copy is backed up. */
-function answerText({ data: { verifiedAt } }: Operation, { verdict }: ContainerState, now: number): string {
+function answerText({ data: { verifiedAt } }: Operation, { verdict }: GuestState, now: number): string {
   return verifiedAt === null || verdict?.kind !== 'healthy'
     ? ''
     : `it has answered for ${formatSince(verifiedAt, now)}; `;
 }
 
-function maintenanceOf({ name }: Container, { state, observation, now }: BrakesInput): string | null {
+function maintenanceOf({ name }: ProtectedGuest, { state, observation, now }: BrakesInput): string | null {
   const current = state.containers[name]?.current ?? null;
   const seen = observation ?? { clusters: {} };
   return maintenanceGate({ state, observation: seen, container: name, current, now })?.evidence ?? null;
 }
 
-function verdictText({ verdict, stoppedSince }: ContainerState, now: number): string {
+function verdictText({ verdict, stoppedSince }: GuestState, now: number): string {
   if (verdict?.until !== undefined)
     return `${formatDuration(Math.max(verdict.until - now, 0))} left: ${verdict.reason}`;
   if (verdict?.kind === 'stopped-by-hand' && stoppedSince !== null)
@@ -150,7 +147,7 @@ function verdictText({ verdict, stoppedSince }: ContainerState, now: number): st
 }
 
 /** The end of the cooldown after its last failover, in epoch ms; null: it had none. */
-function cooldownUntil({ failover }: Container, { lastFailoverAt }: ContainerState): number | null {
+function cooldownUntil({ failover }: ProtectedGuest, { lastFailoverAt }: GuestState): number | null {
   return lastFailoverAt === null ? null : lastFailoverAt + failover.cooldownMs;
 }
 
@@ -158,7 +155,7 @@ function cooldownUntil({ failover }: Container, { lastFailoverAt }: ContainerSta
 export function healthText(rows: readonly StatusRow[]): string {
   const others = rows.filter((r) => r.verdict !== 'healthy');
   const named = others.map((r) => `${r.container} (${r.verdict} ${r.failures})`).join(', ');
-  return `${rows.length - others.length} of ${rows.length} ${wordFor(rows)}s healthy${named === '' ? '' : `; not: ${named}`}`;
+  return `${rows.length - others.length} of ${rows.length} ${guestNoun(rows)}s healthy${named === '' ? '' : `; not: ${named}`}`;
 }
 
 /** A table with more rows does not fit on a screen, so its problems are repeated below it. */
@@ -172,7 +169,7 @@ export function statusList(rows: readonly StatusRow[], width: number): string {
 
 export function statusTable(rows: readonly StatusRow[], width: number): string {
   return table(
-    [wordFor(rows).toUpperCase(), 'MODE', 'VERDICT', 'FAILURES', 'WHERE', 'LATENCY', 'DETAIL'],
+    [guestNoun(rows).toUpperCase(), 'MODE', 'VERDICT', 'FAILURES', 'WHERE', 'LATENCY', 'DETAIL'],
     rows.map((r) => [
       r.container,
       r.mode,

@@ -1,17 +1,17 @@
 /** Writes `status` in words: as a list, and as a screen that is drawn again and again. Pure. */
-import { wordFor } from '../model/guest-kind.ts';
+import { guestNoun } from '../model/guest-kind.ts';
 import type { StandbyOverview } from '../decide/standby/overview.ts';
-import type { Drilled } from '../model/drill.ts';
+import type { DrillHistory } from '../model/drill.ts';
 import type { Inventory } from '../model/inventory.ts';
-import type { Brake, State } from '../model/state.ts';
+import type { Suspension, State } from '../model/state.ts';
 import type { Operation } from '../model/operation.ts';
-import { nodeAt } from '../model/node.ts';
+import { parseNodeKey } from '../model/node.ts';
 import { counted, listed } from '../text.ts';
 import { formatAgo, formatSince } from '../units.ts';
 import { pauseLines, type MaintenanceRow } from './brakes.ts';
 import { nodeTable, type NodeRow } from './node-table.ts';
 import { statusTable, type StatusRow } from './status-table.ts';
-import { waitingLines, type Waiting } from './waiting.ts';
+import { requiredActionLines, type RequiredAction } from './waiting.ts';
 import { wrapLines } from './wrap.ts';
 
 /** The rows without the reasons of a pause or maintenance, which are above the tables. */
@@ -31,7 +31,7 @@ export interface Status {
   /** True when the last look is so old that things may have changed. */
   readonly stale: boolean;
   /** Everything that waits for a person. */
-  readonly needs: readonly Waiting[];
+  readonly needs: readonly RequiredAction[];
   readonly nodes: readonly NodeRow[];
   readonly containers: readonly StatusRow[];
   readonly leftInventory: readonly { readonly container: string; readonly text: string }[];
@@ -39,14 +39,14 @@ export interface Status {
   /** Containers that may go home again, since their home, `cluster/node`, is back. */
   readonly homeIsBack: readonly { readonly container: string; readonly home: string }[];
   /** The results of the containers' last test restores (`drill`). */
-  readonly drilled: readonly (Drilled & { readonly container: string; readonly text: string })[];
+  readonly drilled: readonly (DrillHistory & { readonly container: string; readonly text: string })[];
   /** Stopped copies that a failover can start. */
   readonly standbys: readonly (StandbyOverview & { readonly text: string })[];
   readonly operations: readonly Pick<
     Operation,
     'id' | 'kind' | 'container' | 'status' | 'createdAt' | 'endedAt' | 'reason'
   >[];
-  readonly paused: Brake | null;
+  readonly paused: Suspension | null;
   readonly maintenance: readonly MaintenanceRow[];
   readonly limits: Inventory['limits'] & { readonly withinHour: number };
   readonly fenceConfirmed: State['fenceConfirmed'];
@@ -79,7 +79,7 @@ export function statusNotes(status: Status): string[] {
 function homeNotes(back: Status['homeIsBack']): string[] {
   return [...new Set(back.map(({ home }) => home))].map((home) => {
     const names = back.flatMap((one) => (one.home === home ? [one.container] : []));
-    return `${nodeAt(home).node} is back, the home of ${listed(names)}: \`proxwarden failback ${names.join(' ')}\` takes ${names.length === 1 ? 'it' : 'them'} there`;
+    return `${parseNodeKey(home).node} is back, the home of ${listed(names)}: \`proxwarden failback ${names.join(' ')}\` takes ${names.length === 1 ? 'it' : 'them'} there`;
   });
 }
 
@@ -126,15 +126,15 @@ export function statusScreen(
   { columns, rows }: { readonly columns: number; readonly rows: number },
 ): StatusScreen {
   const rank = (r: StatusRow): number => (r.error === null ? WORST_FIRST.indexOf(r.verdict) : -1);
-  const containers = status.containers.toSorted((a, b) => rank(a) - rank(b));
+  const guests = status.containers.toSorted((a, b) => rank(a) - rank(b));
   const nodes = status.nodes.toSorted((a, b) => Number(a.state === 'online') - Number(b.state === 'online'));
-  const healthy = containers.filter((r) => r.verdict === 'healthy').length;
+  const healthy = guests.filter((r) => r.verdict === 'healthy').length;
   const online = nodes.filter((r) => r.state === 'online').length;
   const wrapped = (text: string): string[] => wrapLines(text, columns).split('\n');
   const above = nodes.length === 0 ? [] : [...nodeTable(nodes, status.at, columns).split('\n'), ''];
-  const below = [...statusTable(withoutReasons(containers), columns).split('\n'), ''];
+  const below = [...statusTable(withoutReasons(guests), columns).split('\n'), ''];
   const figures = [
-    `${healthy} of ${counted(containers.length, wordFor(containers))} healthy`,
+    `${healthy} of ${counted(guests.length, guestNoun(guests))} healthy`,
     ...(nodes.length === 0 ? [] : [`${online} of ${counted(nodes.length, 'node')} online`]),
   ];
   const summary = [...(status.lookedAt === 0 ? [] : figures), lastRunText(status)];
@@ -142,7 +142,7 @@ export function statusScreen(
     head: [
       ...wrapped(summary.join(', ')),
       ...pauseLines(status, status.at).flatMap(wrapped),
-      ...waitingLines(status.needs).flatMap(wrapped),
+      ...requiredActionLines(status.needs).flatMap(wrapped),
       ...statusWarnings(status).flatMap((text) => wrapped(`warning: ${text}`)),
     ],
     body: [

@@ -1,10 +1,10 @@
 /** Draws operations on a terminal with Listr2: simultaneous ones in one list, with the steps of each below it. */
-import type { Event, Teller } from '../model/events.ts';
-import { TURN } from '../act/operation/restore-slot.ts';
-import { createDrawing, type Drawing } from './drawing.ts';
+import type { Event, Reporter } from '../model/events.ts';
+import { SLOT_WAIT_STEP } from '../act/operation/restore-slot.ts';
+import { createOperationView, type OperationView } from './drawing.ts';
 import { bar, formatEvent, operationTitle } from './format.ts';
 import { waitText } from '../waits.ts';
-import { after, openScreen, type Look, type Screen } from './screen.ts';
+import { after, openTaskList, type TerminalInfo, type TaskList } from './screen.ts';
 
 const HINT_EVERY_MS = 500;
 
@@ -12,14 +12,17 @@ const HINT_EVERY_MS = 500;
  * A teller that draws operations as long as any of them goes on. Other messages wait for the end of the list, since it would
  * overwrite them.
  */
-export function stepsTeller({
+export function stepsReporter({
   line,
   now,
-  ...look
-}: { readonly line: (event: Event, at: number) => void; readonly now: () => number } & Look): Teller {
-  const drawings = new Map<string, Drawing>();
+  ...terminal
+}: {
+  readonly line: (event: Event, at: number) => void;
+  readonly now: () => number;
+} & TerminalInfo): Reporter {
+  const drawings = new Map<string, OperationView>();
   const held: (() => void)[] = [];
-  let screen: Screen | null = null;
+  let screen: TaskList | null = null;
   let drawn: Promise<void> = Promise.resolve();
   let hints: NodeJS.Timeout | undefined;
 
@@ -32,9 +35,9 @@ export function stepsTeller({
   function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
     const title =
       event.kind === 'operation-started' ? operationTitle(event) : (formatEvent(event) ?? event.operation);
-    const drawing = createDrawing(title, event.steps, look);
+    const drawing = createOperationView(title, event.steps, terminal);
     if (screen === null) {
-      screen = openScreen(look, drawn);
+      screen = openTaskList(terminal, drawn);
       drawn = screen.drawn;
       hints = setInterval(hint, HINT_EVERY_MS).unref();
     }
@@ -68,8 +71,8 @@ export function stepsTeller({
     else drawing.show(next, event.kind === 'step-done' ? '' : 'waits for its turn');
   }
 
-  function tell(event: Event): void {
-    if ('step' in event && event.step === TURN) return waitsForTurn(event);
+  function report(event: Event): void {
+    if ('step' in event && event.step === SLOT_WAIT_STEP) return waitsForTurn(event);
     switch (event.kind) {
       case 'operation-started':
       case 'operation-resumed':
@@ -112,7 +115,7 @@ export function stepsTeller({
   }
 
   return {
-    tell,
+    report,
     async end() {
       // An operation that has not ended by now was interrupted.
       for (const operation of drawings.keys()) end(operation, 'cut');

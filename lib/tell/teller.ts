@@ -1,15 +1,15 @@
 /** The plain teller: lines with times for cron and CI, NDJSON for --json. On a terminal, Listr2 draws steps (steps.ts). */
 import type { Clock } from '../clock.ts';
 import { redact } from '../redact.ts';
-import { actionsTeller } from './actions.ts';
-import type { Event, Teller } from '../model/events.ts';
+import { githubActionsReporter } from './actions.ts';
+import type { Event, Reporter } from '../model/events.ts';
 import { formatEvent } from './format.ts';
 import { toJson } from './json.ts';
 import { wrapLines } from './wrap.ts';
 import { formatStamp } from '../units.ts';
 import { addTo } from '../lists.ts';
 
-export interface TellerOptions {
+export interface ReporterOptions {
   readonly io: {
     err(text: string): void;
     readonly workflow?: ((line: string) => void) | undefined;
@@ -46,25 +46,25 @@ function levelOf(event: Event): keyof typeof RANK {
 }
 
 /** Makes the teller for this output. */
-export function createTeller(options: TellerOptions): Teller {
-  const plain = plainTeller(options);
+export function createReporter(options: ReporterOptions): Reporter {
+  const plain = plainReporter(options);
   const { workflow } = options.io;
-  if (workflow !== undefined && !options.json) return actionsTeller(plain, workflow);
+  if (workflow !== undefined && !options.json) return githubActionsReporter(plain, workflow);
   if (!options.steps || !options.io.tty || options.json) return plain;
   return lazySteps(options, plain);
 }
 
-interface PlainTeller extends Teller {
+interface PlainReporter extends Reporter {
   /** `at`: when it happened, if that was earlier. */
-  tell(event: Event, at?: number): void;
+  report(event: Event, at?: number): void;
 }
 
-function plainTeller({ io, clock, level, json }: TellerOptions): PlainTeller {
+function plainReporter({ io, clock, level, json }: ReporterOptions): PlainReporter {
   const next = new Map<string, { at: number; pauseMs: number }>();
   /** The errors of failed steps, by operation, since the operation's end need not repeat them. */
   const failed = new Map<string, string[]>();
   return {
-    tell(event, now = clock.now()) {
+    report(event, now = clock.now()) {
       if (event.kind === 'step-failed') addTo(failed, event.operation, event.note);
       if (RANK[levelOf(event)] > RANK[level]) return;
       if (event.kind === 'step-progress') {
@@ -99,23 +99,23 @@ function withoutRepeats(text: string, failed: readonly string[]): string {
 }
 
 /** Loads Listr2 only when the first operation starts. */
-function lazySteps({ io, clock }: TellerOptions, plain: PlainTeller): Teller {
-  let chain: Promise<Teller> | null = null;
+function lazySteps({ io, clock }: ReporterOptions, plain: PlainReporter): Reporter {
+  let chain: Promise<Reporter> | null = null;
   return {
-    tell(event) {
+    report(event) {
       const stepwise = event.kind.startsWith('step-') || event.kind.startsWith('operation-');
-      if (!stepwise && chain === null) return plain.tell(event);
-      chain ??= import('./steps.ts').then(({ stepsTeller }) =>
-        stepsTeller({
+      if (!stepwise && chain === null) return plain.report(event);
+      chain ??= import('./steps.ts').then(({ stepsReporter }) =>
+        stepsReporter({
           columns: () => io.columns,
           ascii: io.ascii ?? false,
           now: () => clock.now(),
-          line: (e, at) => plain.tell(e, at),
+          line: (e, at) => plain.report(e, at),
         }),
       );
-      chain = chain.then((teller) => {
-        teller.tell(event);
-        return teller;
+      chain = chain.then((reporter) => {
+        reporter.report(event);
+        return reporter;
       });
     },
     async end() {

@@ -2,7 +2,7 @@
 import { listed } from '../text.ts';
 
 /** A message about a container. */
-export interface Said {
+export interface GuestMessage {
   readonly container: string | null;
   /** The title begins with the container's name: `web is down`, `web: failover started`. */
   readonly title: string;
@@ -11,7 +11,7 @@ export interface Said {
   readonly next?: string | undefined;
 }
 
-export interface Together<T extends Said> {
+export interface MessageGroup<T extends GuestMessage> {
   /** The names: `dns and web`; null: the message is about no container. */
   readonly subject: string | null;
   /** The rest of the title, in the form for one container. */
@@ -20,44 +20,47 @@ export interface Together<T extends Said> {
 }
 
 /** Groups messages whose titles only differ in the container, in the order in which the groups begin. */
-export function together<T extends Said>(all: readonly T[]): Together<T>[] {
+export function groupMessages<T extends GuestMessage>(all: readonly T[]): MessageGroup<T>[] {
   const groups = new Map<string, T[]>();
   for (const one of all) {
-    const said = saidOf(one);
-    const key = `${said === one.title ? '' : '-'}${said}`;
+    const predicate = predicateOf(one);
+    const key = `${predicate === one.title ? '' : '-'}${predicate}`;
     groups.set(key, [...(groups.get(key) ?? []), one]);
   }
   return [...groups.values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined) return [];
-    const said = saidOf(first);
+    const predicate = predicateOf(first);
     const names = [...new Set(group.map(({ container }) => container ?? ''))];
-    const subject = said === first.title ? null : listed(names);
-    return [{ subject, said: names.length > 1 ? ofMany(said) : said, all: group }];
+    const subject = predicate === first.title ? null : listed(names);
+    return [{ subject, said: names.length > 1 ? pluralize(predicate) : predicate, all: group }];
   });
 }
 
 /** The common title: `dns and web are down`. */
-export function headline({ subject, said }: Pick<Together<Said>, 'subject' | 'said'>): string {
+export function groupHeadline({
+  subject,
+  said,
+}: Pick<MessageGroup<GuestMessage>, 'subject' | 'said'>): string {
   return `${subject ?? ''}${said}`;
 }
 
 /** The reasons, followed by the next steps. */
-export function details(group: Group): string[] {
-  return [...reasonsOf(group), ...nextsOf(group.all).map((next) => `→ ${next}`)];
+export function groupDetails(group: Group): string[] {
+  return [...reasonsOf(group), ...nextSteps(group.all).map((next) => `→ ${next}`)];
 }
 
-type Group = Pick<Together<Said>, 'all'> & Partial<Together<Said>>;
+type Group = Pick<MessageGroup<GuestMessage>, 'all'> & Partial<MessageGroup<GuestMessage>>;
 
 /** The reasons, for each guest if they differ. */
 export function reasonsOf({ all, subject }: Group): string[] {
   // A title about a node does not name the guests.
   const areNamed = subject !== null || all.every(({ container }) => container === null);
-  const whys = new Map<string, string[]>();
+  const reasons = new Map<string, string[]>();
   for (const { text, container } of all)
-    if (text !== '') whys.set(text, [...(whys.get(text) ?? []), container ?? '']);
-  return [...whys].map(([text, names]) =>
-    (whys.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
+    if (text !== '') reasons.set(text, [...(reasons.get(text) ?? []), container ?? '']);
+  return [...reasons].map(([text, names]) =>
+    (reasons.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
       ? text
       : `${listed(names)}: ${text}`,
   );
@@ -68,7 +71,7 @@ const FAILOVER = '`proxwarden failover ';
 const NAMES = `${FAILOVER}…`;
 
 /** The next steps. `failover` takes several names, so the containers share one command. */
-export function nextsOf(all: readonly Said[]): string[] {
+export function nextSteps(all: readonly GuestMessage[]): string[] {
   const names = new Map<string, Set<string>>();
   for (const { container, next } of all) {
     if (next === undefined) continue;
@@ -79,13 +82,13 @@ export function nextsOf(all: readonly Said[]): string[] {
   return [...names].map(([next, those]) => next.replaceAll(NAMES, `${FAILOVER}${[...those].join(' ')}`));
 }
 
-function saidOf({ container, title }: Said): string {
+function predicateOf({ container, title }: GuestMessage): string {
   const rest = container !== null && title.startsWith(container) ? title.slice(container.length) : '';
   return /^[ :]/.test(rest) ? rest : title;
 }
 
-function ofMany(said: string): string {
-  return said.replace(/^ (is|needs|has)\b/, (_, verb: string) =>
+function pluralize(predicate: string): string {
+  return predicate.replace(/^ (is|needs|has)\b/, (_, verb: string) =>
     verb === 'is' ? ' are' : verb === 'has' ? ' have' : ' need',
   );
 }

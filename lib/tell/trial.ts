@@ -1,5 +1,5 @@
 /** Describes the first week without `auto: true`: how its outages would have gone. Pure. */
-import type { Container } from '../model/inventory.ts';
+import type { ProtectedGuest } from '../model/inventory.ts';
 import type { EventRecord } from '../model/operation.ts';
 import { counted, listed } from '../text.ts';
 import { formatDuration } from '../units.ts';
@@ -7,7 +7,7 @@ import { formatDuration } from '../units.ts';
 export interface Trial {
   readonly events: readonly EventRecord[];
   /** Protected containers that are not failed over automatically. */
-  readonly containers: readonly Container[];
+  readonly guests: readonly ProtectedGuest[];
   /** Names of those whose test restore has passed. */
   readonly tested: ReadonlySet<string>;
   /** The fate of each container if its node dies. */
@@ -17,21 +17,21 @@ export interface Trial {
 }
 
 /** The message, with the command that lets ProxWarden act. */
-export function trialText({ events, containers, tested, ifNodeDies, since }: Trial): string {
-  const outages = events.flatMap((one) => {
-    const container = containers.find(({ name }) => name === one.container);
-    if (one.kind !== 'availability' || container === undefined) return [];
-    if (one.since === undefined || one.until === undefined || one.since < since) return [];
-    return [{ container, ms: one.until - one.since }];
+export function trialText({ events, guests, tested, ifNodeDies, since }: Trial): string {
+  const outages = events.flatMap((event) => {
+    const guest = guests.find(({ name }) => name === event.container);
+    if (event.kind !== 'availability' || guest === undefined) return [];
+    if (event.since === undefined || event.until === undefined || event.since < since) return [];
+    return [{ guest, ms: event.until - event.since }];
   });
-  const ready = containers.filter(({ name }) => tested.has(name)).map(({ name }) => name);
+  const ready = guests.filter(({ name }) => tested.has(name)).map(({ name }) => name);
   return [
     outages.length === 0
       ? 'Nothing was down for long enough to be told.'
       : `${counted(outages.length, 'outage')}: ${listed(
           outages.map(
-            ({ container, ms }) =>
-              `${container.name} for ${formatDuration(ms)} (${wouldBe(container, ms, ifNodeDies[container.name])})`,
+            ({ guest, ms }) =>
+              `${guest.name} for ${formatDuration(ms)} (${wouldBe(guest, ms, ifNodeDies[guest.name])})`,
           ),
         )}.`,
     ready.length === 0
@@ -41,7 +41,7 @@ export function trialText({ events, containers, tested, ifNodeDies, since }: Tri
 }
 
 function wouldBe(
-  { serviceGraceMs, nodeGraceMs }: Container,
+  { serviceGraceMs, nodeGraceMs }: ProtectedGuest,
   ms: number,
   ifNodeDies: string | undefined,
 ): string {

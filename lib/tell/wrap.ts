@@ -5,14 +5,14 @@ import { redact } from '../redact.ts';
 const WORDS = /(?:→ )?(?:`[^`\n]*`|\S)+/g;
 
 /** `whole`: a command that is longer than a line stays in one piece, and the terminal breaks it. */
-function wordsOf(text: string, room: number, whole: boolean): string[] {
+function wordsOf(text: string, width: number, whole: boolean): string[] {
   return (text.match(WORDS) ?? []).flatMap((word) =>
-    whole || word.length <= room ? [word] : word.split(/\s+/),
+    whole || word.length <= width ? [word] : word.split(/\s+/),
   );
 }
 
 /** Fills lines of at most `columns`, if the words allow it, each indented; several blanks become one. */
-export function fill(text: string, columns: number, indent: string, whole = false): string[] {
+export function wrapText(text: string, columns: number, indent: string, whole = false): string[] {
   const lines: string[] = [];
   let line = indent;
   for (const word of wordsOf(redact(text), columns - indent.length, whole)) {
@@ -26,9 +26,9 @@ export function fill(text: string, columns: number, indent: string, whole = fals
 }
 
 /** The same, with all lines but the first indented by two more. */
-export function hanging(text: string, columns: number, indent: string): string[] {
-  const [head = '', ...tail] = fill(text, columns, indent);
-  return [head, ...(tail.length === 0 ? [] : fill(tail.join(' '), columns, `${indent}  `))];
+export function wrapHanging(text: string, columns: number, indent: string): string[] {
+  const [head = '', ...tail] = wrapText(text, columns, indent);
+  return [head, ...(tail.length === 0 ? [] : wrapText(tail.join(' '), columns, `${indent}  `))];
 }
 
 /**
@@ -45,7 +45,7 @@ export function wrapLines(text: string, columns: number, whole = false): string 
       if (cut < 0) return [line];
       const head = line.slice(0, cut).trimEnd();
       const indent = ' '.repeat(line.length - line.trimStart().length + 4);
-      return head.trim() === '' ? [line] : [head, ...fill(line.slice(cut), columns, indent, whole)];
+      return head.trim() === '' ? [line] : [head, ...wrapText(line.slice(cut), columns, indent, whole)];
     })
     .join('\n');
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ageOf, noteWait } from '../../lib/act/operation/age.ts';
+import { operationAgeMs, recordWait } from '../../lib/act/operation/age.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 
-type Waiting = Parameters<typeof ageOf>[0];
+type Waiting = Parameters<typeof operationAgeMs>[0];
 
 const MINUTE = 60_000;
 
@@ -18,9 +18,9 @@ function stepWaiting(from: number, until: number): Operation['steps'][number] {
   };
 }
 const opOf = (steps: Operation['steps']): Waiting => ({ createdAt: 0, steps, data: {} });
-const age = (op: Waiting, now: number): number => ageOf(op, now * MINUTE) / MINUTE;
+const age = (op: Waiting, now: number): number => operationAgeMs(op, now * MINUTE) / MINUTE;
 const note = (op: Waiting, begunAt: number, now: number): void =>
-  noteWait(op, begunAt * MINUTE, now * MINUTE);
+  recordWait(op, begunAt * MINUTE, now * MINUTE);
 
 test('waits do not age an operation', () => {
   assert.equal(age(opOf([]), 30), 30);

@@ -10,9 +10,9 @@ import { createServer as createSecure } from 'node:https';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type * as z from 'zod';
-import { askByAgent } from '../../lib/act/drill/ask-agent.ts';
+import { checkViaAgent } from '../../lib/act/drill/ask-agent.ts';
 import { systemClock } from '../../lib/clock.ts';
-import type { Asked } from '../../lib/decide/drill/programs.ts';
+import type { CheckOutcome } from '../../lib/decide/drill/programs.ts';
 import type { ProbeSpec } from '../../lib/model/probe.ts';
 import { agentMethods } from '../../lib/pve/agent.ts';
 import type { Call } from '../../lib/pve/transport.ts';
@@ -39,7 +39,7 @@ async function ask(
   spec: ProbeSpec,
   has: readonly Program[],
   { sh = true } = {},
-): Promise<Asked> {
+): Promise<CheckOutcome> {
   const PATH = tempFolder(t);
   for (const [name, command] of has.map((one) => PROGRAMS[one]))
     writeFileSync(join(PATH, name), `#!/bin/sh\nPATH=/usr/bin:/bin exec ${command}\n`, { mode: 0o755 });
@@ -80,7 +80,7 @@ async function ask(
   };
   const agent = agentMethods({ read: answer, write: answer });
   const copy = { cluster: 'home', node: 'pve2', vmid: 999_000_201, type: 'qemu', epoch: 0 } as const;
-  return askByAgent({ agent, copy, clock: systemClock, signal: undefined }, spec);
+  return checkViaAgent({ agent, copy, clock: systemClock, signal: undefined }, spec);
 }
 
 const page = (url: string, more: object = {}): ProbeSpec => ({

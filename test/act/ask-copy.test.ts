@@ -5,7 +5,7 @@ import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { flawIn, questionOf } from '../../lib/decide/drill/questions.ts';
+import { isolatedCheckFailure, toIsolatedCheck } from '../../lib/decide/drill/questions.ts';
 import type { ProbeSpec } from '../../lib/model/probe.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { scratchFolder } from '../scratch.ts';
@@ -63,7 +63,7 @@ describe('a test copy', { skip: SKIP }, () => {
     spec: ProbeSpec,
     { vmid = 999_000_101, bridged = 'no' } = {},
   ): { flaw: string | null; said: string } {
-    const question = questionOf(spec, [IP]);
+    const question = toIsolatedCheck(spec, [IP]);
     assert.ok(question?.ask);
     const [node = ''] = hostname().split('.');
     const script = scriptOf({ kind: 'ask-copy', vmid, ask: question.ask }, node, '/etc/pve');
@@ -73,7 +73,7 @@ describe('a test copy', { skip: SKIP }, () => {
       env: { PATH: `${dir}:${process.env['PATH'] ?? ''}`, SERVERS, LC_ALL: 'C' },
     });
     const [output = ''] = run.stdout.split('\n\nproxwarden: ended 0');
-    return { flaw: flawIn(question, output), said: run.stdout + run.stderr };
+    return { flaw: isolatedCheckFailure(question, output), said: run.stdout + run.stderr };
   }
   const http = (path: string, body?: string): ProbeSpec => ({
     ...COMMON,

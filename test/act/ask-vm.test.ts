@@ -8,9 +8,9 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { flawIn } from '../../lib/decide/drill/questions.ts';
-import type { CopyQuestion } from '../../lib/model/runtime.ts';
-import { besides } from '../../lib/shell/ask-vm.ts';
+import { isolatedCheckFailure } from '../../lib/decide/drill/questions.ts';
+import type { InGuestProbe } from '../../lib/model/runtime.ts';
+import { adjacentAddress } from '../../lib/shell/ask-vm.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { scratchFolder } from '../scratch.ts';
 
@@ -96,7 +96,7 @@ describe('a test copy of a virtual machine', { skip: SKIP }, () => {
       ['sh', '-c', ...words].map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
     const send = Buffer.from('GET / HTTP/1.0\r\nHost: desk\r\n\r\n').toString('base64');
     const asking = (host: string): string => {
-      const ask: CopyQuestion = { how: 'tcp', host, port: 8080, name: '', send };
+      const ask: InGuestProbe = { how: 'tcp', host, port: 8080, name: '', send };
       return quoted(scriptOf({ kind: 'ask-vm', vmid, addresses, ask }, node, dir));
     };
     const { stdout, stderr } = spawnSync(PROGRAM, [...OPTIONS, STAGE, 'stage', dir, how], {
@@ -133,8 +133,8 @@ describe('a test copy of a virtual machine', { skip: SKIP }, () => {
       const { outputs, monitor, said } = play(how, [...addresses]);
       const [first = '', second = '', running, gone, rest = ''] = outputs;
       const body = { ...page, insecure: false, body: 'hello desk' };
-      assert.equal(flawIn({ spec: body }, first), null, said);
-      assert.equal(flawIn({ spec: body }, second), null, said);
+      assert.equal(isolatedCheckFailure({ spec: body }, first), null, said);
+      assert.equal(isolatedCheckFailure({ spec: body }, second), null, said);
       assert.equal(monitor, `pvesh create /nodes/${node}/qemu/${VMID}/monitor --command set_link net0 on\n`);
       assert.equal(running, `VM ${VMID} still runs on ${node}`);
       assert.equal(gone, '');
@@ -152,12 +152,12 @@ describe('a test copy of a virtual machine', { skip: SKIP }, () => {
     assert.match(play('static', [IP], 201).said, /VM 201 is no test copy\nproxwarden: not begun/);
   });
   test('the side of the node has an address that is in each subnet of the copy', () => {
-    const all = Array.from({ length: 256 }, (_, last) => besides(`10.0.0.${last}`));
+    const all = Array.from({ length: 256 }, (_, last) => adjacentAddress(`10.0.0.${last}`));
     for (const [last, address] of all.entries()) {
       const other = Number(address.split('.')[3]);
       assert.ok(other !== last && other >> 2 === last >> 2 && [1, 2].includes(other % 4), address);
     }
-    assert.deepEqual(['fd00::', 'fd00::1', 'fd00::a:ffff'].map(besides), [
+    assert.deepEqual(['fd00::', 'fd00::1', 'fd00::a:ffff'].map(adjacentAddress), [
       'fd00::1',
       'fd00::2',
       'fd00::a:fffe',

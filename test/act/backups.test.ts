@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backUpNow, describeBackup } from '../../lib/act/backup/by-hand.ts';
-import { containerBackups } from '../../lib/act/backup/list.ts';
+import { listGuestBackups } from '../../lib/act/backup/list.ts';
 import { planPrune, pruneNow } from '../../lib/act/backup/prune.ts';
-import type { Removed } from '../../lib/act/operation/one-by-one.ts';
-import { formatNotes, parseNotes } from '../../lib/decide/backups/notes.ts';
+import type { RemovalResult } from '../../lib/act/operation/one-by-one.ts';
+import { formatBackupNotes, parseBackupNotes } from '../../lib/decide/backups/notes.ts';
 import { BlockedError, PveError } from '../../lib/errors.ts';
 import type { BackupView } from '../../lib/model/storage.ts';
 import { MINUTE, NOW } from '../decide/parts.ts';
 import { ActBench, SPEC } from './bench.ts';
 import { refusal } from './cluster.ts';
 
-const NOTES = formatNotes({
+const NOTES = formatBackupNotes({
   container: 'dns',
   epoch: 0,
   purpose: 'by hand',
@@ -38,37 +38,37 @@ test('the mode is chosen by the storages of its volumes, and said; the notes say
   const b = await looked(t);
   const dump = t.mock.method(b.api, 'vzdump');
   assert.match(
-    await b.run(describeBackup(b.context, b.container)),
+    await b.run(describeBackup(b.context, b.guest)),
     /^would back up dns \(CT 101 on pve1\) to nas; mode suspend, /,
   );
   assert.equal(dump.mock.callCount(), 0);
-  await b.run(backUpNow(b.context, b.container));
+  await b.run(backUpNow(b.context, b.guest));
   const request = dump.mock.calls[0]?.arguments[1];
   assert.equal(request?.mode, 'suspend');
   assert.equal(request?.prune, false);
-  assert.deepEqual(parseNotes(request?.notes ?? ''), { container: 'dns', epoch: 0 });
+  assert.deepEqual(parseBackupNotes(request?.notes ?? ''), { container: 'dns', epoch: 0 });
   assert.match(told(b), /rootfs on local \(dir\) has no snapshots/);
 });
 
 test('an explicit mode wins; storages that cannot be read leave the choice to PVE', async (t) => {
   const explicit = await looked(t, 'snapshot');
   const first = t.mock.method(explicit.api, 'vzdump');
-  await explicit.run(backUpNow(explicit.context, explicit.container));
+  await explicit.run(backUpNow(explicit.context, explicit.guest));
   assert.equal(first.mock.calls[0]?.arguments[1].mode, 'snapshot');
   const unread = await looked(t);
   t.mock.method(unread.api.inspect, 'storages', () =>
     Promise.reject(new PveError('403', { outcome: 'refused', status: 403 })),
   );
   const second = t.mock.method(unread.api, 'vzdump');
-  await unread.run(backUpNow(unread.context, unread.container));
+  await unread.run(backUpNow(unread.context, unread.guest));
   assert.equal(second.mock.calls[0]?.arguments[1].mode, 'snapshot');
 });
 
 test('a storage that holds as many backups as its retention keeps: PVE prunes by it, and that is said', async (t) => {
-  const storages = SPEC.storages.map((one) => ({ ...one, pruneBackups: 'keep-last=1' }));
+  const storages = SPEC.storages.map((storage) => ({ ...storage, pruneBackups: 'keep-last=1' }));
   const b = await looked(t, 'auto', { storages });
   const dump = t.mock.method(b.api, 'vzdump');
-  await b.run(backUpNow(b.context, b.container));
+  await b.run(backUpNow(b.context, b.guest));
   assert.deepEqual(
     dump.mock.calls.map((call) => call.arguments[1].prune),
     [false, true],
@@ -85,14 +85,14 @@ test('a backup whose task has ended well, and that is not there or not whole, is
     const api = b.api;
     const plain = { ...api };
     api.backups = async (...asked) => change(await plain.backups(...asked));
-    await assert.rejects(b.run(backUpNow(b.context, b.container)), why);
+    await assert.rejects(b.run(backUpNow(b.context, b.guest)), why);
   }
 });
 
 test('another failure of a backup is not tried again', async (t) => {
   const b = await looked(t);
   b.pve.fill('nas');
-  await assert.rejects(b.run(backUpNow(b.context, b.container)), /no space left/);
+  await assert.rejects(b.run(backUpNow(b.context, b.guest)), /no space left/);
   assert.deepEqual(b.pve.writes, ['vzdump pve1/101']);
 });
 
@@ -123,9 +123,9 @@ function volid(minutes: 10 | 20 | 30): string {
   return `nas:backup/vzdump-lxc-101-2026_11_22-11_${60 - minutes}_00.tar.zst`;
 }
 
-async function pruned(b: ActBench): Promise<Removed> {
-  const found = await b.run(containerBackups(b.context, b.container));
-  return b.run(pruneNow(b.context, b.container, found, planPrune(b.context, b.container, found, KEEP)));
+async function pruned(b: ActBench): Promise<RemovalResult> {
+  const found = await b.run(listGuestBackups(b.context, b.guest));
+  return b.run(pruneNow(b.context, b.guest, found, planPrune(b.context, b.guest, found, KEEP)));
 }
 
 /** The ages of the remaining backups at the beginning, in minutes. */
@@ -169,8 +169,8 @@ test('one that has been protected since it was decided stays; the others go', as
 
 test('one that is gone already is no failure; a lost answer is settled by looking', async (t) => {
   const b = await withThree(t);
-  const found = await b.run(containerBackups(b.context, b.container));
-  const entries = planPrune(b.context, b.container, found, KEEP);
+  const found = await b.run(listGuestBackups(b.context, b.guest));
+  const entries = planPrune(b.context, b.guest, found, KEEP);
   await b.run(b.pve.task('DELETE', `/nodes/pve1/storage/nas/content/${volid(30)}`));
   const plain = { ...b.api };
   t.mock.method(b.api, 'deleteBackup', async (node: string, which: string) => {
@@ -178,7 +178,7 @@ test('one that is gone already is no failure; a lost answer is settled by lookin
     await b.clock.sleep(5_000);
     throw new PveError('connection lost', { outcome: 'unknown' });
   });
-  const { removed, failures } = await b.run(pruneNow(b.context, b.container, found, entries));
+  const { removed, failures } = await b.run(pruneNow(b.context, b.guest, found, entries));
   assert.deepEqual([removed.length, failures], [2, []]);
   assert.deepEqual(left(b), [60, 10]);
 });
@@ -196,17 +196,17 @@ test('a refusal is told, and the backup is still there', async (t) => {
 test('what an operation under way uses stays', async (t) => {
   const b = await withThree(t);
   const other = b.operation({ volid: volid(20) });
-  const found = await b.run(containerBackups(b.context, b.container));
-  const entries = planPrune(b.context, b.container, found, KEEP);
+  const found = await b.run(listGuestBackups(b.context, b.guest));
+  const entries = planPrune(b.context, b.guest, found, KEEP);
   assert.equal(entries.find((e) => e.backup.volid === volid(20))?.why, 'in use by an operation');
   // No backups of a container are pruned either while an operation of it is under way.
-  await assert.rejects(b.run(pruneNow(b.context, b.container, found, entries)), new RegExp(other.op.id));
+  await assert.rejects(b.run(pruneNow(b.context, b.guest, found, entries)), new RegExp(other.op.id));
 });
 
 test('nothing is pruned while it is not clear which copy is the current one', async (t) => {
   const b = await withThree(t);
   await b.run(b.pve.restore('pve2', 1_000_101, { tags: 'proxwarden' }));
   b.pve.cut('pve2');
-  const found = await b.run(containerBackups(b.context, b.container));
-  assert.throws(() => planPrune(b.context, b.container, found, KEEP), BlockedError);
+  const found = await b.run(listGuestBackups(b.context, b.guest));
+  assert.throws(() => planPrune(b.context, b.guest, found, KEEP), BlockedError);
 });

@@ -1,10 +1,10 @@
 /** Tests how a run carries out its decisions: how many at a time, in which order, and what it leaves to the next run. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { actOn } from '../../lib/act/run/batch.ts';
-import { begin } from '../../lib/act/failover/operate.ts';
+import { executeDecisions } from '../../lib/act/run/batch.ts';
+import { beginOperation } from '../../lib/act/failover/operate.ts';
 import { actionOf } from '../../lib/act/failover/failover.ts';
-import { NotItsTurn, takeTurn } from '../../lib/act/operation/restore-slot.ts';
+import { QueuedError, acquireRestoreSlot } from '../../lib/act/operation/restore-slot.ts';
 import type { Decision } from '../../lib/model/decision.ts';
 import { FailedError } from '../../lib/errors.ts';
 import type { Operation } from '../../lib/model/operation.ts';
@@ -18,7 +18,7 @@ const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
 function fleet(): World {
   const w = dueWorld();
   Object.assign(w.limits, { failoversPerRun: 9, failoversPerHour: 9 });
-  delete w.containers['dns'];
+  delete w.guests['dns'];
   for (const [index, name] of NAMES.entries())
     w.has({
       name,
@@ -52,9 +52,9 @@ function batch(t: TestContext, change: (w: World) => unknown = () => undefined):
   const steps = async (op: Operation): Promise<void> => {
     log.push(`+${op.container}`);
     await clock.sleep(10_000);
-    const container = context.inventory.containers[op.container];
-    assert.ok(container !== undefined);
-    await takeTurn({ ...context, op, container }, actionOf(op), () => {
+    const guest = context.inventory.guests[op.container];
+    assert.ok(guest !== undefined);
+    await acquireRestoreSlot({ ...context, op, guest }, actionOf(op), () => {
       log.push(`${op.container}?`);
       return Promise.resolve();
     });
@@ -78,7 +78,7 @@ function batch(t: TestContext, change: (w: World) => unknown = () => undefined):
 
 test('one restore on each node at a time, by priority; the next is ready by then, and one more is begun', async (t) => {
   const { bench, decisions, log, carry } = batch(t);
-  await bench.run(actOn(bench.context, decisions, carry));
+  await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(log.slice(0, 6), ['+a', '+b', '+c', '+d', 'a:', 'b:']);
   assert.deepEqual(
     log.filter((one) => /^[ace]|[+-][ace]/.test(one)),
@@ -92,7 +92,7 @@ test('one restore on each node at a time, by priority; the next is ready by then
 
 test('two from the storage, whatever the nodes may take', async (t) => {
   const { bench, decisions, log, carry } = batch(t, (w) => Object.assign(w.limits, { restoresPerNode: 9 }));
-  await bench.run(actOn(bench.context, decisions, carry));
+  await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(
     log.filter((one) => one.endsWith(':') || one.endsWith('.')),
     ['a:', 'b:', 'a.', 'c:', 'b.', 'd:', 'c.', 'e:', 'd.', 'e.'],
@@ -101,7 +101,7 @@ test('two from the storage, whatever the nodes may take', async (t) => {
 
 test('each is told once what it waits for', async (t) => {
   const { bench, decisions, carry, notes } = batch(t);
-  await bench.run(actOn(bench.context, decisions, carry));
+  await bench.run(executeDecisions(bench.context, decisions, carry));
   assert.deepEqual(notes(), [
     'e: waits for its turn: a, c are next on pve2, the limit is 1 (limits.restoresPerNode); it begins when that is over',
   ]);
@@ -110,7 +110,7 @@ test('each is told once what it waits for', async (t) => {
 test('handed over, only as many as the limits allow are begun; the next run goes on', async (t) => {
   const { bench, decisions, notes } = batch(t);
   const handed: string[] = [];
-  await bench.run(actOn(bench.context, decisions, (op) => void handed.push(op.container)));
+  await bench.run(executeDecisions(bench.context, decisions, (op) => void handed.push(op.container)));
   assert.deepEqual(handed, ['a', 'b', 'c', 'd'], 'for each place one that restores and one that is next');
   assert.equal(bench.context.operations.list().operations.length, 4);
   assert.equal(notes().filter((n) => n.endsWith('the next run goes on')).length, 1);
@@ -126,9 +126,9 @@ test('operations of another process count', async (t) => {
   const [first] = decisions;
   assert.ok(first !== undefined);
   const another = { ...bench.context, operations: others };
-  const container = bench.context.inventory.containers['a'];
-  assert.ok(container !== undefined);
-  const op = await bench.run(begin(another, { container, decision: first }));
+  const guest = bench.context.inventory.guests['a'];
+  assert.ok(guest !== undefined);
+  const op = await bench.run(beginOperation(another, { guest, decision: first }));
   op.data.turn = true;
   others.save(op);
   const restore = async (): Promise<void> => {
@@ -138,7 +138,7 @@ test('operations of another process count', async (t) => {
     others.save(op);
   };
   const over = restore();
-  await bench.run(actOn(bench.context, decisions.slice(1), carry));
+  await bench.run(executeDecisions(bench.context, decisions.slice(1), carry));
   await over;
   assert.deepEqual(
     log.filter((one) => /[ac]/.test(one)),
@@ -155,30 +155,30 @@ test('the limit is looked at again while no other can begin: two runs that decid
   const { bench, decisions } = batch(t);
   const at = (name: string) => {
     const decision = decisions.find((d) => d.container === name);
-    const container = bench.context.inventory.containers[name];
-    assert.ok(decision !== undefined && container !== undefined);
-    return { decision, container };
+    const guest = bench.context.inventory.guests[name];
+    assert.ok(decision !== undefined && guest !== undefined);
+    return { decision, guest };
   };
-  for (const name of ['a', 'b', 'c', 'd']) await bench.run(begin(bench.context, at(name)));
-  await assert.rejects(bench.run(begin(bench.context, at('e'))), NotItsTurn);
+  for (const name of ['a', 'b', 'c', 'd']) await bench.run(beginOperation(bench.context, at(name)));
+  await assert.rejects(bench.run(beginOperation(bench.context, at('e'))), QueuedError);
 });
 
 test('a place is taken in the order of the beginning, and by one at a time', async (t) => {
   const { bench, decisions } = batch(t);
-  const container = bench.context.inventory.containers['a'];
-  assert.ok(container !== undefined);
+  const guest = bench.context.inventory.guests['a'];
+  assert.ok(guest !== undefined);
   const made: Operation[] = [];
   for (const decision of decisions.slice(0, 4)) {
-    const its = bench.context.inventory.containers[decision.container];
+    const its = bench.context.inventory.guests[decision.container];
     assert.ok(its !== undefined);
-    made.push(await bench.run(begin(bench.context, { container: its, decision })));
+    made.push(await bench.run(beginOperation(bench.context, { guest: its, decision })));
     await bench.clock.advance(1000);
   }
   const [a, , c] = made;
   assert.ok(a !== undefined && c !== undefined);
   const take = (op: Operation): Promise<void> =>
     bench.context.turns.carrying(op.id, () =>
-      takeTurn({ ...bench.context, op, container }, actionOf(op), () => Promise.resolve()),
+      acquireRestoreSlot({ ...bench.context, op, guest }, actionOf(op), () => Promise.resolve()),
     );
   const waiting = take(c);
   await bench.run(take(a));
@@ -190,7 +190,7 @@ test('a place is taken in the order of the beginning, and by one at a time', asy
 
 test('a pause ends what waits for its turn', async (t) => {
   const { bench, decisions, carry } = batch(t);
-  const acting = actOn(bench.context, decisions.slice(0, 3), carry);
+  const acting = executeDecisions(bench.context, decisions.slice(0, 3), carry);
   const expected = assert.rejects(acting, /ended before anything was restored: paused by anna/);
   await bench.clock.advance(20_000);
   const brake = { by: 'anna', since: bench.clock.now(), until: null, reason: '' };
@@ -204,7 +204,7 @@ test('one that fails for itself does not hold up the others; a bug stops the res
     op.container === 'a'
       ? bench.clock.sleep(1000).then(() => Promise.reject(new FailedError('a bug')))
       : carry(op);
-  await assert.rejects(bench.run(actOn(bench.context, decisions, failing)), /a bug/);
+  await assert.rejects(bench.run(executeDecisions(bench.context, decisions, failing)), /a bug/);
   assert.deepEqual(
     log.filter((one) => /[bd]/.test(one)),
     ['+b', '+d', 'b:', 'b.', 'd:', '-b', 'd.', '-d'],
@@ -224,7 +224,7 @@ test('interrupted while some wait: nothing more is begun, and what the interrupt
       throw new FailedError(`${op.container} was interrupted`);
     }
   };
-  const acting = actOn(context, decisions, carry);
+  const acting = executeDecisions(context, decisions, carry);
   const expected = assert.rejects(acting, /a was interrupted/);
   await bench.clock.advance(10_000);
   controller.abort(new Error('SIGINT'));

@@ -4,20 +4,20 @@ import { chmodSync, rmSync } from 'node:fs';
 import type { Dispatcher } from 'undici';
 import type { ActContext } from '../../lib/act/operation/context.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
-import { newOperation } from '../../lib/act/operation/new.ts';
-import { begin, carryOut } from '../../lib/act/failover/operate.ts';
-import type { Outcome } from '../../lib/act/operation/outcome.ts';
-import { observeClosely } from '../../lib/act/operation/observe-closely.ts';
-import { foldObservation } from '../../lib/act/run/update-state.ts';
+import { createOperation } from '../../lib/act/operation/new.ts';
+import { beginOperation, executeOperation } from '../../lib/act/failover/operate.ts';
+import type { OperationOutcome } from '../../lib/act/operation/outcome.ts';
+import { observeGuestFresh } from '../../lib/act/operation/observe-closely.ts';
+import { applyObservation } from '../../lib/act/run/update-state.ts';
 import { decide } from '../../lib/decide/decide.ts';
-import type { Decision, Request } from '../../lib/model/decision.ts';
-import type { Container } from '../../lib/model/inventory.ts';
+import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { ExecRequest, ExecResult, Runtime, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { openState } from '../../lib/state/store.ts';
-import { Turns } from '../../lib/act/operation/wake-up.ts';
+import { SlotSignal } from '../../lib/act/operation/wake-up.ts';
 import type { Event } from '../../lib/model/events.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
@@ -40,10 +40,10 @@ const { containers, ...rest } = worldOf(
     backups: [{ vmid: 101, age: '1h' }],
   }),
 );
-export const SPEC = { ...rest, containers: containers.map((one) => ({ ...one, mac: MAC })) };
+export const SPEC = { ...rest, containers: containers.map((guest) => ({ ...guest, mac: MAC })) };
 
 /** The token may do everything, for tests of features that usual tokens may not use. */
-export const MAY_ALL = { tokens: SPEC.tokens.map((one) => ({ ...one, privileges: { '/': ['*'] } })) };
+export const MAY_ALL = { tokens: SPEC.tokens.map((token) => ({ ...token, privileges: { '/': ['*'] } })) };
 
 export class ActBench {
   readonly clock = new VirtualClock();
@@ -103,8 +103,8 @@ export class ActBench {
         this.plugs === null
           ? Promise.reject(new Error('no network in this test'))
           : Promise.resolve(this.plugs),
-      probe: (one, signal) =>
-        probeLab(one, { labs: [this.pve], network: this.network, clock: this.clock, signal }),
+      probe: (probe, signal) =>
+        probeLab(probe, { labs: [this.pve], network: this.network, clock: this.clock, signal }),
       exec: (request) => {
         this.execs.push(request);
         return Promise.resolve(this.execResult);
@@ -126,13 +126,13 @@ export class ActBench {
       apis: new Map([['home', this.api]]),
       state: openState(dir, { clock: this.clock }),
       operations: openOperations(dir, { clock: this.clock }),
-      teller: { tell: (event) => void this.events.push(event), end: () => Promise.resolve() },
-      turns: new Turns(),
+      reporter: { report: (event) => void this.events.push(event), end: () => Promise.resolve() },
+      turns: new SlotSignal(),
       signal: undefined,
     };
   }
 
-  get container(): Container {
+  get guest(): ProtectedGuest {
     return this.world.container();
   }
 
@@ -156,8 +156,8 @@ export class ActBench {
 
   /** Looks at everything, and remembers it in the state as a run does. */
   async look(): Promise<void> {
-    const observation = await this.run(observeClosely(this.context, this.container));
-    await this.run(foldObservation(this.context, observation, { count: true }));
+    const observation = await this.run(observeGuestFresh(this.context, this.guest));
+    await this.run(applyObservation(this.context, observation, { count: true }));
   }
 
   /** Looks, an interval apart, until the container's failures have been counted. */
@@ -168,15 +168,15 @@ export class ActBench {
     }
   }
 
-  async decide(request?: Omit<Request, 'container'>): Promise<Decision> {
-    const observation = await this.run(observeClosely(this.context, this.container));
+  async decide(request?: Omit<FailoverRequest, 'container'>): Promise<Decision> {
+    const observation = await this.run(observeGuestFresh(this.context, this.guest));
     const [decision] = decide({
       inventory: this.context.inventory,
       observation,
       state: this.context.state.read(),
       now: this.clock.now(),
       busy: new Map(),
-      underWay: [],
+      pendingCopies: [],
       request: request === undefined ? undefined : { ...request, container: 'dns' },
     });
     if (decision === undefined) throw new Error('no decision');
@@ -184,12 +184,14 @@ export class ActBench {
   }
 
   /** Decides, and carries out the decision. Throws when there is nothing to do. */
-  async act(request?: Omit<Request, 'container'>): Promise<{ op: Operation; outcome: Outcome }> {
+  async act(
+    request?: Omit<FailoverRequest, 'container'>,
+  ): Promise<{ op: Operation; outcome: OperationOutcome }> {
     const decision = await this.decide(request);
     if (decision.kind === 'blocked' || decision.kind === 'wait' || decision.kind === 'none')
       throw new Error(`${decision.kind}: ${decision.why}`);
-    const op = await this.run(begin(this.context, { container: this.container, decision }));
-    return { op, outcome: await this.run(carryOut(this.context, op)) };
+    const op = await this.run(beginOperation(this.context, { guest: this.guest, decision }));
+    return { op, outcome: await this.run(executeOperation(this.context, op)) };
   }
 
   /** An operation of `dns`, for tests of single steps. */
@@ -197,8 +199,8 @@ export class ActBench {
     const given = { kind: 'failover', reason: 'a test', action: null, data } as const;
     return {
       ...this.context,
-      op: newOperation(this.context, this.container, given),
-      container: this.container,
+      op: createOperation(this.context, this.guest, given),
+      guest: this.guest,
     };
   }
 

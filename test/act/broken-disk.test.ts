@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { carryOut, takeOver } from '../../lib/act/failover/operate.ts';
+import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
 import { LockedError, StateError } from '../../lib/errors.ts';
 import { count } from '../contract/count.ts';
 import { BrokenDisk, CALLS, CODES, type Call, type Fault } from '../state/broken-disk.ts';
@@ -84,8 +84,8 @@ async function goOn(bench: ActBench, story: Story): Promise<void> {
   assert.deepEqual(problems, []);
   const cut = operations.find((op) => op.status === 'running');
   if (cut !== undefined) {
-    await bench.run(takeOver(bench.context, cut));
-    await bench.run(carryOut(bench.context, cut));
+    await bench.run(takeOverOperation(bench.context, cut));
+    await bench.run(executeOperation(bench.context, cut));
   } else if (operations.length === 0) await story.act(bench);
 }
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { backUpNow } from '../../lib/act/backup/by-hand.ts';
-import { carryOut, takeOver } from '../../lib/act/failover/operate.ts';
-import { restoreByHand } from '../../lib/act/copy/by-hand.ts';
+import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
+import { restoreManually } from '../../lib/act/copy/by-hand.ts';
 import { FailedError, PveError } from '../../lib/errors.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { backupOf } from '../decide/parts.ts';
@@ -33,12 +33,12 @@ async function interrupted(
   return { error, op };
 }
 
-const backUp = (bench: ActBench) => (context: ActBench['context']) => backUpNow(context, bench.container);
+const backUp = (bench: ActBench) => (context: ActBench['context']) => backUpNow(context, bench.guest);
 
 /** Lets the next run go on with the operation. */
 async function resumed(bench: ActBench, op: Operation): Promise<Operation> {
-  await bench.run(takeOver(bench.context, op));
-  await bench.run(carryOut(bench.context, op));
+  await bench.run(takeOverOperation(bench.context, op));
+  await bench.run(executeOperation(bench.context, op));
   return bench.journal(op.id);
 }
 
@@ -125,8 +125,8 @@ test('in mode stop the container is down meanwhile: the vzdump goes on, and star
 test('a restore that is interrupted goes on, and the next run says how it has ended', async (t) => {
   const bench = await looked(t);
   const { error, op } = await interrupted(bench, (context) =>
-    restoreByHand(context, {
-      container: bench.container,
+    restoreManually(context, {
+      guest: bench.guest,
       backup: backupOf({ volid: BACKUP }),
       to: { cluster: 'home', node: 'pve2' },
       vmid: 901,
@@ -152,10 +152,7 @@ test('cut before the answer, and nothing arrived: the next run says that nothing
     throw new PveError('given up', { outcome: 'unknown' });
   };
   const context = { ...bench.context, signal: controller.signal };
-  await assert.rejects(
-    bench.run(backUpNow(context, bench.container)),
-    /was interrupted; nothing of it goes on$/,
-  );
+  await assert.rejects(bench.run(backUpNow(context, bench.guest)), /was interrupted; nothing of it goes on$/);
   const [op] = bench.context.operations.list().operations;
   assert.equal(op?.status, 'cancelled');
 });
@@ -165,7 +162,7 @@ test('a cut backup of three hours ago keeps nobody’s hands off', async (t) => 
   const { op } = await interrupted(bench, (context) =>
     backUpNow(
       { ...context, inventory: context.inventory },
-      { ...bench.container, backup: { ...bench.container.backup, mode: 'stop' } },
+      { ...bench.guest, backup: { ...bench.guest.backup, mode: 'stop' } },
     ),
   );
   await bench.clock.advance(3 * 3_600_000);

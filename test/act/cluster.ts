@@ -47,7 +47,11 @@ export class Cluster extends Lab {
     if (call === null) return super.handle(node, request);
     const answer = await this.onWrite(call, node);
     if (answer !== undefined) return answer;
-    if (this.nodeStatus().some((one) => one.name === node && one.api && !one.quorate))
+    if (
+      this.nodeStatus().some(
+        (nodeStatus) => nodeStatus.name === node && nodeStatus.api && !nodeStatus.quorate,
+      )
+    )
       this.astray.push(`${call} through ${node}`);
     const response = await super.handle(node, request);
     if (response.status === 200) this.writes.push(call);
@@ -145,7 +149,7 @@ export class Cluster extends Lab {
   }
 
   #fileOf(vmid: number): string {
-    const node = this.status().containers.find((one) => one.vmid === vmid)?.node;
+    const node = this.status().containers.find((guest) => guest.vmid === vmid)?.node;
     if (node === undefined) throw new Error(`the lab has no container ${vmid}`);
     return join(this.#dir, 'nodes', node, 'lxc', `${vmid}.conf`);
   }

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { parseLineage, RETIRED_TAG } from '../../lib/model/lineage.ts';
 import { PveError } from '../../lib/errors.ts';
 import { MAC, MINUTE } from '../decide/parts.ts';
-import { begin, carryOut } from '../../lib/act/failover/operate.ts';
-import { newOperation } from '../../lib/act/operation/new.ts';
+import { beginOperation, executeOperation } from '../../lib/act/failover/operate.ts';
+import { createOperation } from '../../lib/act/operation/new.ts';
 import { ActBench, SPEC } from './bench.ts';
 import { BACKUP, refusal } from './cluster.ts';
 
@@ -160,7 +160,7 @@ test('the next one is asked again whether it can: another of its group may have 
     if (!call.startsWith('vzrestore')) return;
     const target = { cluster: 'home', node: 'pve3' };
     const theirs = { ...action, container: 'web', target, vmid: 1_000_102 };
-    newOperation(bench.context, bench.world.container('web'), {
+    createOperation(bench.context, bench.world.container('web'), {
       kind: 'failover',
       reason: 'another run',
       action: theirs,
@@ -192,7 +192,7 @@ test('an attempt that is over is not made again after a kill: the next target is
   const bench = new ActBench(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision }));
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   bench.pve.onWrite = (call) => {
     const net0 = `name=eth0,bridge=vmbr9,hwaddr=${MAC},type=veth`;
     if (call === 'vzstart pve2/1000101') bench.pve.edit(1_000_101, { net0 });
@@ -206,8 +206,8 @@ test('an attempt that is over is not made again after a kill: the next target is
     operations.save(one);
   };
   const killed = { ...bench.context, operations: { ...operations, save } };
-  await assert.rejects(bench.run(carryOut(killed, op)), /killed/);
-  const outcome = await bench.run(carryOut(bench.context, bench.journal(op.id)));
+  await assert.rejects(bench.run(executeOperation(killed, op)), /killed/);
+  const outcome = await bench.run(executeOperation(bench.context, bench.journal(op.id)));
   assert.equal(outcome.status, 'done', outcome.text);
   assert.deepEqual(
     bench.pve.writes.filter((write) => write.startsWith('vzstart')),
@@ -222,7 +222,7 @@ test('killed between the removal of its guard and its start, an original that is
   bench.pve.kill('pve1');
   await bench.fail();
   const decision = await bench.decide();
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision }));
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   bench.pve.onWrite = (call) => void (call.startsWith('vzrestore') && bench.pve.revive('pve1'));
   const { operations } = bench.context;
   const save: typeof operations.save = (one) => {
@@ -231,9 +231,9 @@ test('killed between the removal of its guard and its start, an original that is
     operations.save(one);
   };
   const killed = { ...bench.context, operations: { ...operations, save } };
-  await assert.rejects(bench.run(carryOut(killed, op)), /killed/);
+  await assert.rejects(bench.run(executeOperation(killed, op)), /killed/);
   assert.deepEqual([await bench.run(bench.api.haResources()), bench.pve.copies()], [[], []]);
-  const outcome = await bench.run(carryOut(bench.context, bench.journal(op.id)));
+  const outcome = await bench.run(executeOperation(bench.context, bench.journal(op.id)));
   assert.equal(outcome.status, 'cancelled', outcome.text);
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
 });
@@ -244,24 +244,26 @@ test('killed right before its restore, a failover that is not needed any more do
   bench.pve.kill('pve1');
   await bench.fail();
   const decision = await bench.decide();
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision }));
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   const { operations, state } = bench.context;
   const save: typeof operations.save = (one) => {
     if (one.steps.some(({ name }) => name === 'restore')) throw new Error('killed');
     operations.save(one);
   };
   const killed = { ...bench.context, operations: { ...operations, save } };
-  await assert.rejects(bench.run(carryOut(killed, op)), /killed/);
+  await assert.rejects(bench.run(executeOperation(killed, op)), /killed/);
   assert.deepEqual(state.read().failovers, [op.createdAt]);
   bench.pve.revive('pve1');
   await bench.clock.advance(MINUTE);
-  const outcome = await bench.run(carryOut(bench.context, bench.journal(op.id)));
+  const outcome = await bench.run(executeOperation(bench.context, bench.journal(op.id)));
   assert.equal(outcome.status, 'cancelled', outcome.text);
   assert.deepEqual([state.read().failovers, state.read().containers['dns']?.autoFailovers], [[], []]);
 });
 
 test('a service that is back when its first backup is through is not stopped for its move', async (t) => {
-  const storages = SPEC.storages.map((one) => (one.id === 'nas' ? { ...one, type: 'pbs' } : one));
+  const storages = SPEC.storages.map((storage) =>
+    storage.id === 'nas' ? { ...storage, type: 'pbs' } : storage,
+  );
   const bench = new ActBench(t, { failover: { restart: 0 } }, undefined, { storages, backups: [] });
   await bench.look();
   bench.pve.breakService('dns');
@@ -403,9 +405,9 @@ test('what was decided on has changed: cancelled, nothing done', async (t) => {
   await bench.fail();
   const first = await bench.decide();
   assert.equal(first.action?.volid, BACKUP);
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision: first }));
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision: first }));
   await bench.run(bench.pve.task('DELETE', `/nodes/pve2/storage/nas/content/${BACKUP}`));
-  const outcome = await bench.run(carryOut(bench.context, op));
+  const outcome = await bench.run(executeOperation(bench.context, op));
   assert.equal(outcome.status, 'cancelled');
   assert.match(outcome.text, /things have changed/);
   assert.deepEqual(bench.pve.writes, []);

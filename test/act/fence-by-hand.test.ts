@@ -1,9 +1,9 @@
 /** Tests how people confirm that a node is off, and switch it by hand. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { powerOffByHand, powerOnByHand } from '../../lib/act/fence/by-hand.ts';
+import { powerOffManually, powerOnManually } from '../../lib/act/fence/by-hand.ts';
 import { createSshFence } from '../../lib/act/fence/ssh.ts';
-import { takeWord } from '../../lib/act/fence/word.ts';
+import { confirmNodeOff } from '../../lib/act/fence/word.ts';
 import type { FenceConfig } from '../../lib/model/fence.ts';
 import type { ShellResult } from '../../lib/model/runtime.ts';
 import { HOUR, MINUTE } from '../decide/parts.ts';
@@ -19,7 +19,7 @@ function bench(t: TestContext): { b: ActBench; plug: Plug } {
 }
 
 function word(b: ActBench, despitePower = false): Promise<{ readonly notes: readonly string[] }> {
-  return b.run(takeWord(b.context, PLACE, { by: 'me', despitePower }));
+  return b.run(confirmNodeOff(b.context, PLACE, { by: 'me', despitePower }));
 }
 
 const noted = (b: ActBench): unknown => b.context.state.read().fenceConfirmed['home/pve1'];
@@ -62,11 +62,11 @@ test('nothing is switched until the name has been typed once more; what would go
   const { b, plug } = bench(t);
   for (const yes of [undefined, 'pve2', 'pve1 ', 'y'])
     await assert.rejects(
-      b.run(powerOffByHand(b.context, wanted(yes))),
+      b.run(powerOffManually(b.context, wanted(yes))),
       /InputError: this powers pve1 off; it is online, and runs CT 101/,
     );
   for (const yes of [undefined, 'home/pve2'])
-    await assert.rejects(b.run(powerOnByHand(b.context, wanted(yes))), /InputError: this powers pve1 on/);
+    await assert.rejects(b.run(powerOnManually(b.context, wanted(yes))), /InputError: this powers pve1 on/);
   assert.deepEqual([plug.orders, b.pve.writes], [[], []]);
 });
 
@@ -74,10 +74,10 @@ test('a dry run says what would go down and by what, and switches nothing', asyn
   const { b, plug } = bench(t);
   const dry = { ...wanted(undefined), dryRun: true };
   assert.match(
-    await b.run(powerOffByHand(b.context, dry)),
+    await b.run(powerOffManually(b.context, dry)),
     /^would power pve1 off by http.*; it is online, and runs CT 101.*; nothing was switched$/,
   );
-  await assert.rejects(b.run(powerOnByHand(b.context, dry)), /no driver of it can switch on/);
+  await assert.rejects(b.run(powerOnManually(b.context, dry)), /no driver of it can switch on/);
   assert.deepEqual([plug.orders, b.pve.writes], [[], []]);
 });
 
@@ -89,7 +89,7 @@ test('off by the plug, noted before it is ordered so that a wrong plug is seen',
     plug.power = 'off';
     b.pve.kill('pve1');
   };
-  assert.match(await b.run(powerOffByHand(b.context, wanted('pve1'))), /pve1 is off: http has read back/);
+  assert.match(await b.run(powerOffManually(b.context, wanted('pve1'))), /pve1 is off: http has read back/);
   assert.deepEqual(before, ['pve2', 'pve3']);
 });
 
@@ -102,14 +102,14 @@ test('a node that falls silent with its plug: that plug is known to take it down
     plug.power = 'off';
     b.pve.kill('pve1');
   };
-  await b.run(powerOffByHand(b.context, wanted('pve1')));
+  await b.run(powerOffManually(b.context, wanted('pve1')));
   assert.equal(known(b), 1);
 });
 
 test('a plug that says off while its node goes on answering: failed, and no proof', async (t) => {
   const { b } = bench(t);
   await assert.rejects(
-    b.run(powerOffByHand(b.context, wanted('pve1'))),
+    b.run(powerOffManually(b.context, wanted('pve1'))),
     /FailedError: the http fence says off, and pve1 goes on answering: it does not take pve1 down/,
   );
   assert.equal(known(b), 0);
@@ -120,7 +120,7 @@ test('the same where the only endpoint is another node', async (t) => {
   const api = b.context.apis.get('home');
   assert.ok(api !== undefined);
   const apis = new Map([['home', { ...api, endpoints: api.endpoints.slice(1, 2) }]]);
-  const off = () => b.run(powerOffByHand({ ...b.context, apis }, wanted('pve1')));
+  const off = () => b.run(powerOffManually({ ...b.context, apis }, wanted('pve1')));
   await assert.rejects(off(), /pve1 goes on answering/);
   assert.equal(known(b), 0);
   plug.onOff = () => {
@@ -135,7 +135,7 @@ test('the same where the only endpoint is another node', async (t) => {
 test('off by its own API: told to, silent, and no proof', async (t) => {
   const { b, plug } = bench(t);
   assert.match(
-    await b.run(powerOffByHand(b.context, wanted('home/pve1', 'pve'))),
+    await b.run(powerOffManually(b.context, wanted('home/pve1', 'pve'))),
     /was told to shut down and is silent now \(pve\); that is no proof/,
   );
   assert.deepEqual([b.pve.writes, plug.orders], [['shutdown pve1'], []]);
@@ -145,14 +145,14 @@ test('a plug that takes no order: failed, with what it said', async (t) => {
   const { b, plug } = bench(t);
   plug.onOff = () => undefined;
   await assert.rejects(
-    b.run(powerOffByHand(b.context, wanted('pve1', 'http'))),
+    b.run(powerOffManually(b.context, wanted('pve1', 'http'))),
     /FailedError: pve1 could not be powered off: http: told to switch off, and it says on/,
   );
 });
 
 test('on: nothing of it can switch on', async (t) => {
   const { b } = bench(t);
-  await assert.rejects(b.run(powerOnByHand(b.context, wanted('pve1'))), /no driver of it can switch on/);
+  await assert.rejects(b.run(powerOnManually(b.context, wanted('pve1'))), /no driver of it can switch on/);
 });
 
 const SSH: readonly (readonly [string, ShellResult, 'on' | 'unknown', RegExp])[] = [

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { fenceNode } from '../../lib/act/fence/fence.ts';
-import { findings } from '../../lib/act/run/reconcile.ts';
+import { reconcileFindings } from '../../lib/act/run/reconcile.ts';
 import type { FenceStatus } from '../../lib/model/observation.ts';
 import { observe } from '../../lib/observe/observe.ts';
 import { HOUR, MINUTE } from '../decide/parts.ts';
@@ -19,7 +19,7 @@ async function bench(t: TestContext): Promise<{ bench: ActBench; plug: Plug; fen
   return {
     bench: made,
     plug,
-    fence: () => made.run(fenceNode(made.context, made.container, { cluster: 'home', node: 'pve1' })),
+    fence: () => made.run(fenceNode(made.context, made.guest, { cluster: 'home', node: 'pve1' })),
   };
 }
 
@@ -65,7 +65,7 @@ test('a plug that takes the order and goes on reading on: blocked, after half a 
 
 /** Begins another failover from the same node, in this process or another. */
 function another(b: ActBench): Promise<string> {
-  return fenceNode(b.context, { ...b.container, name: 'web' }, { cluster: 'home', node: 'pve1' });
+  return fenceNode(b.context, { ...b.guest, name: 'web' }, { cluster: 'home', node: 'pve1' });
 }
 
 test('one fence for all failovers of a node: the others wait for it, and give no order', async (t) => {
@@ -75,7 +75,7 @@ test('one fence for all failovers of a node: the others wait for it, and give no
     void b.clock.sleep(5_000).then(() => (plug.power = 'off'));
     b.pve.kill('pve1');
   };
-  const first = fenceNode(b.context, b.container, { cluster: 'home', node: 'pve1' });
+  const first = fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' });
   const [ours, theirs] = await b.run(Promise.all([first, another(b)]));
   assert.match(ours, /pve1 is off: http has read back power=off/);
   assert.match(theirs, /pve1 is off already/);
@@ -88,7 +88,7 @@ test('… and when it does not help, they do not try it again at once', async (t
   await cutOff(b);
   plug.onOff = () => undefined;
   const first = assert.rejects(
-    fenceNode(b.context, b.container, { cluster: 'home', node: 'pve1' }),
+    fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' }),
     /could not be powered off/,
   );
   const second = assert.rejects(another(b), /pve1 is still on after the failover of dns has tried/);
@@ -104,10 +104,7 @@ test('… nor do they wait for ever for one that has died', async (t) => {
   const trying = { container: 'web', until: b.clock.now() + 60_000 };
   await b.run(b.context.state.update((s) => void (s.fenced['home/pve1'] = { ...record, trying })));
   const begun = b.clock.now();
-  assert.match(
-    await b.run(fenceNode(b.context, b.container, { cluster: 'home', node: 'pve1' })),
-    /pve1 is off/,
-  );
+  assert.match(await b.run(fenceNode(b.context, b.guest, { cluster: 'home', node: 'pve1' })), /pve1 is off/);
   assert.ok(b.clock.now() - begun >= 60_000);
   assert.deepEqual(plug.orders, ['off']);
 });
@@ -143,7 +140,7 @@ test('the wrong plug: another node goes down instead, and everything stops', asy
   assert.notEqual(outcome.status, 'done');
   assert.deepEqual(b.pve.copies(), ['pve1/101'], 'the original, cut off, runs on alone');
   assert.deepEqual(b.pve.violations, []);
-  assert.deepEqual(findings(b.context, await seen(b), new Map()), []);
+  assert.deepEqual(reconcileFindings(b.context, await seen(b), new Map()), []);
 });
 
 function seen(b: ActBench) {

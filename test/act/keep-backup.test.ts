@@ -1,14 +1,14 @@
 /** Tests that the last backup from before an outage is protected, even if other things can't be asked. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keepBackups } from '../../lib/act/backup/keep.ts';
-import { observeClosely } from '../../lib/act/operation/observe-closely.ts';
+import { protectPreOutageBackups } from '../../lib/act/backup/keep.ts';
+import { observeGuestFresh } from '../../lib/act/operation/observe-closely.ts';
 import { ActBench } from './bench.ts';
 import { BACKUP } from './cluster.ts';
 
 test('a backup whose cluster can no longer be asked holds up no other one', async (t) => {
   const bench = new ActBench(t);
-  const { context, container, pve } = bench;
+  const { context, guest, pve } = bench;
   await bench.look();
   const volid = 'old:backup/vzdump-lxc-101-2026_01_01-00_00_00.tar.zst';
   await context.state.update((s) => {
@@ -19,8 +19,8 @@ test('a backup whose cluster can no longer be asked holds up no other one', asyn
   pve.breakService('dns');
   await bench.fail(6);
   assert.equal(context.state.read().containers['dns']?.down, true);
-  const observation = await bench.run(observeClosely(context, container));
-  const after = await bench.run(keepBackups(context, observation, new Map()));
+  const observation = await bench.run(observeGuestFresh(context, guest));
+  const after = await bench.run(protectPreOutageBackups(context, observation, new Map()));
   assert.deepEqual(
     pve.status().backups.map((backup) => backup.protected),
     [true],

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { keepOff } from '../../lib/act/copy/kept-off.ts';
-import { giveOnbootBack } from '../../lib/act/original/onboot-back.ts';
+import { disableOnbootByShell } from '../../lib/act/copy/kept-off.ts';
+import { restoreOnbootByShell } from '../../lib/act/original/onboot-back.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
 import type { StepRecord } from '../../lib/model/operation.ts';
 import { at, MINUTE } from '../decide/parts.ts';
@@ -40,7 +40,7 @@ function operationOf(bench: ActBench): OperationContext {
 }
 
 const off = (bench: ActBench, context = operationOf(bench)): Promise<string | null> =>
-  bench.run(keepOff(context, bench.api, ORIGINAL));
+  bench.run(disableOnbootByShell(context, bench.api, ORIGINAL));
 
 test('it notes itself beside whoever else relies on it, and the last one to go gives the old value back', async (t) => {
   for (const other of ['', 'op-other']) {
@@ -55,7 +55,7 @@ test('it notes itself beside whoever else relies on it, and the last one to go g
     const by = [other, context.op.id].filter(Boolean).join('_');
     assert.deepEqual(pve.config(101), { ...before, onboot: false, description: note(by) });
     const back = (): Promise<string | null> =>
-      bench.run(giveOnbootBack(context, { ...RECORD }, bench.api, ORIGINAL));
+      bench.run(restoreOnbootByShell(context, { ...RECORD }, bench.api, ORIGINAL));
     assert.match(
       (await back()) ?? '',
       other === '' ? /has its onboot=1 back$/ : /keeps onboot=0 for op-other$/,

@@ -1,7 +1,7 @@
 /** Tests that the node of an endpoint stays known if the address does not tell: a node that refuses connections can't say it any more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { foldObservation } from '../../lib/act/run/update-state.ts';
+import { applyObservation } from '../../lib/act/run/update-state.ts';
 import { world } from '../decide/world.ts';
 import { ActBench } from './bench.ts';
 
@@ -14,7 +14,7 @@ test('an endpoint of another name is remembered with its node, also once it is s
   const { node } = first;
   Object.assign(first, { endpoint: 'https://127.0.0.1:8006' });
   const known = async () => {
-    const { clusters } = await bench.run(foldObservation(bench.context, observation, { count: true }));
+    const { clusters } = await bench.run(applyObservation(bench.context, observation, { count: true }));
     return clusters[view.cluster]?.nodes.flatMap(({ name, endpoint }) =>
       endpoint ? [[name, endpoint]] : [],
     );

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backUpNow } from '../../lib/act/backup/by-hand.ts';
-import { forgetHandOver, noteHandOver } from '../../lib/act/operation/hand-over.ts';
+import { clearHandOver, recordHandOver } from '../../lib/act/operation/hand-over.ts';
 import { setConfig } from '../../lib/act/operation/read-back.ts';
-import { carryOut, takeOver } from '../../lib/act/failover/operate.ts';
+import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
 import { runTask } from '../../lib/act/operation/task.ts';
 import { PveError } from '../../lib/errors.ts';
 import { openOperations, type OperationStore } from '../../lib/state/operations.ts';
@@ -77,29 +77,29 @@ test('a cut backup that is waited for has a heartbeat', async (t) => {
   const sleep = (ms: number, signal?: AbortSignal): Promise<void> =>
     bench.clock.sleep(ms, signal).then(() => (killed ? never : undefined));
   const clock = { now: () => bench.clock.now(), sleep };
-  void backUpNow({ ...bench.context, runtime: { ...runtime, clock } }, bench.container);
+  void backUpNow({ ...bench.context, runtime: { ...runtime, clock } }, bench.guest);
   await bench.clock.advance(1_000);
   killed = true;
   const left = bench.context.operations.list().operations.at(-1);
   assert.ok(left !== undefined);
-  await bench.run(takeOver(bench.context, left));
-  const going = carryOut(bench.context, left);
+  await bench.run(takeOverOperation(bench.context, left));
+  const going = executeOperation(bench.context, left);
   await bench.clock.advance(20 * MINUTE);
   const other = elsewhere(bench, 'unknown');
   const seen = other.load(left.id);
   assert.ok(bench.clock.now() - seen.lease.heartbeatAt <= MINUTE);
-  assert.equal(other.isUnheard(seen), false);
+  assert.equal(other.isRemoteLeaseExpired(seen), false);
   assert.equal((await bench.run(going)).status, 'done');
 });
 
 test('what was handed over and has ended by itself for now was not cut off', (t) => {
   const bench = new ActBench(t);
   const own = bench.operation();
-  const told = (): boolean => noteHandOver(own, own.op);
+  const told = (): boolean => recordHandOver(own, own.op);
   assert.deepEqual([told(), told(), told()], [true, true, false]);
   // The process that gets the operation reads this in the journal.
   assert.deepEqual(bench.journal(own.op.id).handedOver, { times: 2, done: 0 });
-  forgetHandOver(own, own.op);
+  clearHandOver(own, own.op);
   assert.equal(bench.journal(own.op.id).handedOver, undefined);
   assert.equal(told(), true);
 });

@@ -3,18 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
-import type { Request } from '../../lib/model/decision.ts';
+import type { FailoverRequest } from '../../lib/model/decision.ts';
 import { fieldsOf, isMeaningfulOmission, varied } from '../contract/variations.ts';
 import { ActBench, SPEC } from './bench.ts';
 
 interface Refusal {
-  readonly mode: Request['mode'];
+  readonly mode: FailoverRequest['mode'];
   readonly lab?: Partial<WorldSpec>;
   readonly prepare?: (bench: ActBench) => unknown;
 }
 
 const kill = (bench: ActBench): void => bench.pve.kill('pve1');
-const nas = (type: string) => SPEC.storages.map((one) => (one.id === 'nas' ? { ...one, type } : one));
+const nas = (type: string) =>
+  SPEC.storages.map((storage) => (storage.id === 'nas' ? { ...storage, type } : storage));
 const backup = { vmid: 101, storage: 'nas', ageSeconds: 3600 };
 
 const REFUSALS: Readonly<Record<string, Refusal>> = {

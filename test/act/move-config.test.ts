@@ -1,7 +1,7 @@
 /** Tests how the original's config is moved aside and back: the conditions, and the reaction to every answer of the shell. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { checkConfig, moveConfig, moveConfigBack } from '../../lib/act/original/move-config.ts';
+import { checkConfigMovable, moveConfig, moveConfigBack } from '../../lib/act/original/move-config.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
 import { formatLineage } from '../../lib/model/lineage.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
@@ -56,7 +56,7 @@ class Shelf {
   }
 
   check(): Promise<string> {
-    return this.bench.run(checkConfig(this.context, ACTION));
+    return this.bench.run(checkConfigMovable(this.context, ACTION));
   }
 
   move(action: Partial<FailoverAction> = {}): Promise<string> {

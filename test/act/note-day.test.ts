@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { noteDay } from '../../lib/act/run/availability.ts';
-import { readDays, type ContainerDay } from '../../lib/state/availability.ts';
+import { recordAvailability } from '../../lib/act/run/availability.ts';
+import { readDays, type GuestDay } from '../../lib/state/availability.ts';
 import type { Event } from '../../lib/model/events.ts';
 import { MINUTE, NOW, probeOf } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
@@ -19,15 +19,15 @@ function runs(
   t.after(() => rmSync(dir, { recursive: true, force: true }));
   spoil(dir);
   const told: Event[] = [];
-  const teller = { tell: (event: Event) => void told.push(event) };
+  const reporter = { report: (event: Event) => void told.push(event) };
   for (const [at, w, answeredAt] of found)
-    noteDay(
-      { inventory: w.inventory, state: { local: dir, read: () => w.state }, teller },
+    recordAvailability(
+      { inventory: w.inventory, state: { local: dir, read: () => w.state }, reporter },
       { ...w.observation, at },
       w.decisions(),
       answeredAt,
     );
-  const record: ContainerDay | undefined = readDays(dir, NOW).days[0]?.containers['dns'];
+  const record: GuestDay | undefined = readDays(dir, NOW).days[0]?.containers['dns'];
   return { record, told };
 }
 const well = (): World => world();

@@ -1,8 +1,8 @@
 /** Tests whether a container that comes home gets its own vmid again, and which copies may be replaced for that. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { ownVmidAt, replacesOld } from '../../lib/act/copy/own-vmid.ts';
-import { formatLineage, TAG } from '../../lib/model/lineage.ts';
+import { decideOwnVmid, replacesRetiredCopy } from '../../lib/act/copy/own-vmid.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
 import { at, configOf, guestOf, HOUR, lineOf, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
@@ -34,7 +34,7 @@ async function homeward(
   w.changeDetail('pve2', 1_000_101, { config: configOf({ mounts: [] }) });
   change(w, bench);
   const found = await bench.run(
-    ownVmidAt(bench.context, w.container(), { cluster: 'home', node: home }, w.observation),
+    decideOwnVmid(bench.context, w.container(), { cluster: 'home', node: home }, w.observation),
   );
   assert.ok(found !== null);
   return found;
@@ -102,10 +102,12 @@ test('it gets a new vmid: the inventory calls another node its home by now', asy
 test('right before the restore the original is looked at once more', async (t) => {
   const bench = new ActBench(t, { home: 'pve1' });
   const operation = bench.operation();
-  const asked = (over = at('pve1/101@0')) => bench.run(replacesOld(operation, { over }));
+  const asked = (over = at('pve1/101@0')) => bench.run(replacesRetiredCopy(operation, { over }));
   assert.equal(await asked(), false, 'no copy has taken over from it: Proxmox VE refuses to restore over it');
   const line = lineOf({ at: MOVED_AT, whole: 'yes' });
-  await bench.run(bench.pve.restore('pve2', 1_000_101, { tags: TAG, description: formatLineage(line) }));
+  await bench.run(
+    bench.pve.restore('pve2', 1_000_101, { tags: PROXWARDEN_TAG, description: formatLineage(line) }),
+  );
   await bench.run(bench.pve.startByHand(1_000_101));
   assert.equal(await asked(at('pve1/101@2')), false, 'it is another one by now');
   await assert.rejects(asked(), /CT 101 on pve1 is not replaced: it is not proven to be stopped/);

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findings, reconcile } from '../../lib/act/run/reconcile.ts';
-import type { Finding } from '../../lib/act/original/finding.ts';
+import { reconcileFindings, reconcile } from '../../lib/act/run/reconcile.ts';
+import type { ReconcileFinding } from '../../lib/act/original/finding.ts';
 import { setGuard } from '../../lib/act/original/ha-guard.ts';
-import { formatLineage, RETIRED_TAG, TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { formatLineage, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
 import { observe } from '../../lib/observe/observe.ts';
 import { lineOf } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
 
-async function look(bench: ActBench, busy = new Map<string, string>()): Promise<Finding[]> {
+async function look(bench: ActBench, busy = new Map<string, string>()): Promise<ReconcileFinding[]> {
   const { context } = bench;
   const { inventory, apis, runtime, state } = context;
   const observation = await bench.run(observe({ inventory, apis, runtime, state: state.read() }));
-  return findings(context, observation, busy);
+  return reconcileFindings(context, observation, busy);
 }
 
 /** Reads all settings of the HA manager. */
@@ -38,7 +38,7 @@ async function addCopy(
 ): Promise<void> {
   const { pve } = bench;
   const full = lineOf(line);
-  const config = { tags: TAG, description: formatLineage(full) };
+  const config = { tags: PROXWARDEN_TAG, description: formatLineage(full) };
   await bench.run(pve.restore(on ?? full.node, full.vmid, config));
   if (!running) return;
   pve.edit(full.vmid, { onboot: '1' });
@@ -253,7 +253,7 @@ async function migrated(
   line: Partial<Lineage> = {},
 ): Promise<ActBench> {
   const bench = await returned(t, false, false, { line, on: 'pve3' });
-  bench.pve.edit(101, { tags: `${TAG};${RETIRED_TAG}` });
+  bench.pve.edit(101, { tags: `${PROXWARDEN_TAG};${RETIRED_TAG}` });
   return bench;
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { runStep } from '../../lib/act/operation/steps.ts';
-import { removal } from '../../lib/act/standby/remove.ts';
+import { standbyRemovalStep } from '../../lib/act/standby/remove.ts';
 import { formatStandby } from '../../lib/model/standby.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
 import { ActBench, MAY_ALL, SPEC } from './bench.ts';
@@ -13,14 +13,14 @@ const NET = `${STANDBY.nets['net0'] ?? ''},link_down=1`;
 
 /** Restores a standby, lets `change` happen to it, and runs its removal. Returns whether it still exists. */
 async function survives(t: TestContext, change: (bench: ActBench) => Promise<unknown>): Promise<boolean> {
-  const containers = SPEC.containers.map((one) => ({ ...one, onboot: false }));
+  const containers = SPEC.containers.map((guest) => ({ ...guest, onboot: false }));
   const bench = new ActBench(t, {}, undefined, { ...MAY_ALL, containers });
   await bench.run(bench.pve.restore(node, vmid, { description: formatStandby(STANDBY) }));
   await bench.run(set('net0', NET)(bench));
   await bench.clock.advance(60_000);
   await bench.run(change(bench));
-  await bench.run(runStep(bench.operation(), removal(STANDBY)));
-  return bench.pve.status().containers.some((one) => one.vmid === vmid);
+  await bench.run(runStep(bench.operation(), standbyRemovalStep(STANDBY)));
+  return bench.pve.status().containers.some((guest) => guest.vmid === vmid);
 }
 
 const set = (key: string, value: string) => (bench: ActBench) =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { retireAlive } from '../../lib/act/original/retire.ts';
+import { retireOnline } from '../../lib/act/original/retire.ts';
 import { formatLineage, parseLineage, RETIRED_TAG } from '../../lib/model/lineage.ts';
 import { lineOf } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
@@ -11,7 +11,7 @@ test('a living original gets onboot=0, a tag, and a sentence; the rest stays', a
   const bench = new ActBench(t);
   bench.pve.edit(101, { tags: 'net', description: 'resolver' });
   for (let twice = 0; twice < 2; twice += 1)
-    await bench.run(retireAlive(bench.context, bench.api, ORIGINAL, 'it must not be started.'));
+    await bench.run(retireOnline(bench.context, bench.api, ORIGINAL, 'it must not be started.'));
   const { onboot, tags, description } = bench.pve.config(101);
   assert.deepEqual([onboot, tags], [false, ['net', RETIRED_TAG]]);
   assert.equal(description, 'ProxWarden: it must not be started.\n\nresolver');
@@ -20,6 +20,6 @@ test('a living original gets onboot=0, a tag, and a sentence; the rest stays', a
 test('a retired copy keeps its lineage line', async (t) => {
   const bench = new ActBench(t);
   bench.pve.edit(101, { description: formatLineage(lineOf()) });
-  await bench.run(retireAlive(bench.context, bench.api, ORIGINAL, 'superseded.'));
+  await bench.run(retireOnline(bench.context, bench.api, ORIGINAL, 'superseded.'));
   assert.deepEqual(parseLineage(bench.pve.config(101).description), lineOf());
 });

@@ -20,8 +20,8 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rootShell } from '../../lib/shell/ssh.ts';
 import { Bench, WORLD } from '../lab/world.ts';
-import { DEAF } from '../../lib/model/left-alone.ts';
-import type { ShellOrder, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
+import { QDEVICE_STOPPED_MARKER } from '../../lib/model/left-alone.ts';
+import type { ShellCommand, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
 
 const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path));
 // If sshd runs as another user than root, it accepts only that user, which is enough here; CI installs it.
@@ -39,7 +39,7 @@ case $(cat "$here/behave" 2>/dev/null) in
 esac
 `;
 
-const RESTORE: ShellOrder = { kind: 'pct', args: ['restore', '1101', 'nas:a'], paths: [] };
+const RESTORE: ShellCommand = { kind: 'pct', args: ['restore', '1101', 'nas:a'], paths: [] };
 
 describe('a root shell over ssh', { skip: SKIP }, () => {
   const dir = mkdtempSync(join(tmpdir(), 'pw-sshd-'));
@@ -207,7 +207,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       const clustered = readFileSync(members, 'utf8');
       copyFileSync(join(file('solo'), '.members'), members);
       solo.lab.close();
-      const order: ShellOrder = { kind: 'unlock', vmid: 102 };
+      const order: ShellCommand = { kind: 'unlock', vmid: 102 };
       assert.deepEqual(await call({ order }), { kind: 'ended', exitCode: 0, output: '' });
       writeFileSync(join(file('pve'), 'corosync.conf'), '');
       await refused(call({ order }), /pve2 has no quorum/);
@@ -395,7 +395,7 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       assert.deepEqual(await greeted(), { kind: 'ended', exitCode: 0, output: 'two_node: 1' });
       writeFileSync(join(file('pve'), 'corosync.conf'), 'quorum {\n  device {\n    model: net\n  }\n}\n');
       program('systemctl', '#!/bin/sh\nexit 3\n');
-      assert.deepEqual(await greeted(), { kind: 'ended', exitCode: 0, output: DEAF });
+      assert.deepEqual(await greeted(), { kind: 'ended', exitCode: 0, output: QDEVICE_STOPPED_MARKER });
       program('systemctl', '#!/bin/sh\nexit 0\n');
       assert.deepEqual(await greeted(), { kind: 'ended', exitCode: 0, output: '' });
       rmSync(join(bin, 'systemctl'));

@@ -1,9 +1,9 @@
 /** Containers that are started together go by their priority. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { keepingLease } from '../../lib/act/operation/heartbeat.ts';
-import { newOperation } from '../../lib/act/operation/new.ts';
-import { waitForEarlier } from '../../lib/act/copy/start-order.ts';
+import { withHeartbeat } from '../../lib/act/operation/heartbeat.ts';
+import { createOperation } from '../../lib/act/operation/new.ts';
+import { waitForHigherPriority } from '../../lib/act/copy/start-order.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { MINUTE } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
@@ -11,15 +11,22 @@ import { ActBench } from './bench.ts';
 /** dns (priority 100) has to be started while an operation of db is under way. */
 function beside(t: TestContext, kind: Operation['kind'], priority: number) {
   const bench = new ActBench(t);
-  const { context, container } = bench;
-  const db = newOperation(
+  const { context, guest } = bench;
+  const db = createOperation(
     context,
-    { ...container, name: 'db', priority },
+    { ...guest, name: 'db', priority },
     { kind, reason: 'x', action: null },
   );
   const own = bench.operation();
   const end = (): void => context.operations.save(Object.assign(db, { status: 'done', endedAt: 1 }));
-  return { bench, db, end, own, waits: () => waitForEarlier(own), said: () => own.op.steps.at(-1)?.note };
+  return {
+    bench,
+    db,
+    end,
+    own,
+    waits: () => waitForHigherPriority(own),
+    said: () => own.op.steps.at(-1)?.note,
+  };
 }
 
 test('what comes first is waited for until it has been started', async (t) => {
@@ -47,6 +54,6 @@ test('nobody waits for an equal, for another kind of work, for what is over, or 
 
 test('after ten minutes it is waited for no more', async (t) => {
   const { bench, db, waits, said } = beside(t, 'start', 1);
-  await bench.run(keepingLease({ ...bench.context, op: db }, waits));
+  await bench.run(withHeartbeat({ ...bench.context, op: db }, waits));
   assert.match(said() ?? '', /^db has not started within 10 min: it is waited for no more$/);
 });

@@ -1,13 +1,18 @@
 /** Tests that a standby takes over by a single write to its config, or is left as it is. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { Cancelled } from '../../lib/act/operation/outcome.ts';
+import { CancelledError } from '../../lib/act/operation/outcome.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
-import { protectSource, StandbyGone, startsStandby, takeStandby } from '../../lib/act/copy/take-standby.ts';
+import {
+  protectStandbyBackup,
+  StandbyUnusableError,
+  startsStandby,
+  promoteStandby,
+} from '../../lib/act/copy/take-standby.ts';
 import { PveError } from '../../lib/errors.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import { formatLineage, parseLineage } from '../../lib/model/lineage.ts';
-import { STANDBY_TAG, type StandbySeen } from '../../lib/model/standby.ts';
+import { STANDBY_TAG, type ObservedStandby } from '../../lib/model/standby.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { lineOf, MAC, NOW } from '../decide/parts.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
@@ -30,10 +35,10 @@ interface Taking {
 }
 
 /** A failover of dns that has to start the standby on pve3. Until the standby has taken over, its node describes it as one. */
-async function taking(t: TestContext, seen: Partial<StandbySeen> = {}): Promise<Taking> {
+async function taking(t: TestContext, seen: Partial<ObservedStandby> = {}): Promise<Taking> {
   const bench = new ActBench(t, { macs: [MAC] }, undefined, {
     ...MAY_ALL,
-    containers: SPEC.containers.map((one) => ({ ...one, onboot: false })),
+    containers: SPEC.containers.map((guest) => ({ ...guest, onboot: false })),
   });
   const { api } = bench;
   await bench.run(bench.pve.restore(node, vmid, { tags: `home;${STANDBY_TAG}`, description: 'A standby.' }));
@@ -55,7 +60,7 @@ async function taking(t: TestContext, seen: Partial<StandbySeen> = {}): Promise<
     written.push(changes);
   };
   api.nets = () => Promise.resolve(written[0]?.nets ?? {});
-  const take = (): Promise<string> => bench.run(takeStandby(context, COPY, action));
+  const take = (): Promise<string> => bench.run(promoteStandby(context, COPY, action));
   return { bench, context, action, api, written, take };
 }
 
@@ -91,7 +96,7 @@ test('gone on with after a cut, it is recognised and written to no more', async 
   assert.equal(written.length, 1);
 });
 
-const UNUSABLE: readonly (readonly [string, Partial<StandbySeen>, RegExp])[] = [
+const UNUSABLE: readonly (readonly [string, Partial<ObservedStandby>, RegExp])[] = [
   ['holds another backup by now', { source: 'nas:backup/newer' }, /it holds nas:backup\/newer now/],
   ['has been started', { startedSinceRestore: true }, /somebody has started it/],
   ['has the network of another container', { nets: { net0: 'hwaddr=BC:24:11:09:09:09' } }, /another/],
@@ -99,21 +104,24 @@ const UNUSABLE: readonly (readonly [string, Partial<StandbySeen>, RegExp])[] = [
 for (const [what, seen, why] of UNUSABLE)
   test(`one that ${what} is left as it is`, async (t) => {
     const { written, take } = await taking(t, seen);
-    await assert.rejects(take(), (error) => error instanceof StandbyGone && why.test(error.message));
+    await assert.rejects(take(), (error) => error instanceof StandbyUnusableError && why.test(error.message));
     assert.deepEqual(written, []);
   });
 
 test('one that is not there any more is gone', async (t) => {
   const { bench, take } = await taking(t);
   await bench.run(bench.pve.task('DELETE', `/nodes/${node}/lxc/${vmid}`));
-  await assert.rejects(take(), StandbyGone);
+  await assert.rejects(take(), StandbyUnusableError);
 });
 
 test('one that another runner has taken ends the failover', async (t) => {
   const { bench, take } = await taking(t);
   const line = lineOf({ node, vmid, operation: 'op-20261122T115900-bbbbbb', phase: 'restored' });
   bench.pve.edit(vmid, { description: formatLineage(line) });
-  await assert.rejects(take(), (error) => error instanceof Cancelled && /has taken CT/.test(error.message));
+  await assert.rejects(
+    take(),
+    (error) => error instanceof CancelledError && /has taken CT/.test(error.message),
+  );
 });
 
 test('a config that has changed since it was read is read again, three times at most', async (t) => {
@@ -130,7 +138,7 @@ test('a config that has changed since it was read is read again, three times at 
       return refusal('detected modified configuration - file changed by other user?');
     };
     if (taken) await take();
-    else await assert.rejects(take(), StandbyGone);
+    else await assert.rejects(take(), StandbyUnusableError);
     assert.equal(asked, 3);
   }
 });
@@ -142,7 +150,7 @@ test('a right that is missing is asked for once', async (t) => {
     asked += 1;
     return refusal('Permission check failed', 403);
   };
-  await assert.rejects(take(), StandbyGone);
+  await assert.rejects(take(), StandbyUnusableError);
   assert.equal(asked, 1);
 });
 
@@ -175,7 +183,7 @@ test('a backup that is gone or can’t be protected holds nobody up', async (t) 
   await bench.run(bench.pve.task('DELETE', `/nodes/pve1/storage/nas/content/${BACKUP}`));
   const chosen = { ...action, volid: BACKUP, backupAt: NOW - 1 };
   assert.match(
-    notedAs(await bench.run(protectSource(context, chosen))).note,
+    notedAs(await bench.run(protectStandbyBackup(context, chosen))).note,
     /^not needed: the standby holds it/,
   );
   const { volid, backupAt } = context.op.data;

@@ -23,7 +23,7 @@ async function took(size: Size, end: RegExp, play: (stage: Stage) => Promise<num
   const stage = genuineStage(size);
   const { clock, lab, labs } = stage;
   const happened = (text: RegExp, since: number): number => {
-    const event = lab.events.find((one) => one.at >= since && text.test(one.text));
+    const event = lab.events.find((labEvent) => labEvent.at >= since && text.test(labEvent.text));
     return event?.at ?? assert.fail(`${String(text)} never happened:\n${stage.finish().slice(-3000)}`);
   };
   const restores: number[] = [];

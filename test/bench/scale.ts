@@ -76,7 +76,7 @@ async function ticks(fleet: Fleet, rounds: number): Promise<Tick> {
     for (let round = 0; round < rounds; round += 1) runs.push(await run());
     const requests = (await stage.requests()) / rounds;
     const peakMb = median(runs.map((one) => Number(one.stderr.trim().split('\n').at(-1)) / 1024));
-    if (!runs.every((one) => one.stdout.startsWith(`${fleet.containers} of `)))
+    if (!runs.every((candidate) => candidate.stdout.startsWith(`${fleet.containers} of `)))
       throw new Error(`not quiet: ${runs[0]?.stdout}${runs[0]?.stderr}`);
     return { runs, peakMb, requests };
   } finally {

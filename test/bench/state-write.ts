@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../lib/clock.ts';
 import { DurableJson } from '../../lib/state/durable.ts';
-import { emptyContainerState, emptyState, State } from '../../lib/model/state.ts';
+import { emptyGuestState, emptyState, State } from '../../lib/model/state.ts';
 import { inTurn } from './child.ts';
 import { median, ms, type Bench } from './measure.ts';
 
@@ -17,7 +17,7 @@ function stateOf(containers: number): State {
   for (let n = 0; n < containers; n += 1) {
     const [cluster, node, vmid] = [`c${n % 20}`, `c${n % 20}-pve${n % 5}`, 1000 + n];
     state.containers[`app-${n}`] = {
-      ...emptyContainerState(),
+      ...emptyGuestState(),
       successes: 12,
       countedAt: at,
       lastHealthyAt: at,

@@ -1,7 +1,12 @@
 /** Tests `--for 55s --every 10s`: when runs begin and end, and their common exit code. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { again, paceOf, paceWished, type Repeated } from '../../lib/cli/repeat.ts';
+import {
+  repeatRuns,
+  parseSchedule,
+  scheduleFromIntervals,
+  type IterationResult,
+} from '../../lib/cli/repeat.ts';
 import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../lib/errors.ts';
 import { containerOf } from '../decide/parts.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
@@ -18,7 +23,7 @@ interface Played {
 
 /** Plays runs that each take a while and end with a code, or throw. */
 async function play(
-  runs: readonly (readonly [ms: number, end: ExitCode | Error | Repeated])[],
+  runs: readonly (readonly [ms: number, end: ExitCode | Error | IterationResult])[],
   stopAfterMs?: number,
 ): Promise<Played> {
   const clock = new VirtualClock();
@@ -27,7 +32,7 @@ async function play(
   const at: number[] = [];
   const failures: string[] = [];
   if (stopAfterMs !== undefined) void clock.sleep(stopAfterMs).then(() => stop.abort(new Error('SIGTERM')));
-  const done = again(
+  const done = repeatRuns(
     PACE,
     { clock, signal: stop.signal, failed: (error) => failures.push(error.message) },
     async () => {
@@ -79,7 +84,7 @@ test('a clock that is set back between two runs does not make them go on for so 
     },
   };
   const { signal } = new AbortController();
-  const done = again(PACE, { clock, signal, failed: assert.ifError }, async () => {
+  const done = repeatRuns(PACE, { clock, signal, failed: assert.ifError }, async () => {
     runs += 1;
     return { code: EXIT.ok, last: false };
   });
@@ -126,8 +131,8 @@ test('SIGTERM ends it at once: between runs with their code, during one with its
 
 test('without --every the inventory says how often', () => {
   const wished = (...intervals: number[]) =>
-    paceWished('55s', {
-      containers: Object.fromEntries(intervals.map((intervalMs, n) => [n, containerOf({ intervalMs })])),
+    scheduleFromIntervals('55s', {
+      guests: Object.fromEntries(intervals.map((intervalMs, n) => [n, containerOf({ intervalMs })])),
     });
   assert.deepEqual(wished(60_000, 10_000), PACE);
   assert.equal(wished(60_000), null);
@@ -135,8 +140,8 @@ test('without --every the inventory says how often', () => {
 });
 
 test('the flags go together', () => {
-  assert.equal(paceOf({}), null);
-  assert.deepEqual(paceOf({ for: '55s', every: '10s' }), PACE);
+  assert.equal(parseSchedule({}), null);
+  assert.deepEqual(parseSchedule({ for: '55s', every: '10s' }), PACE);
   for (const [flags, says] of [
     [{ every: '10s' }, /--every needs --for/],
     [{ for: '10s', every: '55s' }, /longer than/],
@@ -144,5 +149,5 @@ test('the flags go together', () => {
     [{ for: '60d', every: '30d' }, /longer than an hour/],
     [{ for: '55', every: '10s' }, /--for 55 is not a duration/],
   ] as const)
-    assert.throws(() => paceOf(flags), says);
+    assert.throws(() => parseSchedule(flags), says);
 });

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { inventoryDir, stateDir } from '../../lib/cli/folders.ts';
-import { makeCommand, removeCommand } from '../../lib/install/command.ts';
-import { installedPlaces } from '../../lib/install/places.ts';
-import { textsOf, type Job } from '../../lib/install/texts.ts';
+import { installWrapper, removeWrapper } from '../../lib/install/command.ts';
+import { installedDirs } from '../../lib/install/places.ts';
+import { serviceFiles, type ServiceConfig } from '../../lib/install/texts.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 
 test('the inventory here, else that of the system, and each with its state', (t) => {
@@ -43,9 +43,9 @@ test('a person who is elsewhere gets the folders of the installed service, by sy
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-folders-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const dirs = { systemd: join(folder, 'systemd'), cron: join(folder, 'cron') };
-  assert.equal(installedPlaces(dirs), null);
+  assert.equal(installedDirs(dirs), null);
   const places = { inventory: '/opt/proxwarden/inventory', state: '/opt/proxwarden/state' };
-  const job: Job = {
+  const job: ServiceConfig = {
     ...places,
     user: 'proxwarden',
     node: '/usr/bin/node',
@@ -59,19 +59,19 @@ test('a person who is elsewhere gets the folders of the installed service, by sy
   // The command that finds them; some systems let nobody write where it belongs.
   const command = join(folder, 'proxwarden');
   assert.match(
-    makeCommand(job, join(folder, 'none', 'proxwarden')) ?? '',
+    installWrapper(job, join(folder, 'none', 'proxwarden')) ?? '',
     /can't be written \(ENOENT\): .* type /,
   );
-  assert.equal(makeCommand(job, command), null);
+  assert.equal(installWrapper(job, command), null);
   assert.equal(statSync(command).mode & 0o777, 0o755);
   writeFileSync(command, '#!/bin/sh\n');
-  assert.equal(makeCommand(job, command), null);
-  removeCommand(command);
+  assert.equal(installWrapper(job, command), null);
+  removeWrapper(command);
   assert.equal(readFileSync(command, 'utf8'), '#!/bin/sh\n', 'somebody else’s stays');
   for (const kind of ['cron', 'systemd'] as const) {
     mkdirSync(dirs[kind]);
-    for (const { name, text } of textsOf(kind, job)) writeFileSync(join(dirs[kind], name), text);
-    assert.deepEqual(installedPlaces(dirs), places);
+    for (const { name, text } of serviceFiles(kind, job)) writeFileSync(join(dirs[kind], name), text);
+    assert.deepEqual(installedDirs(dirs), places);
     rmSync(dirs[kind], { recursive: true });
   }
 });

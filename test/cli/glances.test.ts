@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RunResult } from '../../lib/act/check-and-failover.ts';
-import { Glances } from '../../lib/cli/glances.ts';
+import { QuickPoller } from '../../lib/cli/glances.ts';
 import { EXIT } from '../../lib/errors.ts';
-import { lastLook } from '../../lib/state/glanced.ts';
+import { lastPollAt } from '../../lib/state/glanced.ts';
 import { ActBench } from '../act/bench.ts';
 import { NOW, probeOf } from '../decide/parts.ts';
 import { world } from '../decide/world.ts';
@@ -23,11 +23,11 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
   };
   const pace = { forMs: 55 * SECOND, everyMs: 10 * SECOND };
   const folder = tempFolder(t);
-  const glances = new Glances(pace, { runtime, signal: new AbortController().signal, folder });
+  const glances = new QuickPoller(pace, { runtime, signal: new AbortController().signal, folder });
   const w = world().record('dns', { successes: 2 });
   const { inventory, observation, state } = w;
   const calm = { observation, state, decisions: w.decisions(), outcomes: [], findings: [], problems: [] };
-  const note = (): void => glances.note(NOW, RUN, inventory, { ...calm, ...found });
+  const note = (): void => glances.recordFullRun(NOW, RUN, inventory, { ...calm, ...found });
   note();
   return { clock, glances, service, note, folder };
 }
@@ -35,36 +35,36 @@ function ran(t: TestContext, found: Partial<RunResult> = {}) {
 test('what the last run has said holds while all services answer, and for a minute at most', async (t) => {
   const { clock, glances, note } = ran(t);
   await clock.advance(50 * SECOND);
-  assert.equal(await glances.stillWell(), RUN);
-  assert.equal(glances.answeredAt, NOW + 50 * SECOND);
+  assert.equal(await glances.pollIfHealthy(), RUN);
+  assert.equal(glances.lastHealthyAt, NOW + 50 * SECOND);
   // The next look would come too late.
   await clock.advance(1);
-  assert.equal(await glances.stillWell(), null);
+  assert.equal(await glances.pollIfHealthy(), null);
   note();
-  assert.equal(glances.answeredAt, null);
+  assert.equal(glances.lastHealthyAt, null);
 });
 
 test('`status` counts them; of a runner that hangs the time stands still', async (t) => {
   const { clock, glances, service, folder } = ran(t);
-  assert.equal(lastLook(folder, NOW), NOW);
+  assert.equal(lastPollAt(folder, NOW), NOW);
   await clock.advance(40 * SECOND);
-  await glances.stillWell();
-  assert.equal(lastLook(folder, NOW), NOW + 40 * SECOND);
+  await glances.pollIfHealthy();
+  assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  await glances.stillWell();
-  assert.equal(lastLook(folder, NOW), NOW + 40 * SECOND);
+  await glances.pollIfHealthy();
+  assert.equal(lastPollAt(folder, NOW), NOW + 40 * SECOND);
   // The file belongs to a folder that was copied since, or to an older run.
-  assert.equal(lastLook(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
-  assert.equal(lastLook(folder, NOW + 50 * SECOND), NOW + 50 * SECOND);
+  assert.equal(lastPollAt(folder, NOW - 30 * SECOND), NOW - 30 * SECOND);
+  assert.equal(lastPollAt(folder, NOW + 50 * SECOND), NOW + 50 * SECOND);
 });
 
 test('one that does not answer is looked at by a whole run', async (t) => {
   const { clock, glances, service } = ran(t);
   service.answers = false;
   await clock.advance(10 * SECOND);
-  assert.equal(await glances.stillWell(), null);
-  assert.equal(glances.answeredAt, null);
+  assert.equal(await glances.pollIfHealthy(), null);
+  assert.equal(glances.lastHealthyAt, null);
 });
 
 test('after a run that had something to do or to say there is another', async (t) => {
@@ -74,5 +74,5 @@ test('after a run that had something to do or to say there is another', async (t
     { findings: [{ container: 'dns', text: 'two of them', act: null }] },
     { problems: [{ kind: 'sight', text: 'cluster home: pve3 does not answer' }] },
   ] as const)
-    assert.equal(await ran(t, found).glances.stillWell(), null);
+    assert.equal(await ran(t, found).glances.pollIfHealthy(), null);
 });

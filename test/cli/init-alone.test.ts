@@ -26,12 +26,11 @@ test('a second stand-alone node and the first one may take each other’s contai
   const second = setting(dir, await alone('pve2'), person(''));
   await init(second);
   assert.match(second.told, /^No other node could take web of pve1 so far\. pve2\/pve2 can, once /m);
-  const { containers } = loadInventory(dir, { env: {} });
-  const places = (name: string) =>
-    containers[name]?.nodes.map(({ cluster: place, node }) => `${place}/${node}`);
-  assert.deepEqual([containers['web']?.mode, places('web')], ['protect', ['pve2/pve2', 'pve1/pve1']]);
-  assert.deepEqual([containers['db']?.mode, places('db')], ['protect', ['pve1/pve1', 'pve2/pve2']]);
-  assert.equal(containers['web']?.failover.autostart, 'proxwarden');
+  const { guests } = loadInventory(dir, { env: {} });
+  const places = (name: string) => guests[name]?.nodes.map(({ cluster: place, node }) => `${place}/${node}`);
+  assert.deepEqual([guests['web']?.mode, places('web')], ['protect', ['pve2/pve2', 'pve1/pve1']]);
+  assert.deepEqual([guests['db']?.mode, places('db')], ['protect', ['pve1/pve1', 'pve2/pve2']]);
+  assert.equal(guests['web']?.failover.autostart, 'proxwarden');
   assert.equal(
     readFileSync(first.file, 'utf8'),
     first.text.replace('mode: observe', 'nodes: [ pve2/pve2, pve1 ]'),
@@ -77,12 +76,12 @@ for (const [directory, expected] of [
         ...world,
         cluster: null,
         nodes: world.nodes.filter((node) => node.name === 'pve1'),
-        storages: world.storages.map((one) =>
-          one.id === 'nas' ? { ...one, server: 'nas.invalid', path } : one,
+        storages: world.storages.map((storage) =>
+          storage.id === 'nas' ? { ...storage, server: 'nas.invalid', path } : storage,
         ),
         containers: world.containers
           .filter(({ vmid }) => vmid === 101)
-          .map((one) => ({ ...one, hostname: name })),
+          .map((guest) => ({ ...guest, hostname: name })),
         jobs: [],
       }));
     const [first, second] = [await alone('web', '/y'), await alone('db', directory)];

@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { init } from '../../lib/cli/init/init.ts';
 import type { InitFlags } from '../../lib/cli/init/types.ts';
 import { InputError } from '../../lib/errors.ts';
-import { leaveCluster } from '../../lib/cli/uninstall-cluster.ts';
+import { uninstallFromCluster } from '../../lib/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import type { BackupSpec, BackupJobSpec, StorageSpec, VmSpec, WorldSpec } from '../../lib/lab/spec.ts';
 import { person } from './init-person.ts';
@@ -81,7 +81,7 @@ test('where no job is, one is made over all guests; uninstall --cluster leaves i
     [],
   );
   const inventory = loadInventory(context.dir, { env: {} });
-  const removed = await leaveCluster({
+  const removed = await uninstallFromCluster({
     ...context,
     cluster: '',
     inventory,

@@ -1,10 +1,10 @@
 /** A first `init` offers the boot hold, and `uninstall --cluster` names the command that removes it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lookClosely } from '../../lib/cli/examine.ts';
-import { offerHold } from '../../lib/cli/init/boot-hold.ts';
+import { runDiagnosis } from '../../lib/cli/examine.ts';
+import { offerBootHold } from '../../lib/cli/init/boot-hold.ts';
 import { init } from '../../lib/cli/init/init.ts';
-import { leaveCluster } from '../../lib/cli/uninstall-cluster.ts';
+import { uninstallFromCluster } from '../../lib/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { installHoldCommand, removeHoldCommand } from '../../lib/model/boot-hold.ts';
 import { person } from './init-person.ts';
@@ -16,18 +16,24 @@ test('with a token alone the hold is a command to paste, which --yes neither ask
   await init(first);
   const inventory = loadInventory(first.dir, { env: {} });
   const input = { inventory, stateDir: first.stateDir, cluster: undefined, only: undefined };
-  const { findings } = (await lookClosely(input, first.invocation)).diagnosis;
+  const { findings } = (await runDiagnosis(input, first.invocation)).diagnosis;
   const printed: string[] = [];
   const print = (text: string): void => void printed.push(text);
   const invocation = { ...first.invocation, io: { ...first.invocation.io, out: print, err: print } };
 
-  await offerHold({ ...first, invocation, asker: person() }, inventory, findings);
+  await offerBootHold({ ...first, invocation, asker: person() }, inventory, findings);
   assert.deepEqual(printed, []);
   assert.match(first.told, /run `proxwarden init --boot-hold --print`/);
 
-  await offerHold({ ...sit('first', {}, person('')), invocation }, inventory, findings);
+  await offerBootHold({ ...sit('first', {}, person('')), invocation }, inventory, findings);
   assert.deepEqual(printed.splice(0), [installHoldCommand()]);
 
-  await leaveCluster({ ...first, invocation, inventory, cluster: '', flags: { passwordFile, yes: true } });
+  await uninstallFromCluster({
+    ...first,
+    invocation,
+    inventory,
+    cluster: '',
+    flags: { passwordFile, yes: true },
+  });
   assert.deepEqual(printed, [removeHoldCommand()]);
 });

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
-import type { Asker } from '../../lib/cli/ask.ts';
+import type { Prompter } from '../../lib/cli/ask.ts';
 import type { InitContext, InitFlags } from '../../lib/cli/init/types.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { TOKEN } from './init-cluster.ts';
 
 /** Answers in order. One question too many makes the test fail. */
-export function person(...answers: (string | boolean)[]): Asker & { readonly questions: string[] } {
+export function person(...answers: (string | boolean)[]): Prompter & { readonly questions: string[] } {
   const questions: string[] = [];
   const next = (question: string): string | boolean => {
     questions.push(question);
@@ -48,7 +48,7 @@ export type Setting = InitContext & { told: string };
 export function setting(
   dir: string,
   flags: Partial<InitFlags>,
-  asker: Asker | null = null,
+  asker: Prompter | null = null,
   { env = { TOKEN }, cwd = dir }: { env?: Record<string, string>; cwd?: string } = {},
 ): Setting {
   const { signal } = new AbortController();
@@ -65,7 +65,7 @@ export function setting(
     },
     asker,
     told: '',
-    tell: (text: string) => void (made.told += `${text}\n`),
+    log: (text: string) => void (made.told += `${text}\n`),
   };
   return made;
 }

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { completeCluster } from '../../lib/cli/init/complete.ts';
+import { updateClusterPrivileges } from '../../lib/cli/init/complete.ts';
 import { init } from '../../lib/cli/init/init.ts';
-import { leaveCluster } from '../../lib/cli/uninstall-cluster.ts';
+import { uninstallFromCluster } from '../../lib/cli/uninstall-cluster.ts';
 import { BlockedError, InputError } from '../../lib/errors.ts';
-import { readMade } from '../../lib/install/rights/made.ts';
-import { rightsCommands } from '../../lib/install/rights/text.ts';
+import { readCreatedResources } from '../../lib/install/rights/made.ts';
+import { privilegeCommands } from '../../lib/install/rights/text.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { drillDescription } from '../../lib/model/drill.ts';
 import { formatLineage } from '../../lib/model/lineage.ts';
@@ -62,7 +62,7 @@ for (const pve of [8, 9] as const)
       pve === 8 ? [true, false, false] : [false, true, true],
     );
     assert.equal(roles.get('ProxWardenVm')?.includes('VM.Monitor'), false);
-    assert.equal(readMade(context.stateDir)['home']?.madeUser, true);
+    assert.equal(readCreatedResources(context.stateDir)['home']?.madeUser, true);
     assert.ok(!readFileSync(join(context.stateDir, 'made.json'), 'utf8').includes(secret));
   });
 
@@ -112,7 +112,7 @@ test('a role that is there already is shown with what it would get, and asked ab
 test('--rights gives the token in use what it lacks, and says when that is nothing', async (t) => {
   const { root, sit, passwordFile } = await rootStage(t);
   await init(sit('first', { passwordFile }));
-  const again = (): Promise<string> => completeCluster(sit('first', { passwordFile, yes: true }));
+  const again = (): Promise<string> => updateClusterPrivileges(sit('first', { passwordFile, yes: true }));
   assert.equal(await again(), 'proxwarden@pve!cli has all rights that it needs in home');
   await root.accounts.revoke({ path: '/vms', role: 'ProxWarden', who: 'proxwarden@pve', propagate: true });
   await root.accounts.removeRole('ProxWardenDrill');
@@ -164,7 +164,7 @@ test('uninstall --cluster takes away what init has made, and only when nothing i
   const context = sit('first', { passwordFile, yes: true });
   await init(context);
   const leave = (): Promise<readonly string[]> =>
-    leaveCluster({
+    uninstallFromCluster({
       ...context,
       cluster: '',
       inventory: loadInventory(context.dir, { env: {} }),
@@ -214,7 +214,7 @@ test('a standby that has taken over does not hold up uninstall --cluster: it lea
   while ((await root.taskStatus(upid)).running) await context.invocation.runtime.clock.sleep(50);
   assert.deepEqual(await root.accounts.poolGuests(DRILL_POOL), [vmid]);
   const inventory = loadInventory(context.dir, { env: {} });
-  const removed = await leaveCluster({
+  const removed = await uninstallFromCluster({
     ...context,
     cluster: '',
     inventory,
@@ -236,7 +236,7 @@ test('what was there before init stays after uninstall --cluster', async (t) => 
     inventory: loadInventory(context.dir, { env: {} }),
     flags: { passwordFile, yes: true },
   };
-  const removed = await leaveCluster(leaving);
+  const removed = await uninstallFromCluster(leaving);
   assert.deepEqual(removed.slice(0, 3), [
     'token proxwarden@pve!cli',
     'user proxwarden@pve',
@@ -244,7 +244,7 @@ test('what was there before init stays after uninstall --cluster', async (t) => 
   ]);
   const ours = [...(await root.accounts.roles()).keys()].filter((role) => role.startsWith('ProxWarden'));
   assert.deepEqual([ours, await root.accounts.acl()], [['ProxWardenSee'], []]);
-  await assert.rejects(leaveCluster(leaving), /it is not noted in .* that init has made anything/);
+  await assert.rejects(uninstallFromCluster(leaving), /it is not noted in .* that init has made anything/);
 });
 
 test('root stays root, though the state belongs to somebody else', async (t) => {
@@ -264,7 +264,7 @@ test('root stays root, though the state belongs to somebody else', async (t) => 
 
 test('the commands for whoever types them make each role on 8.x, too, which refuses privileges of 9', () => {
   for (const again of [false, true]) {
-    const lines = rightsCommands('proxwarden@pve', ['nas'], again).filter((line) =>
+    const lines = privilegeCommands('proxwarden@pve', ['nas'], again).filter((line) =>
       line.includes('--privs "'),
     );
     assert.equal(lines.length, 6);

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { Asker } from '../../lib/cli/ask.ts';
+import type { Prompter } from '../../lib/cli/ask.ts';
 import type { InitFlags } from '../../lib/cli/init/types.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
@@ -32,7 +32,7 @@ export async function rootStage(t: TestContext, change?: (world: WorldSpec) => W
   });
   t.after(() => root.close());
   const inventory = (name: string): string => join(folder, name, 'inventory');
-  const sit = (name: string, flags: Partial<InitFlags>, asker: Asker | null = null): Setting => {
+  const sit = (name: string, flags: Partial<InitFlags>, asker: Prompter | null = null): Setting => {
     mkdirSync(join(folder, name), { recursive: true });
     return setting(inventory(name), { ...at, ...NEWCOMER, tokenFile, ...flags }, asker, { env: {} });
   };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Asker } from '../../lib/cli/ask.ts';
+import type { Prompter } from '../../lib/cli/ask.ts';
 import { init, type InitResult } from '../../lib/cli/init/init.ts';
 import type { InitFlags } from '../../lib/cli/init/types.ts';
 import { FailedError, InputError, PveError } from '../../lib/errors.ts';
@@ -20,7 +20,7 @@ interface Ran {
 async function run(
   dir: string,
   flags: Partial<InitFlags>,
-  asker: Asker | null = null,
+  asker: Prompter | null = null,
   env: Record<string, string> = { TOKEN },
   cwd = dir,
 ): Promise<Ran> {
@@ -49,9 +49,9 @@ test('one confirmation is enough: the trusted node knows the certificates of the
   assert.deepEqual(home.tls, { kind: 'fingerprint', sha256: [pins['pve1'], pins['pve2'], pins['pve3']] });
   assert.match(result.text, /# confirmed by you, pve1\n.* # pve2\n.* # pve3\n/);
   assert.match(result.text, /8006 # pve3, which did not answer this machine\n/);
-  const checks = Object.values(inventory.containers).map(
-    (one) =>
-      `${one.name} ${one.mode} ${one.nodes.map((n) => n.node).join()}: ${one.checks.map((c) => c.label).join(', ')}`,
+  const checks = Object.values(inventory.guests).map(
+    (guest) =>
+      `${guest.name} ${guest.mode} ${guest.nodes.map((n) => n.node).join()}: ${guest.checks.map((c) => c.label).join(', ')}`,
   );
   assert.deepEqual(checks, [
     `web protect pve2,pve3,pve1: http://${at(11)}:8080/`,
@@ -208,7 +208,7 @@ test('a stand-alone node, 9.x, and a choice among storages', async (t) => {
   const inventory = loadInventory(dir, { env: {} });
   assert.deepEqual(Object.keys(inventory.clusters), ['pve1']);
   assert.deepEqual(
-    Object.values(inventory.containers).map(({ name, mode, backup }) => [name, mode, backup.storage]),
+    Object.values(inventory.guests).map(({ name, mode, backup }) => [name, mode, backup.storage]),
     [
       ['web', 'observe', 'usb'],
       ['resting', 'off', 'usb'],
@@ -246,13 +246,13 @@ test('virtual machines get checks that fit, and remarks on what a restore can no
   const dir = tempFolder(t);
   const flags = { endpoint: [endpoint('pve1')], fingerprint: pins['pve1'], skipPorts: false };
   const { result, told } = await run(dir, flags);
-  const { containers } = loadInventory(dir, { env: {} });
-  const { homeassistant } = containers;
+  const { guests } = loadInventory(dir, { env: {} });
+  const { homeassistant } = guests;
   assert.match(homeassistant?.checks.map(({ label }) => label).join() ?? '', /^http:\/\/127\.[\d.]+:8123\/$/);
   assert.deepEqual([homeassistant?.mode, homeassistant?.failover.restoreStorage], ['protect', 'both']);
-  assert.deepEqual([containers['vm-202']?.mode, containers['vm-202']?.checks[0]?.kind], ['protect', 'runs']);
+  assert.deepEqual([guests['vm-202']?.mode, guests['vm-202']?.checks[0]?.kind], ['protect', 'runs']);
   assert.match(result.text, /- runs: true # REVIEW: only that it runs is checked/);
-  assert.equal(containers['desk']?.checks[0]?.kind, 'agent');
+  assert.equal(guests['desk']?.checks[0]?.kind, 'agent');
   assert.match(told, /well-known ports of 4 guests/);
   assert.match(result.text, /REVIEW: usb0 is a device of its node .*: make a resource mapping/);
   assert.match(result.text, /known to its guest agent alone, which says nothing \(it has none\):/);
@@ -271,7 +271,7 @@ test('of a cluster that it knows it adds the new containers, in a file of their 
   const { result } = await run(dir, { token: undefined }, person(''));
   assert.equal(result.file, join(dir, 'home-2.yaml'));
   assert.equal(readFileSync(first.result.file, 'utf8'), without);
-  const { containers } = loadInventory(dir, { env: {} });
-  assert.deepEqual([containers['db']?.vmid, containers['db']?.backup.storage], [102, 'nas']);
+  const { guests } = loadInventory(dir, { env: {} });
+  assert.deepEqual([guests['db']?.vmid, guests['db']?.backup.storage], [102, 'nas']);
   await assert.rejects(run(dir, { token: undefined }, person('')), /has all guests of home/);
 });

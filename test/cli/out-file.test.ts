@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { writeOut } from '../../lib/cli/out-file.ts';
+import { writeOutputFile } from '../../lib/cli/out-file.ts';
 import { createFile } from '../../lib/write.ts';
 import { mountTmpfs, scratchFolder } from '../scratch.ts';
 
@@ -28,7 +28,7 @@ function folder(t: TestContext): string {
   return dir;
 }
 
-const write = (file: string, text = 'new'): void => writeOut(file, text, 'name another file');
+const write = (file: string, text = 'new'): void => writeOutputFile(file, text, 'name another file');
 const modeOf = (file: string): number => statSync(file).mode & 0o777;
 
 test('it is replaced in one step, and left alone where it can’t be', (t) => {

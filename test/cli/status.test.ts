@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/clock.ts';
 import { writeObservation } from '../../lib/state/observation.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { openState } from '../../lib/state/store.ts';
 import { world } from '../decide/world.ts';
@@ -45,7 +45,7 @@ test('an error needs a person, until an operation is at work on that container',
   await openState(state, { clock: systemClock }).update((s) => {
     s.lastRunAt = now;
     s.containers['dns'] = {
-      ...emptyContainerState(),
+      ...emptyGuestState(),
       error: { at: now, reason: 'all targets failed', operation: 'op-1' },
     };
   });

@@ -4,15 +4,15 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { letAct } from '../../lib/cli/init/auto.ts';
-import { tellTrial } from '../../lib/cli/trial.ts';
+import { enableAutoFailover } from '../../lib/cli/init/auto.ts';
+import { reportTrialWeek } from '../../lib/cli/trial.ts';
 import { InputError } from '../../lib/errors.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { withAuto } from '../../lib/inventory/record-auto.ts';
+import { withAutoEnabled } from '../../lib/inventory/record-auto.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { DrillResult } from '../../lib/model/drill.ts';
 import type { Event } from '../../lib/model/events.ts';
-import { noteDrilled } from '../../lib/state/drilled.ts';
+import { recordDrillResult } from '../../lib/state/drilled.ts';
 import { appendEvents } from '../../lib/state/events.ts';
 import { openState } from '../../lib/state/store.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
@@ -55,14 +55,14 @@ containers:
 `;
 
 test('auto: true goes into an entry, and nothing else in the file changes', () => {
-  const web = withAuto(YAML, 'web') ?? '';
+  const web = withAutoEnabled(YAML, 'web') ?? '';
   assert.equal(web.replace('    failover: { auto: true }\n', ''), YAML);
-  const db = withAuto(YAML, 'db') ?? '';
+  const db = withAutoEnabled(YAML, 'db') ?? '';
   assert.equal(db.replace('auto: true, ', ''), YAML);
   const windows = YAML.replace('containers:', 'guests:').replaceAll('\n', '\r\n');
-  assert.equal(withAuto(windows, 'web')?.replace('    failover: { auto: true }\r\n', ''), windows);
-  assert.equal(withAuto(YAML, 'own'), null);
-  assert.equal(withAuto(YAML, 'nobody'), null);
+  assert.equal(withAutoEnabled(windows, 'web')?.replace('    failover: { auto: true }\r\n', ''), windows);
+  assert.equal(withAutoEnabled(YAML, 'own'), null);
+  assert.equal(withAutoEnabled(YAML, 'nobody'), null);
 });
 
 test('it is told once, after a week; the command writes what has passed a test, and no more', async (t) => {
@@ -76,12 +76,12 @@ test('it is told once, after a week; the command writes what has passed a test, 
   const state = openState(stateDir, { clock });
   const inventory = loadInventory(dir, { env: {} });
   const told: Event[] = [];
-  const teller = { tell: (event: Event) => void told.push(event), end: () => Promise.resolve() };
+  const reporter = { report: (event: Event) => void told.push(event), end: () => Promise.resolve() };
   const look = async (): Promise<void> => {
-    await tellTrial({ inventory, state, teller, runtime: { clock } }, state.read());
+    await reportTrialWeek({ inventory, state, reporter, runtime: { clock } }, state.read());
   };
   await state.update(() => undefined);
-  await assert.rejects(letAct(inventory, context), (error) => {
+  await assert.rejects(enableAutoFailover(inventory, context), (error) => {
     assert.ok(error instanceof InputError && /web, db and own have passed no test/.test(error.message));
     return true;
   });
@@ -92,7 +92,7 @@ test('it is told once, after a week; the command writes what has passed a test, 
       const since = began + 2 * DAY_MS;
       const outage = { kind: 'availability', container: 'web', text: 'web is up again', since };
       appendEvents(state.local, [{ ...outage, at: since, until: since + 600_000 }]);
-      for (const name of ['web', 'own']) noteDrilled(stateDir, clock, name, PASSED);
+      for (const name of ['web', 'own']) recordDrillResult(stateDir, clock, name, PASSED);
     }
     await clock.run(clock.sleep(DAY_MS));
   }
@@ -108,8 +108,8 @@ test('it is told once, after a week; the command writes what has passed a test, 
   ])
     assert.equal(spawnSync('git', words, { cwd: dir }).status, 0);
   assert.match(
-    await letAct(inventory, context),
+    await enableAutoFailover(inventory, context),
     /^from now on by itself: web\nstill by hand: db and own;[^]*\n\+ {4}failover: \{ auto: true \}\n/,
   );
-  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), withAuto(YAML, 'web'));
+  assert.equal(readFileSync(join(dir, 'home.yaml'), 'utf8'), withAutoEnabled(YAML, 'web'));
 });

@@ -13,7 +13,7 @@ import { ignoresEntries } from '../../lib/pve/ha.ts';
 import * as schemas from '../../lib/pve/schemas.ts';
 import { AgentInterfacesReply, InterfacesReply, NodesReply } from '../../lib/pve/survey.ts';
 import { OptionsReply } from '../../lib/pve/tags.ts';
-import { decisiveLine } from '../../lib/pve/task-log.ts';
+import { failureLine } from '../../lib/pve/task-log.ts';
 import { createdArchive } from '../../lib/pve/task.ts';
 import { parseUpid } from '../../lib/pve/upid.ts';
 import { count } from './count.ts';
@@ -180,7 +180,7 @@ test('every recorded log of a task that failed has a decisive line, every backup
     if (log.some((line) => line.startsWith('TASK ERROR'))) {
       failed++;
       assert(
-        !['', 'job errors', null].includes(decisiveLine(log)) ||
+        !['', 'job errors', null].includes(failureLine(log)) ||
           !log.some((line) => line.startsWith('ERROR:')),
         where,
       );

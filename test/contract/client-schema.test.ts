@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PARAMETERS } from '../../lib/lab/api/params-table.ts';
-import { own } from '../../lib/lists.ts';
+import { getOwn } from '../../lib/lists.ts';
 import * as calls from '../../lib/pve/calls.ts';
 import * as z from 'zod';
 import { heldAt, type Privileges } from '../../lib/model/privileges.ts';
@@ -52,7 +52,7 @@ function wrongWith(sent: readonly Sent[]): string[] {
 
 function newTo8(schema: readonly SchemaEntry[], request: Sent): string[] {
   const { entry } = described(schema, request) ?? {};
-  const table = own(PARAMETERS, `${entry?.method ?? ''} ${entry?.path ?? ''}`) ?? '';
+  const table = getOwn(PARAMETERS, `${entry?.method ?? ''} ${entry?.path ?? ''}`) ?? '';
   const given = new Set([
     ...new URL(request.url, 'http://x').searchParams.keys(),
     ...new URLSearchParams(request.body).keys(),

@@ -55,7 +55,7 @@ export const DRIVES: {
   agent: [
     (api) => api.agent.ping('pve1', 201),
     (api) => api.agent.run('pve1', 999_000_201, ['/bin/wget', '-qO-', 'http://10.199.9.151/']),
-    (api) => api.agent.ended('pve1', 999_000_201, 733),
+    (api) => api.agent.execStatus('pve1', 999_000_201, 733),
   ],
   version: [(api) => api.version()],
   resources: [(api) => api.resources()],
@@ -76,7 +76,7 @@ export const DRIVES: {
     (api) => api.inspect.macsOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
     (api) => api.inspect.statusOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
     (api) => api.inspect.stateOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
-    (api) => api.inspect.leftOut('pve1', 'nas'),
+    (api) => api.inspect.excludedPaths('pve1', 'nas'),
     (api) => api.inspect.backupNotes('pve1', VOLID),
     (api) => api.inspect.snapshots('pve1', { vmid: 101 }),
     (api) => api.inspect.snapshots('pve1', { type: 'qemu', vmid: 200 }),

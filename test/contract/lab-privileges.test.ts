@@ -176,11 +176,13 @@ async function outcome(
 function stillShows(response: LabResponse, missing: string): boolean {
   const entries = list(dataOf(response));
   if (missing.includes('uptime'))
-    return entries.filter((one) => String(one['id']).startsWith('node/')).some((one) => 'uptime' in one);
-  if (missing.includes('volid=')) return entries.some((one) => one['volid'] === VOLID);
-  if (missing.includes('storage=')) return entries.some((one) => one['storage'] === 'shared');
+    return entries
+      .filter((entry) => String(entry['id']).startsWith('node/'))
+      .some((entry) => 'uptime' in entry);
+  if (missing.includes('volid=')) return entries.some((entry) => entry['volid'] === VOLID);
+  if (missing.includes('storage=')) return entries.some((entry) => entry['storage'] === 'shared');
   const id = /id=(\S+) missing/.exec(missing)?.[1];
-  return entries.some((one) => (id === undefined ? one['vmid'] === 101 : one['id'] === id));
+  return entries.some((entry) => (id === undefined ? entry['vmid'] === 101 : entry['id'] === id));
 }
 
 test('the lab refuses what lacks a privilege as the genuine cluster did', async (context) => {

@@ -20,15 +20,15 @@ function notApplicable(reason: string, times: number): void {
 for (const [name, part] of Object.entries(PARTS))
   test(`the lab answers as the genuine cluster did: ${name} (${part.files.join(', ')})`, async (t) => {
     const outcomes = await new Replay(part).run();
-    const equal = outcomes.filter((one) => one.result === 'equal').length;
-    for (const one of outcomes) if (one.result === 'skipped') notApplicable(one.detail, 1);
+    const equal = outcomes.filter((outcome) => outcome.result === 'equal').length;
+    for (const outcome of outcomes) if (outcome.result === 'skipped') notApplicable(outcome.detail, 1);
     total.equal += equal;
     total.entries += outcomes.length;
     t.diagnostic(`${equal} of ${outcomes.length} entries replayed equal`);
-    const different = outcomes.filter((one) => one.result === 'different');
+    const different = outcomes.filter((outcome) => outcome.result === 'different');
     assert.ok(equal > 0, 'nothing was compared');
     assert.deepEqual(
-      different.map((one) => one.where + one.detail),
+      different.map((outcome) => outcome.where + outcome.detail),
       [],
     );
   });

@@ -66,7 +66,7 @@ const READS: readonly (readonly [RegExp, (api: PveApi) => Promise<unknown>])[] =
   [/^\/storage$/, (api) => api.inspect.storages()],
   [/^\/cluster\/replication$/, (api) => api.inspect.replicated()],
   [/^\/cluster\/options$/, (api) => api.inspect.tagAccess()],
-  [/\/vzdump\/defaults$/, (api) => api.inspect.leftOut('pve1', 'nas')],
+  [/\/vzdump\/defaults$/, (api) => api.inspect.excludedPaths('pve1', 'nas')],
   [/^\/version$/, (api) => api.version()],
 ];
 

@@ -38,9 +38,9 @@ function normal(value: unknown, key: string, macs: Map<string, number>): unknown
     return Object.fromEntries(
       keys
         // The lab's users have no addresses.
-        .filter((one) => !(one === 'email' && 'userid' in value))
+        .filter((candidate) => !(candidate === 'email' && 'userid' in value))
         // The total of all tasks ever run. For the lines of a log, the total follows from the lines.
-        .filter((one) => !(one === 'total' && 'data' in value))
+        .filter((candidate) => !(candidate === 'total' && 'data' in value))
         .map((one) => [one, isVolatile(one, value) ? `<${one}>` : normal(value[one], one, macs)]),
     );
   }
@@ -54,7 +54,7 @@ function normal(value: unknown, key: string, macs: Map<string, number>): unknown
 function logLines(lines: readonly unknown[], macs: Map<string, number>): string[] {
   return (
     lines
-      .map((one) => (isRecord(one) ? text(String(one['t']), macs) : ''))
+      .map((line) => (isRecord(line) ? text(String(line['t']), macs) : ''))
       .filter((line) => line !== 'trying to acquire lock...' && line !== ' OK')
       // These depend on the file system of the backup storage.
       .filter((line) => !line.startsWith('INFO: filesystem type on dumpdir'))

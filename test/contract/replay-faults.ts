@@ -19,7 +19,9 @@ export const minority: Part = {
   start: at('6B0355EC') - 60,
   world: {
     ...DEATH_WORLD,
-    containers: DEATH_WORLD.containers.map((one) => (one.vmid === 103 ? { ...one, running: true } : one)),
+    containers: DEATH_WORLD.containers.map((guest) =>
+      guest.vmid === 103 ? { ...guest, running: true } : guest,
+    ),
     backups: [
       { vmid: 101, storage: 'shared', ageSeconds: 3_000 },
       { vmid: 103, storage: 'shared', ageSeconds: 2_000 },

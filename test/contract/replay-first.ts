@@ -39,7 +39,9 @@ export const partition: Part = {
   start: PARTITION,
   world: {
     ...DEATH_WORLD,
-    containers: DEATH_WORLD.containers.map((one) => (one.vmid === 103 ? { ...one, running: false } : one)),
+    containers: DEATH_WORLD.containers.map((guest) =>
+      guest.vmid === 103 ? { ...guest, running: false } : guest,
+    ),
     backups: [
       {
         vmid: 103,

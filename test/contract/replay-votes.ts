@@ -55,7 +55,7 @@ export const oneVote9: Part = {
   start: START + 292,
   world: {
     ...TWO,
-    containers: TWO.containers.map((one) => (one.vmid === 111 ? { ...one, running: true } : one)),
+    containers: TWO.containers.map((guest) => (guest.vmid === 111 ? { ...guest, running: true } : guest)),
   },
   before: {
     'T0: RUN 2b: pve2 dies; pvecm expected 1; pve2 boots with the link cut': async (replay) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { allSilent } from '../../lib/decide/nodes/all-silent.ts';
+import { clusterDownAlert } from '../../lib/decide/nodes/all-silent.ts';
 import { MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 
@@ -15,7 +15,7 @@ function dead(nodes: readonly string[] = ['pve1', 'pve2', 'pve3']): World {
 
 test('it names the silent nodes, the one that was switched off, and what to do first', () => {
   const w = dead();
-  const said = allSilent(w, w.view);
+  const said = clusterDownAlert(w, w.view);
   assert.match(
     said?.text ?? '',
     /\(pve1, pve2 and pve3\), but the canaries do; .* switched pve1 off 5 min ago/,
@@ -25,15 +25,15 @@ test('it names the silent nodes, the one that was switched off, and what to do f
     /^see to the power and the switch of pve2 and pve3; after the boot has finished, give pve1 power/,
   );
   w.state.fenced = {};
-  assert.match(allSilent(w, w.view)?.next ?? '', /^see which of them have power; then/);
+  assert.match(clusterDownAlert(w, w.view)?.next ?? '', /^see which of them have power; then/);
   w.plug('pve2');
-  assert.match(allSilent(w, w.view)?.next ?? '', /`proxwarden fence status`/);
+  assert.match(clusterDownAlert(w, w.view)?.next ?? '', /`proxwarden fence status`/);
 });
 
 test('of two nodes the one that went on alone comes first', () => {
   const w = dead(['pve1', 'pve2']);
   assert.match(
-    allSilent(w, w.view)?.next ?? '',
+    clusterDownAlert(w, w.view)?.next ?? '',
     /^see to the power and the switch of pve2; after the boot has finished, give pve1/,
   );
 });
@@ -41,5 +41,5 @@ test('of two nodes the one that went on alone comes first', () => {
 test('silent canaries: it may be this machine’s network', () => {
   const w = dead();
   w.observation.canaries = w.observation.canaries.map(() => probeOf('silent'));
-  assert.equal(allSilent(w, w.view), null);
+  assert.equal(clusterDownAlert(w, w.view), null);
 });

@@ -5,16 +5,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  powerSeen,
-  watchOther,
-  whyNotAgain,
-  type Look,
-  type Question,
+  observedPeerPower,
+  trackPeerOff,
+  whyNotRegainQuorum,
+  type PeerPoll,
+  type RegainQuorumInput,
 } from '../../lib/decide/alone-again.ts';
-import { printOf } from '../../lib/decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
 import type { BootedAlone, OffSince } from '../../lib/model/left-alone.ts';
 import { HTTP_FENCE } from './node-parts.ts';
-import { HOUR, identityOf, incarnationOf, MINUTE, NOW, probeOf } from './parts.ts';
+import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { World } from './world.ts';
 
 const ALONE: BootedAlone = {
@@ -45,9 +45,9 @@ class Rebooted extends World {
   constructor() {
     super(['pve1', 'pve2']);
     this.has({ name: 'db', vmid: 102 }, 'pve2').has();
-    this.record('dns', { current: incarnationOf({ node: 'pve2', vmid: 1_000_101, epoch: 1 }) });
+    this.record('dns', { current: copyOf({ node: 'pve2', vmid: 1_000_101, epoch: 1 }) });
     this.plug('pve1').plug('pve2').reads('pve1', 'off').reads('pve2', 'on');
-    this.state.takesDown['home/pve1'] = { [printOf(HTTP_FENCE)]: NOW - 48 * HOUR };
+    this.state.takesDown['home/pve1'] = { [fenceFingerprint(HTTP_FENCE)]: NOW - 48 * HOUR };
   }
 
   /** Forgets the plugs' reads, so that a test can add new ones. */
@@ -56,7 +56,7 @@ class Rebooted extends World {
     return this;
   }
 
-  question(): Question {
+  question(): RegainQuorumInput {
     const nodes = [
       { name: 'pve1', ip: '10.0.0.11' },
       { name: 'pve2', ip: '10.0.0.12' },
@@ -79,11 +79,11 @@ class Rebooted extends World {
 }
 
 test('it had quorum alone, and the plug of the other one has said off ever since', () => {
-  assert.equal(whyNotAgain(new Rebooted().question()), null);
+  assert.equal(whyNotRegainQuorum(new Rebooted().question()), null);
 });
 
 /** Canaries that are down together with the two nodes, beside those that answer. */
-function withGuests(w: Rebooted, ...answering: readonly string[]): Question {
+function withGuests(w: Rebooted, ...answering: readonly string[]): RegainQuorumInput {
   w.record('db', { identity: { ...identityOf(), vmid: 102, ips: ['10.0.0.102'] } });
   w.view.bootedAlone = ALONE;
   w.view.via = null;
@@ -98,8 +98,8 @@ function withGuests(w: Rebooted, ...answering: readonly string[]): Question {
 }
 
 test('its own guests are no canaries before they may start', () => {
-  assert.equal(whyNotAgain(withGuests(new Rebooted(), 'ping 10.0.0.1')), null);
-  assert.match(whyNotAgain(withGuests(new Rebooted())) ?? '', /canaries do not answer/);
+  assert.equal(whyNotRegainQuorum(withGuests(new Rebooted(), 'ping 10.0.0.1')), null);
+  assert.match(whyNotRegainQuorum(withGuests(new Rebooted())) ?? '', /canaries do not answer/);
 });
 
 const brake = { since: NOW, until: null, by: 'anna', reason: '' };
@@ -164,7 +164,7 @@ const REFUSED: readonly (readonly [string, (w: Rebooted) => unknown, RegExp])[] 
   ['a clock that was set back', (w) => (w.otherOff = { at: NOW + HOUR }), /nobody has looked/],
   [
     'what would start has moved to another cluster',
-    (w) => w.record('dns', { current: incarnationOf({ cluster: 'attic', node: 'pve9', vmid: 500 }) }),
+    (w) => w.record('dns', { current: copyOf({ cluster: 'attic', node: 'pve9', vmid: 500 }) }),
     /CT 1000101 \(dns\) would start there, and dns was last seen elsewhere/,
   ],
   [
@@ -188,7 +188,7 @@ for (const [what, change, expected] of REFUSED)
   test(`a person has to type it: ${what}`, () => {
     const world = new Rebooted();
     change(world);
-    assert.match(whyNotAgain(world.question()) ?? 'it is typed', expected);
+    assert.match(whyNotRegainQuorum(world.question()) ?? 'it is typed', expected);
   });
 
 const LIVES: readonly (readonly [string, (w: Rebooted) => unknown])[] = [
@@ -205,7 +205,7 @@ function powerAfter(change: (w: Rebooted) => unknown): string {
   const world = new Rebooted().dies('pve1').but(silentEndpoint);
   change(world);
   const { inventory, observation, state } = world.question();
-  return powerSeen(inventory, state, observation.clusters['home'] ?? assert.fail(), 'pve1');
+  return observedPeerPower(inventory, state, observation.clusters['home'] ?? assert.fail(), 'pve1');
 }
 test('a node that is silent and whose plug says off has no power', () =>
   assert.equal(
@@ -221,7 +221,7 @@ function silentEndpoint({ view }: World): void {
 }
 
 const DAY = 24 * HOUR;
-const LOOK: Look = {
+const LOOK: PeerPoll = {
   now: NOW,
   power: 'off',
   hasQuorum: false,
@@ -230,13 +230,13 @@ const LOOK: Look = {
   nodeUpMs: null,
 };
 
-type Seen = Partial<Look> & { readonly minute: number };
+type Seen = Partial<PeerPoll> & { readonly minute: number };
 
 /** The record after looks at these minutes; undefined: the other node may have had power. */
 function after(...looks: readonly Seen[]): OffSince | undefined {
   let known: OffSince | undefined;
   for (const { minute, ...look } of looks)
-    known = watchOther(known, { ...LOOK, now: NOW + minute * MINUTE, ...look });
+    known = trackPeerOff(known, { ...LOOK, now: NOW + minute * MINUTE, ...look });
   return known === undefined ? undefined : { ...known, at: (known.at - NOW) / MINUTE };
 }
 

@@ -1,13 +1,13 @@
 /** Tests the smaller decisions about backups: notes, mode, encryption, owner, room for a fresh one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keyProblem } from '../../lib/decide/backups/encryption.ts';
-import { backupMode, type ModeInput } from '../../lib/decide/backups/vzdump-mode.ts';
-import { formatNotes, parseNotes, type BackupNotes } from '../../lib/decide/backups/notes.ts';
+import { encryptionKeyProblem } from '../../lib/decide/backups/encryption.ts';
+import { backupMode, type BackupModeInput } from '../../lib/decide/backups/vzdump-mode.ts';
+import { formatBackupNotes, parseBackupNotes, type BackupNotes } from '../../lib/decide/backups/notes.ts';
 import { freshBackupGate } from '../../lib/decide/backups/fresh.ts';
-import { isSnapshot } from '../../lib/model/volid.ts';
-import { whoseIs } from '../../lib/decide/backups/identity.ts';
-import { archivedOf, at, backupOf, containerOf, GIB, guestOf, incarnationOf, lineOf, MAC } from './parts.ts';
+import { isPbsSnapshot } from '../../lib/model/volid.ts';
+import { identifyBackup } from '../../lib/decide/backups/identity.ts';
+import { archivedOf, at, backupOf, containerOf, GIB, guestOf, copyOf, lineOf, MAC } from './parts.ts';
 import { world } from './world.ts';
 
 const NOTES: BackupNotes = {
@@ -18,17 +18,20 @@ const NOTES: BackupNotes = {
 };
 
 test('our notes are one line that says what it is for, and are known again', () => {
-  const text = formatNotes(NOTES);
+  const text = formatBackupNotes(NOTES);
   assert.equal(text, 'ProxWarden: dns epoch 2, before a failover, op-20261122T201647-a1b2c3');
-  assert.deepEqual(parseNotes(text), { container: 'dns', epoch: 2 });
-  const longest = formatNotes({ ...NOTES, container: 'x'.repeat(63), epoch: 999_999 });
+  assert.deepEqual(parseBackupNotes(text), { container: 'dns', epoch: 2 });
+  const longest = formatBackupNotes({ ...NOTES, container: 'x'.repeat(63), epoch: 999_999 });
   assert.ok(longest.length < 1024 && !/[\\{}\n]/.test(longest));
-  assert.deepEqual(parseNotes(longest), { container: 'x'.repeat(63), epoch: 999_999 });
+  assert.deepEqual(parseBackupNotes(longest), { container: 'x'.repeat(63), epoch: 999_999 });
 });
 
 test('what a person adds in further lines stays ours; a changed line, or one around it, does not', () => {
-  const text = formatNotes(NOTES);
-  assert.deepEqual(parseNotes(`${text}\r\nthe last one with the old disk`), { container: 'dns', epoch: 2 });
+  const text = formatBackupNotes(NOTES);
+  assert.deepEqual(parseBackupNotes(`${text}\r\nthe last one with the old disk`), {
+    container: 'dns',
+    epoch: 2,
+  });
   for (const other of [
     '',
     'nightly',
@@ -37,11 +40,11 @@ test('what a person adds in further lines stays ours; a changed line, or one aro
     text.replace('dns', 'DNS'),
     `x\n${text}`,
   ])
-    assert.equal(parseNotes(other), null);
+    assert.equal(parseBackupNotes(other), null);
 });
 
-const MODE: ModeInput = {
-  wish: 'auto',
+const MODE: BackupModeInput = {
+  requested: 'auto',
   running: true,
   volumes: [
     { key: 'rootfs', storage: 'thin' },
@@ -59,7 +62,7 @@ const MODE: ModeInput = {
 };
 const onLocal = [{ key: 'rootfs', storage: 'local' }];
 
-const modes: readonly (readonly [string, Partial<ModeInput>, string, RegExp | null])[] = [
+const modes: readonly (readonly [string, Partial<BackupModeInput>, string, RegExp | null])[] = [
   ['all volumes can', {}, 'snapshot', null],
   [
     'one can’t',
@@ -69,11 +72,11 @@ const modes: readonly (readonly [string, Partial<ModeInput>, string, RegExp | nu
   ],
   ['a type that PVE does not ship', { volumes: [{ key: 'rootfs', storage: 'odd' }] }, 'snapshot', null],
   ['types not known', { volumes: onLocal, types: new Map() }, 'snapshot', null],
-  ['an explicit stop', { wish: 'stop', volumes: onLocal }, 'stop', null],
-  ['an explicit suspend', { wish: 'suspend' }, 'suspend', /since the inventory says so/],
+  ['an explicit stop', { requested: 'stop', volumes: onLocal }, 'stop', null],
+  ['an explicit suspend', { requested: 'suspend' }, 'suspend', /since the inventory says so/],
   [
     'an explicit snapshot that PVE will not make',
-    { wish: 'snapshot', volumes: onLocal },
+    { requested: 'snapshot', volumes: onLocal },
     'snapshot',
     /suspend, since/,
   ],
@@ -84,49 +87,55 @@ for (const [what, patch, mode, said] of modes)
   test(`mode: ${what}`, () => {
     const choice = backupMode({ ...MODE, ...patch });
     assert.equal(choice.mode, mode);
-    if (said === null) assert.equal(choice.said, null);
-    else assert.match(choice.said ?? '', said);
+    if (said === null) assert.equal(choice.message, null);
+    else assert.match(choice.message ?? '', said);
     assert.equal(choice.warn, patch.target === 'nas');
   });
 
 test('an encrypted backup and the key of this cluster', () => {
   const long = 'aa:bb:cc:dd:ee:ff:00:11:22:33';
   const pbs = (encryptionKey: string | null) => ({ storage: 'pbs', encryptionKey });
-  assert.equal(keyProblem(null, pbs(null)), null);
-  assert.equal(keyProblem(long, pbs(long.toUpperCase())), null);
-  assert.equal(keyProblem('aa:bb:cc:dd:ee:ff:00:11', pbs(long)), null);
-  assert.equal(keyProblem('1', pbs(long)), null);
-  assert.match(keyProblem(long, pbs(null)) ?? '', /storage pbs has no encryption key in this cluster/);
+  assert.equal(encryptionKeyProblem(null, pbs(null)), null);
+  assert.equal(encryptionKeyProblem(long, pbs(long.toUpperCase())), null);
+  assert.equal(encryptionKeyProblem('aa:bb:cc:dd:ee:ff:00:11', pbs(long)), null);
+  assert.equal(encryptionKeyProblem('1', pbs(long)), null);
   assert.match(
-    keyProblem(long, pbs('99:bb:cc:dd:ee:ff:00:11:22:33')) ?? '',
+    encryptionKeyProblem(long, pbs(null)) ?? '',
+    /storage pbs has no encryption key in this cluster/,
+  );
+  assert.match(
+    encryptionKeyProblem(long, pbs('99:bb:cc:dd:ee:ff:00:11:22:33')) ?? '',
     /encrypted with key aa:bb:cc:dd:ee:ff:00:11, and storage pbs has key 99:bb:/,
   );
 });
 
 test('snapshots of a backup server are told by their form', () => {
-  assert.ok(isSnapshot('pbs:backup/ct/101/2026-11-22T20:16:47Z'));
-  assert.ok(isSnapshot('pbs:backup/vm/101/2026-11-22T20:16:47Z'));
+  assert.ok(isPbsSnapshot('pbs:backup/ct/101/2026-11-22T20:16:47Z'));
+  assert.ok(isPbsSnapshot('pbs:backup/vm/101/2026-11-22T20:16:47Z'));
   for (const other of [
     'nas:backup/vzdump-lxc-101-2026_11_22-20_16_47.tar.zst',
     'pbs:backup/ct/101/2026-11-22T20:16:47',
   ])
-    assert.ok(!isSnapshot(other));
+    assert.ok(!isPbsSnapshot(other));
 });
 
 test('of which copy a backup is, by what is inside', () => {
-  const container = containerOf();
-  const original = { container, current: incarnationOf(), macs: [MAC] };
-  const copy = { container, current: at('pve2/1000101@1'), macs: [MAC] };
+  const guest = containerOf();
+  const original = { guest, current: copyOf(), macs: [MAC] };
+  const copy = { guest, current: at('pve2/1000101@1'), macs: [MAC] };
   const ofCopy = backupOf({ vmid: 1_000_101, archived: archivedOf({ lineage: lineOf() }) });
-  assert.deepEqual(whoseIs(backupOf(), original), { kind: 'current', epoch: 0 });
-  assert.deepEqual(whoseIs(backupOf(), copy), { kind: 'retired', epoch: 0 });
-  assert.deepEqual(whoseIs(ofCopy, copy), { kind: 'current', epoch: 1 });
-  assert.equal(whoseIs(ofCopy, original).kind, 'unknown');
+  assert.deepEqual(identifyBackup(backupOf(), original), { kind: 'current', epoch: 0 });
+  assert.deepEqual(identifyBackup(backupOf(), copy), { kind: 'retired', epoch: 0 });
+  assert.deepEqual(identifyBackup(ofCopy, copy), { kind: 'current', epoch: 1 });
+  assert.equal(identifyBackup(ofCopy, original).kind, 'unknown');
   // This backup has the same vmid and hostname, but belongs to another cluster on the same datastore.
-  assert.equal(whoseIs(backupOf({ archived: archivedOf({ macs: ['AA'] }) }), original).kind, 'foreign');
-  assert.equal(whoseIs(backupOf({ vmid: 901 }), original).kind, 'unknown');
-  assert.equal(whoseIs(backupOf({ archived: null, problem: 'x' }), original).kind, 'unknown');
-  assert.equal(whoseIs(backupOf(), { ...original, macs: [] }).kind, 'unknown');
+  assert.equal(
+    identifyBackup(backupOf({ archived: archivedOf({ macs: ['AA'] }) }), original).kind,
+    'foreign',
+  );
+  assert.equal(identifyBackup(backupOf({ vmid: 901 }), original).kind, 'unknown');
+  assert.equal(identifyBackup(backupOf({ archived: null, problem: 'x' }), original).kind, 'unknown');
+  assert.equal(identifyBackup(backupOf(), { ...original, macs: [] }).kind, 'unknown');
 });
 
 /** The gate for a container on pve1 whose storage `nas` has `freeGib` free there. */
@@ -137,7 +146,7 @@ function room(patch: Readonly<Record<string, unknown>>, backups = [backupOf({ si
     s.storage === 'nas' && s.node === 'pve1' ? { ...s, ...patch } : s,
   );
   const guests = [guestOf('pve1', 101, { diskUsed: 30 * GIB })];
-  return freshBackupGate({ ...view, storages, guests }, containerOf(), incarnationOf(), backups, {});
+  return freshBackupGate({ ...view, storages, guests }, containerOf(), copyOf(), backups, {});
 }
 const free = (gib: number) => ({ total: 100 * GIB, used: (100 - gib) * GIB });
 

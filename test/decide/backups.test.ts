@@ -2,22 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup, type BackupRules } from '../../lib/decide/backups/choose.ts';
 import type { BackupView } from '../../lib/model/storage.ts';
-import {
-  archivedOf,
-  at,
-  backupOf,
-  containerOf,
-  HOUR,
-  incarnationOf,
-  lineOf,
-  MAC,
-  MINUTE,
-  NOW,
-} from './parts.ts';
+import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from './parts.ts';
 import { fc } from '../seeded.ts';
 
 function rules(patch: Partial<BackupRules> = {}): BackupRules {
-  return { container: containerOf(), current: incarnationOf(), macs: [MAC], now: NOW, ...patch };
+  return { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW, ...patch };
 }
 
 test('the newest usable one is chosen, and the older ones say so', () => {
@@ -55,7 +44,7 @@ const rejections: readonly (readonly [string, RegExp, BackupView, Partial<Backup
   ['still being written', /not finished: it grows/, backupOf({ unfinished: 'it grows' })],
   ['of the future', /in the future: check the clocks/, backupOf({ minutes: -2 })],
   ['failed its verification', /verification failed/, backupOf({ verification: 'failed' })],
-  ['not verified where that is needed', /not verified/, backupOf(), { container: verified }],
+  ['not verified where that is needed', /not verified/, backupOf(), { guest: verified }],
   ['its config was not read', /has not been read/, backupOf({ archived: null })],
   ['its config could not be read', /truncated/, backupOf({ archived: null, problem: 'truncated archive' })],
   [
@@ -118,7 +107,7 @@ const accepted: readonly (readonly [string, BackupView, Partial<BackupRules>?])[
   ['exactly as old as the RPO', backupOf({ minutes: 24 * 60 })],
   ['clocks differ by a minute', backupOf({ minutes: -1 })],
   ['not verified, where that is not demanded', backupOf()],
-  ['verified', backupOf({ verification: 'ok' }), { container: verified }],
+  ['verified', backupOf({ verification: 'ok' }), { guest: verified }],
   ['MACs in another case', backupOf({ archived: archivedOf({ macs: [MAC.toLowerCase()] }) })],
   ['a network card that it has no more', backupOf({ archived: archivedOf({ macs: ['AA', MAC] }) })],
   ['a network card that is new since', backupOf(), { macs: ['AA', MAC] }],
@@ -219,7 +208,7 @@ test('its own backup counts as soon as there is one, also one that a person has 
   const own = backupOf({ ...ofCopy, minutes: 30 });
   assert.equal(chooseBackup([own, origin], rules({ current: moved })).chosen, own);
   const short = containerOf({ backup: { maxAgeMs: 10 * MINUTE } });
-  const { chosen, tooOld } = chooseBackup([own, origin], rules({ current: moved, container: short }));
+  const { chosen, tooOld } = chooseBackup([own, origin], rules({ current: moved, guest: short }));
   assert.deepEqual([chosen, tooOld], [null, own]);
 });
 

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { batteriesAfter, withMemory, type Batteries } from '../../lib/decide/health/battery.ts';
+import {
+  updateOnBatteryTimes,
+  withLastUpsState,
+  type OnBatteryTimes,
+} from '../../lib/decide/health/battery.ts';
 import type { ProbeResult } from '../../lib/model/observation.ts';
 import { MINUTE, NOW } from './parts.ts';
 
@@ -21,12 +25,12 @@ const silent = said({ ok: false, answered: false, reason: 'no answer within 3 s'
 
 /** Returns the canary's state after each of these looks, a minute apart. */
 function looks(...results: readonly ProbeResult[]): string {
-  let kept: Batteries | undefined;
+  let kept: OnBatteryTimes | undefined;
   return results
     .map((result, index) => {
       const now = NOW + index * MINUTE;
-      const canaries = withMemory([result], kept, now);
-      kept = batteriesAfter(canaries, kept, now);
+      const canaries = withLastUpsState([result], kept, now);
+      kept = updateOnBatteryTimes(canaries, kept, now);
       return canaries[0]?.onBattery === true ? 'b' : '-';
     })
     .join('');
@@ -40,7 +44,7 @@ test('a UPS that its server loses while it is on battery is still on battery, un
 
 test('no battery lasts for ever', () => {
   assert.match(looks(battery, ...Array<ProbeResult>(70).fill(lost)), /^b{60}-{11}$/);
-  const [found] = withMemory([lost], { [UPS]: NOW - 3 * MINUTE }, NOW);
+  const [found] = withLastUpsState([lost], { [UPS]: NOW - 3 * MINUTE }, NOW);
   assert.equal(
     found?.reason,
     'on battery, as it said 3 min ago (11:57); not heard by its NUT server (ERR DATA-STALE) since',

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { joined, offlineFor, nodeNamed } from '../../lib/decide/brake-begin.ts';
-import { endBrakes, endPause, fenceGate } from '../../lib/decide/brakes.ts';
-import type { Brake } from '../../lib/model/state.ts';
+import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../lib/decide/brake-begin.ts';
+import { endExpiredSuspensions, endPause, fenceMaintenanceGate } from '../../lib/decide/brakes.ts';
+import type { Suspension } from '../../lib/model/state.ts';
 import type { Operation } from '../../lib/model/operation.ts';
-import { pastSafeStep } from '../../lib/model/phase.ts';
+import { isPastSafeRollback } from '../../lib/model/phase.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, failedGates, world, type World } from './world.ts';
 
-const brake = (patch: Partial<Brake> = {}): Brake => ({
+const brake = (patch: Partial<Suspension> = {}): Suspension => ({
   since: NOW - MINUTE,
   until: NOW + HOUR,
   by: 'anna',
@@ -34,7 +34,7 @@ test('what a person asks for by name is refused while it is paused, unless they 
 test('a pause that is over holds until a counting run takes it away', () => {
   const w = dueWorld().but((x) => (x.state.paused = brake({ until: NOW - 1 })));
   assert.equal(w.decides().kind, 'blocked');
-  endBrakes(w.state, w);
+  endExpiredSuspensions(w.state, w);
   assert.equal(w.state.paused, null);
   assert.equal(w.state.containers['dns']?.failures, 0, 'its counts begin anew');
   assert.equal(w.decides().kind, 'wait');
@@ -65,8 +65,8 @@ test('a node in maintenance is powered off for nobody', () => {
   const decision = inMaintenance(w, 'home/pve1').decides('dns', { mode: 'by-hand' });
   assert.equal(decision.kind, 'blocked');
   assert.match(decision.why, /node pve1 is in maintenance by anna, .*: it is not powered off/);
-  assert.equal(fenceGate(w, ['home/pve1'])?.ok, false);
-  assert.equal(fenceGate(w, ['home/pve2']), null);
+  assert.equal(fenceMaintenanceGate(w, ['home/pve1'])?.ok, false);
+  assert.equal(fenceMaintenanceGate(w, ['home/pve2']), null);
 });
 
 test('what is in maintenance says nothing of the runner’s network', () => {
@@ -86,7 +86,7 @@ test('brakes end by themselves, and those of what is gone are cleared', () => {
     'home/pve9': brake(),
     'gone/pve1': brake(),
   };
-  const ended = endBrakes(w.state, w).map(({ text }) => text);
+  const ended = endExpiredSuspensions(w.state, w).map(({ text }) => text);
   assert.deepEqual(Object.keys(w.state.maintenance), ['home/pve1']);
   assert.deepEqual(ended, [
     'the maintenance of dns by anna is over',
@@ -99,7 +99,7 @@ test('brakes end by themselves, and those of what is gone are cleared', () => {
 test('while a cluster can’t be seen, the maintenance of its nodes is not taken for stale', () => {
   const w = world().but((x) => Object.assign(x.view, { via: null, nodes: [] }));
   w.state.maintenance = { 'home/pve1': brake() };
-  assert.deepEqual(endBrakes(w.state, w), []);
+  assert.deepEqual(endExpiredSuspensions(w.state, w), []);
 });
 
 test('the end of a pause begins all counts anew', () => {
@@ -110,31 +110,31 @@ test('the end of a pause begins all counts anew', () => {
 
 test('said twice, a brake holds for the longer time', () => {
   const first = brake();
-  assert.deepEqual(joined(null, first), first);
-  assert.deepEqual(joined(first, first), first);
-  assert.equal(joined(first, brake({ until: NOW + MINUTE })).until, NOW + HOUR);
-  assert.equal(joined(first, brake({ until: null })).until, null);
-  assert.equal(joined(brake({ until: null }), first).until, null);
-  const second = joined(first, brake({ since: NOW, by: 'ben', reason: '' }));
+  assert.deepEqual(mergeSuspensions(null, first), first);
+  assert.deepEqual(mergeSuspensions(first, first), first);
+  assert.equal(mergeSuspensions(first, brake({ until: NOW + MINUTE })).until, NOW + HOUR);
+  assert.equal(mergeSuspensions(first, brake({ until: null })).until, null);
+  assert.equal(mergeSuspensions(brake({ until: null }), first).until, null);
+  const second = mergeSuspensions(first, brake({ since: NOW, by: 'ben', reason: '' }));
   assert.deepEqual([second.since, second.by, second.reason], [first.since, 'anna', 'new disk']);
 });
 
 test('nodes are known from the inventory and from what was seen; others are refused', () => {
   const w = world();
   w.state.lastSeenOnline = { 'home/pve1': NOW };
-  assert.equal(nodeNamed(w.inventory, w.state, 'pve1'), 'home/pve1');
-  assert.equal(nodeNamed(w.inventory, w.state, 'home/pve3'), 'home/pve3');
-  assert.throws(() => nodeNamed(w.inventory, w.state, 'pvw1'), { hint: 'did you mean pve1?' });
+  assert.equal(resolveNodeKey(w.inventory, w.state, 'pve1'), 'home/pve1');
+  assert.equal(resolveNodeKey(w.inventory, w.state, 'home/pve3'), 'home/pve3');
+  assert.throws(() => resolveNodeKey(w.inventory, w.state, 'pvw1'), { hint: 'did you mean pve1?' });
   w.state.lastSeenOnline['lab/pve1'] = NOW;
-  assert.throws(() => nodeNamed(w.inventory, w.state, 'pve1'), /several clusters/);
+  assert.throws(() => resolveNodeKey(w.inventory, w.state, 'pve1'), /several clusters/);
 });
 
 test('a node counts as offline when others of its cluster have been seen since', () => {
   const w = world();
   w.state.lastSeenOnline = { 'home/pve1': NOW - HOUR, 'home/pve2': NOW - MINUTE, 'lab/pve1': NOW - 2 * HOUR };
-  assert.equal(offlineFor(w.state, 'home/pve1', NOW), HOUR);
-  assert.equal(offlineFor(w.state, 'home/pve2', NOW), null);
-  assert.equal(offlineFor(w.state, 'lab/pve1', NOW), null);
+  assert.equal(offlineForMs(w.state, 'home/pve1', NOW), HOUR);
+  assert.equal(offlineForMs(w.state, 'home/pve2', NOW), null);
+  assert.equal(offlineForMs(w.state, 'lab/pve1', NOW), null);
 });
 
 const op = (kind: Operation['kind'], mode: 'automatic' | 'by-hand', steps: readonly string[]) => {
@@ -167,4 +167,4 @@ const safe: readonly (readonly [boolean, Operation['kind'], 'automatic' | 'by-ha
 ];
 for (const [past, kind, mode, steps] of safe)
   test(`${kind} ${mode} at ${steps.at(-1) ?? 'its beginning'} ${past ? 'goes on' : 'ends'} when a brake is put on`, () =>
-    assert.equal(pastSafeStep(op(kind, mode, steps)), past));
+    assert.equal(isPastSafeRollback(op(kind, mode, steps)), past));

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isWell, whyNotNow, whyNotThere, type CalmInput } from '../../lib/decide/calm.ts';
+import {
+  isHealthyAndIdle,
+  whyBackgroundWorkWaits,
+  whyNodeCannotRestore,
+  type BackgroundWorkInput,
+} from '../../lib/decide/calm.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { NOW } from './parts.ts';
 import { operation } from './times/journals.ts';
@@ -13,7 +18,7 @@ function two(): World {
   return world().has({ name: 'web', vmid: 102 }, 'pve2');
 }
 
-function seen(w: World, running: readonly Operation[] = []): CalmInput {
+function seen(w: World, running: readonly Operation[] = []): BackgroundWorkInput {
   return { state: w.state, observation: w.observation, decisions: w.decisions(), running };
 }
 
@@ -23,9 +28,9 @@ test('one container that stays down holds up no other', () => {
     .answers('dns', 'refused')
     .failed();
   assert.equal(forgotten.decides().kind, 'blocked');
-  assert.equal(whyNotNow(seen(forgotten)), null);
-  assert.equal(isWell(seen(forgotten), 'dns'), false);
-  assert.equal(isWell(seen(forgotten), 'web'), true);
+  assert.equal(whyBackgroundWorkWaits(seen(forgotten)), null);
+  assert.equal(isHealthyAndIdle(seen(forgotten), 'dns'), false);
+  assert.equal(isHealthyAndIdle(seen(forgotten), 'web'), true);
 });
 
 test('nor does one in maintenance, or one that can’t be judged', () => {
@@ -33,39 +38,43 @@ test('nor does one in maintenance, or one that can’t be judged', () => {
   held.state.maintenance['dns'] = BRAKE;
   const unsure = two().answers('dns', 'unasked');
   for (const w of [held, unsure]) {
-    assert.equal(whyNotNow(seen(w)), null);
-    assert.deepEqual([isWell(seen(w), 'dns'), isWell(seen(w), 'web')], [false, true]);
+    assert.equal(whyBackgroundWorkWaits(seen(w)), null);
+    assert.deepEqual([isHealthyAndIdle(seen(w), 'dns'), isHealthyAndIdle(seen(w), 'web')], [false, true]);
   }
 });
 
 test('a failover that is about to begin needs the room and the time', () => {
   const counting = two().answers('dns', 'refused').failed('dns', 1);
-  assert.match(whyNotNow(seen(counting)) ?? '', /^dns may be failed over soon: /);
+  assert.match(whyBackgroundWorkWaits(seen(counting)) ?? '', /^dns may be failed over soon: /);
   const due = two().dies('pve1').plug('pve1').reads('pve1', 'off').failed();
   assert.equal(due.decides().kind, 'failover');
-  assert.match(whyNotNow(seen(due)) ?? '', /^dns may be failed over soon: /);
+  assert.match(whyBackgroundWorkWaits(seen(due)) ?? '', /^dns may be failed over soon: /);
 });
 
 test('so does whatever is under way, and a person who has paused everything', () => {
   const running: Operation = { ...operation({ container: 'pve1' }), kind: 'rehearsal', status: 'running' };
   const left: Operation = { ...running, data: { ...running.data, left: true } };
-  assert.equal(whyNotNow(seen(two(), [running])), `${running.id} (rehearsal of pve1) is under way`);
-  assert.equal(whyNotNow(seen(two(), [left])), null);
+  assert.equal(
+    whyBackgroundWorkWaits(seen(two(), [running])),
+    `${running.id} (rehearsal of pve1) is under way`,
+  );
+  assert.equal(whyBackgroundWorkWaits(seen(two(), [left])), null);
   const paused = two();
   paused.state.paused = BRAKE;
-  assert.equal(whyNotNow(seen(paused)), 'ProxWarden is paused');
+  assert.equal(whyBackgroundWorkWaits(seen(paused)), 'ProxWarden is paused');
 });
 
 test('nothing is restored on a node that is silent or in maintenance, nor without quorum', () => {
-  const on = (w: World, node: string): string | null => whyNotThere(seen(w), { cluster: 'home', node });
+  const on = (w: World, node: string): string | null =>
+    whyNodeCannotRestore(seen(w), { cluster: 'home', node });
   const dead = two().dies('pve3');
   assert.equal(on(dead, 'pve3'), 'node pve3 does not answer');
   assert.equal(on(dead, 'pve2'), null);
   const held = two();
   held.state.maintenance['home/pve2'] = BRAKE;
   assert.match(on(held, 'pve2') ?? '', /^node pve2 is in maintenance by anna/);
-  assert.equal(isWell(seen(held), 'web'), false);
+  assert.equal(isHealthyAndIdle(seen(held), 'web'), false);
   const alone = two().but((w) => void (w.view.quorate = false));
   assert.equal(on(alone, 'pve2'), 'no node of cluster home has quorum');
-  assert.equal(isWell(seen(alone), 'web'), false);
+  assert.equal(isHealthyAndIdle(seen(alone), 'web'), false);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isPublic } from '../../lib/address.ts';
 import { assess } from '../../lib/decide/decide.ts';
-import { lostCanaries, namesOutside } from '../../lib/decide/canaries.ts';
+import { canaryShortfall, internetCanaryNames } from '../../lib/decide/canaries.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import { HOUR, identityOf, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
@@ -33,7 +33,7 @@ for (const [what, hosts, isLost] of [
   test(`canaries: ${what}`, () => {
     const w = world();
     const inventory = canaries(w, ...hosts);
-    assert.equal(lostCanaries(inventory, w.observation, 'home') !== null, isLost);
+    assert.equal(canaryShortfall(inventory, w.observation, 'home') !== null, isLost);
   });
 
 test('a container that is asked through the internet is not blamed for the line', () => {
@@ -57,7 +57,8 @@ test('a guest is no canary while it is down', () => {
   w.record('nas', { identity: { ...identityOf(), vmid: 102, ips: ['10.0.0.102'] } });
   w.record('web', { identity: { ...identityOf(), vmid: 103, ips: ['10.0.0.103'] } });
   const inventory = canaries(w, '10.0.0.1', '10.0.0.102!', '10.0.0.103!');
-  const isLost = (): boolean => lostCanaries(inventory, w.observation, 'home', { state: w.state }) !== null;
+  const isLost = (): boolean =>
+    canaryShortfall(inventory, w.observation, 'home', { state: w.state }) !== null;
   assert.equal(isLost(), true, 'both are said to run, so it may be the network');
   w.dies('pve1');
   assert.equal(isLost(), false);
@@ -84,22 +85,22 @@ for (const [what, change, state, isLost] of [
     const w = world();
     const inventory = canaries(w, '1.1.1.1!', '9.9.9.9!');
     change(w);
-    assert.equal(lostCanaries(inventory, w.observation, 'home', { state }) !== null, isLost);
+    assert.equal(canaryShortfall(inventory, w.observation, 'home', { state }) !== null, isLost);
   });
 
 test('a name that led to the internet lies there still when no name server answers', () => {
   const w = world();
   const inventory = canaries(w, '10.0.0.1', 'one.one!', 'nine.nine!');
   const found = {
-    canaries: w.observation.canaries.map((one, index) =>
-      index === 0 ? one : { ...one, address: '1.1.1.1' },
+    canaries: w.observation.canaries.map((canary, index) =>
+      index === 0 ? canary : { ...canary, address: '1.1.1.1' },
     ),
   };
-  const names = namesOutside(found);
+  const names = internetCanaryNames(found);
   assert.deepEqual(names, ['ping one.one', 'ping nine.nine']);
-  assert.deepEqual(namesOutside(w.observation, names), names);
+  assert.deepEqual(internetCanaryNames(w.observation, names), names);
   const isLost = (state = {}) =>
-    lostCanaries(inventory, w.observation, 'home', { state: { containers: {}, ...state } }) !== null;
+    canaryShortfall(inventory, w.observation, 'home', { state: { containers: {}, ...state } }) !== null;
   assert.deepEqual([isLost(), isLost({ namesOutside: names })], [true, false]);
 });
 

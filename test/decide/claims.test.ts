@@ -4,32 +4,32 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { claimsOf } from '../../lib/decide/copies/trusted-lines.ts';
-import { followedOf } from '../../lib/decide/copies/left-inventory.ts';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { incarnationKey } from '../../lib/decide/copies/names.ts';
-import { TAG } from '../../lib/model/lineage.ts';
-import { detailOf, guestOf, incarnationOf, lineOf, MAC } from './parts.ts';
+import { lineageClaims } from '../../lib/decide/copies/trusted-lines.ts';
+import { trackedGuests } from '../../lib/decide/copies/left-inventory.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copyKey } from '../../lib/decide/copies/names.ts';
+import { PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
+import { detailOf, guestOf, copyOf, lineOf, MAC } from './parts.ts';
 import { dueWorld, failedGates, world, type World } from './world.ts';
 
 const OTHER_MAC = 'BC:24:11:66:66:66';
 
 /** A stranger's container whose notes say that it is a later copy of dns. */
 function forged(w: World, vmid = 666, macs: string[] = [OTHER_MAC]): World {
-  w.runs('pve3', vmid, { tags: [TAG] }, { tags: [TAG], macs });
+  w.runs('pve3', vmid, { tags: [PROXWARDEN_TAG] }, { tags: [PROXWARDEN_TAG], macs });
   w.view.lineages.push({ node: 'pve3', vmid, line: lineOf({ node: 'pve3', vmid, epoch: 5 }) });
   return w;
 }
 
 function seen(w: World) {
-  const { current, superseded, problems } = incarnationsOf(
+  const { current, superseded, problems } = copiesOf(
     w.container('dns'),
     w.observation,
     w.state.containers['dns'],
   );
   return {
-    current: current === null ? null : incarnationKey(current),
-    superseded: superseded.map((i) => incarnationKey(i)),
+    current: current === null ? null : copyKey(current),
+    superseded: superseded.map((i) => copyKey(i)),
     doubted: problems.filter((p) => p.includes('not believed')).length,
   };
 }
@@ -55,7 +55,7 @@ test('a forged lineage line holds up a failover until a person has looked at it,
 
 test('a line is believed by the MAC addresses of the inventory, the state or the original, and by the vmid alone', () => {
   const believed = (w: World): number =>
-    claimsOf(w.container(), w.observation, w.state.containers['dns']).believed.length;
+    lineageClaims(w.container(), w.observation, w.state.containers['dns']).believed.length;
   assert.equal(believed(forged(world(), 666, [MAC])), 1, 'of the original');
   assert.equal(believed(forged(world().entry('dns', { macs: [OTHER_MAC] }))), 1, 'of the inventory');
   const unknown = (vmid: number): World =>
@@ -69,7 +69,7 @@ test('a line is believed by the MAC addresses of the inventory, the state or the
   assert.equal(believed(unknown(5_000_101)), 1, 'a vmid of the list');
   assert.equal(believed(unknown(666)), 0);
   const remembered = forged(world()).record('dns', {
-    current: incarnationOf({ node: 'pve3', vmid: 666, epoch: 5, phase: 'live' }),
+    current: copyOf({ node: 'pve3', vmid: 666, epoch: 5, phase: 'live' }),
   });
   assert.equal(believed(remembered), 1, 'the state knows it');
 });
@@ -78,8 +78,8 @@ test('of a container that has left the inventory, nothing but the lines can be k
   const w = world().copy({ cluster: 'home' });
   // A stranger has the original's vmid in the cluster where the newest copy is.
   w.view.details = [detailOf('pve1', 101, { macs: [OTHER_MAC] }), detailOf('pve2', 1_000_101)];
-  w.view.guests = [guestOf('pve1', 101), guestOf('pve2', 1_000_101, { tags: [TAG] })];
+  w.view.guests = [guestOf('pve1', 101), guestOf('pve2', 1_000_101, { tags: [PROXWARDEN_TAG] })];
   w.state.containers = {};
-  const [one] = followedOf({ containers: {} }, w.observation, w.state);
-  assert.equal(one?.incarnations.current?.vmid, 1_000_101);
+  const [guest] = trackedGuests({ guests: {} }, w.observation, w.state);
+  assert.equal(guest?.copies.current?.vmid, 1_000_101);
 });

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup } from '../../lib/decide/backups/choose.ts';
-import { CLEANUP_AFTER_MS, cleanupPlan, removable } from '../../lib/decide/leftovers/cleanup.ts';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { incarnationKey } from '../../lib/decide/copies/names.ts';
+import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../lib/decide/leftovers/cleanup.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copyKey } from '../../lib/decide/copies/names.ts';
 import type { GuestDetail } from '../../lib/model/observation.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
-import { backupOf, configOf, detailOf, incarnationOf, lineOf, MAC, NOW } from './parts.ts';
+import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
 const LONG_AGO = NOW - CLEANUP_AFTER_MS - 1;
@@ -40,24 +40,24 @@ function plan(change: Change = {}) {
       x.observation.backups = [backupOf({ vmid: 1_000_101, at: NOW - 3_600_000, archived: archivedOf() })];
       change.world?.(x);
     });
-  const container = w.container('dns');
-  const incarnations = incarnationsOf(container, w.observation, w.state.containers['dns']);
-  const { current } = incarnations;
+  const guest = w.container('dns');
+  const copies = copiesOf(guest, w.observation, w.state.containers['dns']);
+  const { current } = copies;
   assert.ok(current !== null);
   const macs = change.macs ?? [MAC];
   const made = cleanupPlan({
-    container,
-    incarnations,
+    guest,
+    copies,
     verdict: { kind: change.verdict ?? 'healthy', reason: 'so' },
     observation: w.observation,
     inventory: w.inventory,
     state: w.state,
-    backup: chooseBackup(w.observation.backups, { container, current, macs, now: NOW }),
+    backup: chooseBackup(w.observation.backups, { guest, current, macs, now: NOW }),
     macs,
     now: NOW,
   });
   return {
-    goes: removable(made).map((e) => incarnationKey(e.old)),
+    goes: removableEntries(made).map((e) => copyKey(e.old)),
     fails: made.gates.filter((g) => !g.ok).map((g) => g.gate),
     stays: made.entries.map((e) => e.stays),
   };
@@ -90,7 +90,7 @@ test('a container that has never been moved has nothing to clean up', () => {
   const never = (w: World): void => {
     w.view.lineages = [];
     w.view.guests = w.view.guests.filter((g) => g.vmid === 101);
-    w.record('dns', { current: incarnationOf() });
+    w.record('dns', { current: copyOf() });
   };
   assert.deepEqual(plan({ world: never }), { goes: [], fails: ['current'], stays: [] });
 });

@@ -1,10 +1,10 @@
 /** Tests by whose clock a backup's age is counted (lib/decide/backups/clocks.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseBackup, lossOf } from '../../lib/decide/backups/choose.ts';
+import { chooseBackup, dataLossMs } from '../../lib/decide/backups/choose.ts';
 import { clusterClock } from '../../lib/decide/backups/clocks.ts';
 import type { BackupView } from '../../lib/model/storage.ts';
-import { backupOf, containerOf, HOUR, incarnationOf, MAC, NOW } from './parts.ts';
+import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from './parts.ts';
 
 const AHEAD = 7 * HOUR;
 const MADE = [NOW + 3 * HOUR, NOW - 21 * HOUR];
@@ -22,7 +22,7 @@ for (const [what, aheads, made, wanted] of [
     assert.equal(clusterClock(aheads, made, NOW)?.isSure ?? null, wanted);
   });
 
-const rules = { container: containerOf(), current: incarnationOf(), macs: [MAC], now: NOW };
+const rules = { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW };
 
 /** Two backups, four hours and a day old, on a machine whose clock is seven hours behind. */
 function backups(isSure: boolean): BackupView[] {
@@ -33,7 +33,7 @@ function backups(isSure: boolean): BackupView[] {
 test('by the clocks of the nodes the newest backup is four hours old, and used', () => {
   const { chosen } = chooseBackup(backups(true), rules);
   assert.equal(chosen?.volid, 'nas:backup/ct101--180min');
-  assert.equal(lossOf(chosen, rules), 4 * HOUR);
+  assert.equal(dataLossMs(chosen, rules), 4 * HOUR);
 });
 
 test('where nobody can say which clock is right, no older backup takes the place of the newest', () => {

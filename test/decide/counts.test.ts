@@ -1,84 +1,82 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fold } from '../../lib/decide/health/counts.ts';
+import { updateCounts } from '../../lib/decide/health/counts.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
-import { emptyContainerState, type ContainerState } from '../../lib/model/state.ts';
-import { noteRun, tooRare } from '../../lib/decide/health/pace.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
+import { appendRunTime, rarePollingProblem } from '../../lib/decide/health/pace.ts';
 import { containerOf, MINUTE, NOW, type ContainerPatch } from './parts.ts';
 import { fc } from '../seeded.ts';
 
 type VerdictKind = Verdict['kind'];
 
-const container = containerOf();
+const guest = containerOf();
 
 /** Folds verdicts, each this many seconds after the one before. */
-function run(
-  steps: readonly (readonly [VerdictKind, number])[],
-  from = emptyContainerState(),
-): ContainerState {
+function run(steps: readonly (readonly [VerdictKind, number])[], from = emptyGuestState()): GuestState {
   let now = from.countedAt ?? NOW;
   return steps.reduce((record, [kind, seconds]) => {
     now += seconds * 1000;
-    return fold(record, { kind, reason: 'because' }, container, now);
+    return updateCounts(record, { kind, reason: 'because' }, guest, now);
   }, from);
 }
 
 const unhealthy = (times: number, seconds = 60) =>
   Array.from({ length: times }, () => ['unhealthy', seconds] as const);
 
-const rows: readonly (readonly [
-  string,
-  readonly (readonly [VerdictKind, number])[],
-  Partial<ContainerState>,
-])[] = [
-  ['the first failure counts at once', unhealthy(1), { failures: 1, down: false }],
-  ['consecutive failures add up to the threshold', unhealthy(3), { failures: 3, down: true }],
-  ['below the threshold it is not down', unhealthy(2), { failures: 2, down: false }],
+const rows: readonly (readonly [string, readonly (readonly [VerdictKind, number])[], Partial<GuestState>])[] =
   [
-    'a success in between starts anew',
-    [...unhealthy(2), ['healthy', 60], ['unhealthy', 60]],
-    { failures: 1 },
-  ],
-  ['a run within half an interval moves nothing', [...unhealthy(1), ['unhealthy', 29]], { failures: 1 }],
-  ['a run after half an interval counts', [...unhealthy(1), ['unhealthy', 30]], { failures: 2 }],
-  ['many quick runs are no more than the slow ones', [...unhealthy(1), ...unhealthy(9, 3)], { failures: 1 }],
-  ['a gap of three intervals still is consecutive', [...unhealthy(2), ['unhealthy', 180]], { failures: 3 }],
-  ['a longer gap starts anew', [...unhealthy(2), ['unhealthy', 181]], { failures: 1 }],
-  ['a clock set back starts anew', [...unhealthy(2), ['unhealthy', -3600]], { failures: 1 }],
-  [
-    'another runner whose clock is a little behind moves nothing',
-    [...unhealthy(2), ['unhealthy', -2]],
-    { failures: 2 },
-  ],
-  ['a clock set forward starts anew', [...unhealthy(2), ['unhealthy', 3600]], { failures: 1 }],
-  ['an inconclusive run moves nothing', [...unhealthy(2), ['inconclusive', 60]], { failures: 2 }],
-  [
-    'after inconclusive runs it goes on, within three intervals',
-    [...unhealthy(2), ['inconclusive', 60], ['inconclusive', 60], ['unhealthy', 60]],
-    { failures: 3 },
-  ],
-  [
-    'after inconclusive runs for longer it starts anew',
-    [...unhealthy(2), ['inconclusive', 100], ['inconclusive', 100], ['unhealthy', 60]],
-    { failures: 1 },
-  ],
-  ['a stop by hand moves nothing', [...unhealthy(2), ['stopped-by-hand', 60]], { failures: 2 }],
-  [
-    'one success does not end a trouble of two',
-    [...unhealthy(3), ['healthy', 60]],
-    { failures: 0, down: true },
-  ],
-  [
-    'as many successes as recoveryThreshold end it',
-    [...unhealthy(3), ['healthy', 60], ['healthy', 60]],
-    { failures: 0, successes: 2, down: false },
-  ],
-  [
-    'a failure between the successes does not let it end',
-    [...unhealthy(3), ['healthy', 60], ['unhealthy', 60], ['healthy', 60]],
-    { successes: 1, down: true },
-  ],
-];
+    ['the first failure counts at once', unhealthy(1), { failures: 1, down: false }],
+    ['consecutive failures add up to the threshold', unhealthy(3), { failures: 3, down: true }],
+    ['below the threshold it is not down', unhealthy(2), { failures: 2, down: false }],
+    [
+      'a success in between starts anew',
+      [...unhealthy(2), ['healthy', 60], ['unhealthy', 60]],
+      { failures: 1 },
+    ],
+    ['a run within half an interval moves nothing', [...unhealthy(1), ['unhealthy', 29]], { failures: 1 }],
+    ['a run after half an interval counts', [...unhealthy(1), ['unhealthy', 30]], { failures: 2 }],
+    [
+      'many quick runs are no more than the slow ones',
+      [...unhealthy(1), ...unhealthy(9, 3)],
+      { failures: 1 },
+    ],
+    ['a gap of three intervals still is consecutive', [...unhealthy(2), ['unhealthy', 180]], { failures: 3 }],
+    ['a longer gap starts anew', [...unhealthy(2), ['unhealthy', 181]], { failures: 1 }],
+    ['a clock set back starts anew', [...unhealthy(2), ['unhealthy', -3600]], { failures: 1 }],
+    [
+      'another runner whose clock is a little behind moves nothing',
+      [...unhealthy(2), ['unhealthy', -2]],
+      { failures: 2 },
+    ],
+    ['a clock set forward starts anew', [...unhealthy(2), ['unhealthy', 3600]], { failures: 1 }],
+    ['an inconclusive run moves nothing', [...unhealthy(2), ['inconclusive', 60]], { failures: 2 }],
+    [
+      'after inconclusive runs it goes on, within three intervals',
+      [...unhealthy(2), ['inconclusive', 60], ['inconclusive', 60], ['unhealthy', 60]],
+      { failures: 3 },
+    ],
+    [
+      'after inconclusive runs for longer it starts anew',
+      [...unhealthy(2), ['inconclusive', 100], ['inconclusive', 100], ['unhealthy', 60]],
+      { failures: 1 },
+    ],
+    ['a stop by hand moves nothing', [...unhealthy(2), ['stopped-by-hand', 60]], { failures: 2 }],
+    [
+      'one success does not end a trouble of two',
+      [...unhealthy(3), ['healthy', 60]],
+      { failures: 0, down: true },
+    ],
+    [
+      'as many successes as recoveryThreshold end it',
+      [...unhealthy(3), ['healthy', 60], ['healthy', 60]],
+      { failures: 0, successes: 2, down: false },
+    ],
+    [
+      'a failure between the successes does not let it end',
+      [...unhealthy(3), ['healthy', 60], ['unhealthy', 60], ['healthy', 60]],
+      { successes: 1, down: true },
+    ],
+  ];
 for (const [what, steps, expected] of rows)
   test(what, () => {
     const record = run(steps);
@@ -93,14 +91,14 @@ test('the first failure of a series is remembered, and forgotten with it', () =>
 
 /** For how many minutes the container has been out after these verdicts, one a minute (or after so many minutes). */
 function outFor(steps: readonly (VerdictKind | 'grace' | 'held' | number)[]): number | null {
-  let [now, record, runs] = [NOW, emptyContainerState(), [] as number[]];
+  let [now, record, runs] = [NOW, emptyGuestState(), [] as number[]];
   for (const step of steps) {
     now += MINUTE * (typeof step === 'number' ? step : 1);
     if (typeof step === 'number') continue;
     const kind = step === 'grace' ? 'stopped-by-hand' : step === 'held' ? 'unhealthy' : step;
     const verdict = { kind, reason: 'because', ...(step === 'grace' ? { until: now } : {}) };
-    record = fold(record, verdict, container, now, { runs, held: step === 'held' });
-    runs = noteRun(runs, now);
+    record = updateCounts(record, verdict, guest, now, { runs, held: step === 'held' });
+    runs = appendRunTime(runs, now);
   }
   return record.firstFailureAt === null ? null : (now - record.firstFailureAt) / MINUTE;
 }
@@ -144,11 +142,11 @@ test('who stopped it is remembered while nothing can be seen, and forgotten with
 /** Makes runs at these distances (seconds), which all find the container dead; returns the failures after each. */
 function failuresOf(distances: readonly number[], patch: ContainerPatch = {}): number[] {
   const one = containerOf(patch);
-  let [now, record, runs] = [NOW, emptyContainerState(), [] as number[]];
+  let [now, record, runs] = [NOW, emptyGuestState(), [] as number[]];
   return [0, ...distances].map((seconds) => {
     now += seconds * 1000;
-    record = fold(record, { kind: 'unhealthy', reason: 'dead' }, one, now, { runs });
-    runs = noteRun(runs, now);
+    record = updateCounts(record, { kind: 'unhealthy', reason: 'dead' }, one, now, { runs });
+    runs = appendRunTime(runs, now);
     return record.failures;
   });
 }
@@ -178,11 +176,11 @@ for (const [what, distances, patch, expected] of paces)
 
 test('runs that are too rare are said to be, and no others', () => {
   const hourly = [0, 1, 2].map((hour) => NOW + hour * 60 * MINUTE);
-  assert.match(tooRare(container, hourly) ?? '', /runs every 1 h.* 3 in a row are never reached/);
-  assert.equal(tooRare(containerOf({ failureThreshold: 1 }), hourly), null);
-  assert.equal(tooRare(containerOf({ intervalMs: 60 * MINUTE }), hourly), null);
-  assert.equal(tooRare(container, [...hourly, NOW + 121 * MINUTE]), null);
-  assert.equal(tooRare(container, hourly.slice(1)), null);
+  assert.match(rarePollingProblem(guest, hourly) ?? '', /runs every 1 h.* 3 in a row are never reached/);
+  assert.equal(rarePollingProblem(containerOf({ failureThreshold: 1 }), hourly), null);
+  assert.equal(rarePollingProblem(containerOf({ intervalMs: 60 * MINUTE }), hourly), null);
+  assert.equal(rarePollingProblem(guest, [...hourly, NOW + 121 * MINUTE]), null);
+  assert.equal(rarePollingProblem(guest, hourly.slice(1)), null);
 });
 
 const kinds = fc.constantFrom<VerdictKind>('healthy', 'unhealthy', 'stopped-by-hand', 'inconclusive');
@@ -238,7 +236,7 @@ test('an outage ends with the first answer, also with the one that a failover ha
   ];
   assert.equal(again.down, false);
   assert.deepEqual(again.streak, { kind: 'healthy', since: since + MINUTE });
-  const moved: ContainerState = {
+  const moved: GuestState = {
     ...down,
     failures: 0,
     verdict: { kind: 'healthy', reason: 'it answers' },

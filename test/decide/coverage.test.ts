@@ -1,7 +1,7 @@
 import type { BackupJob } from '../../lib/model/storage.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { uncovered } from '../../lib/decide/backups/jobs.ts';
+import { findUncoveredCopies } from '../../lib/decide/backups/jobs.ts';
 import { containerOf } from './parts.ts';
 
 /** A job that backs up CT 101 by name. */
@@ -22,7 +22,8 @@ function job(patch: Partial<BackupJob> = {}): BackupJob {
 
 const ALL = { byVmid: false, vmids: [], guests: [101, 1_000_101] };
 const said = (...jobs: BackupJob[]) =>
-  uncovered([{ container: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } }], jobs).get('dns') ?? null;
+  findUncoveredCopies([{ guest: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } }], jobs).get('dns') ??
+  null;
 
 test('a job of all guests, or one that names the copy, covers it', () => {
   assert.equal(said(job(ALL)), null);
@@ -46,10 +47,10 @@ test('the command keeps everything that the job names already, virtual machines 
 test('copies that the same job lacks get one command, since each command replaces the whole list', () => {
   const db = containerOf({ name: 'db', vmid: 300 });
   const copies = [
-    { container: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } },
-    { container: db, copy: { vmid: 1_000_300, node: 'pve2' } },
+    { guest: containerOf(), copy: { vmid: 1_000_101, node: 'pve2' } },
+    { guest: db, copy: { vmid: 1_000_300, node: 'pve2' } },
   ];
-  const commands = [...uncovered(copies, [job()]).values()].map(({ command }) => command);
+  const commands = [...findUncoveredCopies(copies, [job()]).values()].map(({ command }) => command);
   assert.deepEqual(
     commands,
     Array(2).fill('pvesh set /cluster/backup/nightly --vmid 101,300,1000101,1000300'),

@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup } from '../../lib/decide/backups/choose.ts';
-import { damageIn, readErrorIn, smallness, withDamage } from '../../lib/decide/backups/damaged.ts';
-import { formatNotes, parseNotes } from '../../lib/decide/backups/notes.ts';
-import { backupOf, containerOf, incarnationOf, MAC, NOW } from './parts.ts';
+import {
+  parseDamageMark,
+  readErrorIn,
+  suspiciousSize,
+  withDamageMark,
+} from '../../lib/decide/backups/damaged.ts';
+import { formatBackupNotes, parseBackupNotes } from '../../lib/decide/backups/notes.ts';
+import { backupOf, containerOf, copyOf, MAC, NOW } from './parts.ts';
 
 const CUT_SHORT = ['extracting archive', '/*stdin*\\ : Read error (39) : premature end ', 'tar: Exiting'];
 
@@ -40,20 +45,25 @@ test('a storage, a network or a target that gives way proves nothing against the
 });
 
 test('the mark begins the first line of the notes, which lists show; all that was there stays', () => {
-  const marked = withDamage('of the nightly job\nkeep it', 'tar: Unexpected\nEOF in archive');
+  const marked = withDamageMark('of the nightly job\nkeep it', 'tar: Unexpected\nEOF in archive');
   assert.equal(marked, 'ProxWarden: damaged, tar: Unexpected EOF in archive | of the nightly job\nkeep it');
-  assert.equal(withDamage(marked, 'again'), marked);
-  assert.equal(damageIn(marked), 'tar: Unexpected EOF in archive');
-  assert.equal(damageIn('ProxWarden: web epoch 1, by hand, op-1'), null);
-  const own = formatNotes({ container: 'web', epoch: 1, purpose: 'by hand', operation: 'op-20261122T1-a1' });
-  assert.deepEqual(parseNotes(withDamage(own, 'a chunk is gone')), { container: 'web', epoch: 1 });
+  assert.equal(withDamageMark(marked, 'again'), marked);
+  assert.equal(parseDamageMark(marked), 'tar: Unexpected EOF in archive');
+  assert.equal(parseDamageMark('ProxWarden: web epoch 1, by hand, op-1'), null);
+  const own = formatBackupNotes({
+    container: 'web',
+    epoch: 1,
+    purpose: 'by hand',
+    operation: 'op-20261122T1-a1',
+  });
+  assert.deepEqual(parseBackupNotes(withDamageMark(own, 'a chunk is gone')), { container: 'web', epoch: 1 });
   assert.equal(
-    damageIn(`${own}\nProxWarden: damaged, as earlier versions wrote it`),
+    parseDamageMark(`${own}\nProxWarden: damaged, as earlier versions wrote it`),
     'as earlier versions wrote it',
   );
 });
 
-const rules = { container: containerOf(), current: incarnationOf(), macs: [MAC], now: NOW };
+const rules = { guest: containerOf(), current: copyOf(), macs: [MAC], now: NOW };
 
 test('a damaged one is passed over, unless a person names it', () => {
   const broken = backupOf({ minutes: 10, damaged: 'premature end' });
@@ -68,8 +78,8 @@ test('a damaged one is passed over, unless a person names it', () => {
 test('one far smaller than its neighbours is doubted; two are needed to compare with', () => {
   const small = backupOf({ minutes: 10, size: 10 });
   const others = [backupOf({ minutes: 70, size: 100 }), backupOf({ minutes: 130, size: 90 })];
-  assert.match(smallness(small, [small, ...others]) ?? '', /^it has 10 B, those beside it 100 B/);
-  assert.equal(smallness(small, [small, ...others.slice(1)]), null);
-  assert.equal(smallness({ ...small, size: 50 }, others), null);
+  assert.match(suspiciousSize(small, [small, ...others]) ?? '', /^it has 10 B, those beside it 100 B/);
+  assert.equal(suspiciousSize(small, [small, ...others.slice(1)]), null);
+  assert.equal(suspiciousSize({ ...small, size: 50 }, others), null);
   assert.match(chooseBackup([small, ...others], rules).doubt ?? '', /cut short/);
 });

@@ -1,7 +1,12 @@
 /** The space that a restore is known to need, and what is refused because of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diskNeed, reserveOf, stopLevelOf, type Content } from '../../lib/decide/target/disk-space.ts';
+import {
+  requiredDiskBytes,
+  freeSpaceReserve,
+  abortThreshold,
+  type RestoreContent,
+} from '../../lib/decide/target/disk-space.ts';
 import type { StorageView } from '../../lib/model/storage.ts';
 import { configFacts, configFromText } from '../../lib/pve/parse.ts';
 
@@ -16,7 +21,7 @@ const VM = 'scsi0: local-lvm:vm-101-disk-0,size=100G\nscsi1: local-lvm:vm-101-di
 
 interface Row {
   readonly config: string;
-  readonly backup?: Content['backup'];
+  readonly backup?: RestoreContent['backup'];
   /** GiB; default 8. */
   readonly used?: number | null;
   readonly storage?: Partial<StorageView>;
@@ -70,7 +75,7 @@ for (const [title, { config, backup = null, used = 8, storage, mountStorage = {}
       total: 200 * GIB,
       used: 0,
     };
-    const need = diskNeed(
+    const need = requiredDiskBytes(
       { ...pool, type: 'lvmthin', ...storage },
       { restoreStorage: 'pool', mountStorage },
       configFacts(configFromText(config), config === VM ? 'qemu' : 'lxc').config,
@@ -82,7 +87,7 @@ for (const [title, { config, backup = null, used = 8, storage, mountStorage = {}
 test('a restore that was admitted is not stopped unless it writes more than was known', () => {
   for (const total of [GIB / 2, 20 * GIB, 4000 * GIB]) {
     const pool = { type: 'lvmthin', total };
-    assert.ok(0 < stopLevelOf(pool) && stopLevelOf(pool) < reserveOf(pool));
-    assert.ok(reserveOf(pool) <= Math.min(total / 10, 3 * GIB));
+    assert.ok(0 < abortThreshold(pool) && abortThreshold(pool) < freeSpaceReserve(pool));
+    assert.ok(freeSpaceReserve(pool) <= Math.min(total / 10, 3 * GIB));
   }
 });

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { questionOf } from '../../lib/decide/drill/questions.ts';
-import { dueForDrill, type DueInput } from '../../lib/decide/drill/due.ts';
-import type { Drilled } from '../../lib/model/drill.ts';
+import { toIsolatedCheck } from '../../lib/decide/drill/questions.ts';
+import { dueForDrill, type DrillDueInput } from '../../lib/decide/drill/due.ts';
+import type { DrillHistory } from '../../lib/model/drill.ts';
 import { testCopyOf } from '../../lib/decide/drill/test-copy.ts';
-import { connected, cutOff } from '../../lib/model/nets.ts';
-import { drillText } from '../../lib/decide/drill/verdict.ts';
-import { restoreTarget, UNREAD } from '../../lib/decide/target/container-issues.ts';
+import { firstConnectedNet, withLinksDown } from '../../lib/model/nets.ts';
+import { drillResultText } from '../../lib/decide/drill/verdict.ts';
+import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../lib/decide/target/container-issues.ts';
 import {
   DRILL_TAG,
   drillDescription,
@@ -21,10 +21,10 @@ import { derivedIndex } from '../../lib/model/vmid-pool.ts';
 import { configOf, GIB, HOUR, NOW, TESTED } from './parts.ts';
 import { world } from './world.ts';
 
-const container = world().container();
+const guest = world().container();
 
-function whyNot(given: Parameters<typeof configOf>[0], rights = UNREAD): string {
-  return testCopyOf(container, configOf(given), rights)
+function whyNot(given: Parameters<typeof configOf>[0], rights = UNKNOWN_PRIVILEGES): string {
+  return testCopyOf(guest, configOf(given), rights)
     .bars.map(({ what }) => what)
     .join('; ');
 }
@@ -73,7 +73,7 @@ test('the memory of a test copy keeps no failover from its node: it makes way', 
 });
 
 test('every network card is cut off, whatever it said before', () => {
-  const nets = cutOff({
+  const nets = withLinksDown({
     net0: 'name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:01:01,ip=10.0.0.101/24,type=veth',
     net1: 'name=eth1,bridge=vmbr1,link_down=0',
   });
@@ -81,8 +81,8 @@ test('every network card is cut off, whatever it said before', () => {
     net0: 'name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:01:01,ip=10.0.0.101/24,type=veth,link_down=1',
     net1: 'name=eth1,bridge=vmbr1,link_down=1',
   });
-  assert.equal(connected(nets), null);
-  assert.equal(connected({ ...nets, net2: 'name=eth2,bridge=vmbr0,link_down=0' }), 'net2');
+  assert.equal(firstConnectedNet(nets), null);
+  assert.equal(firstConnectedNet({ ...nets, net2: 'name=eth2,bridge=vmbr0,link_down=0' }), 'net2');
 });
 
 test('what would run on the node, or reach its hardware, is not tested', () => {
@@ -110,14 +110,14 @@ test('the node’s own folders are left out, and that is said', () => {
   const {
     bars,
     without,
-    container: tested,
+    guest: tested,
   } = testCopyOf(
-    container,
+    guest,
     configOf({
       mounts: [{ ...mount, key: 'mp0', kind: 'bind', source: '/srv/data' }],
       raw: [{ key: 'lxc.mount.entry', value: '/srv/x srv none bind 0 0' }],
     }),
-    UNREAD,
+    UNKNOWN_PRIVILEGES,
   );
   assert.deepEqual(bars, []);
   assert.deepEqual(without, ['mp0 (/data)', 'its raw lines lxc.mount.entry']);
@@ -125,7 +125,7 @@ test('the node’s own folders are left out, and that is said', () => {
 });
 
 test('a result claims no more than was seen', () => {
-  const said = (more: object): string => drillText({ ...TESTED, ...more }, NOW);
+  const said = (more: object): string => drillResultText({ ...TESTED, ...more }, NOW);
   assert.match(
     said({}),
     /^would start again in 34 s \(restore 31 s, start 3 s\) .* it is not known whether it would answer$/,
@@ -140,7 +140,7 @@ test('a result claims no more than was seen', () => {
 test('only a check that goes to the container itself speaks against it', () => {
   const common = { label: 'check', timeoutMs: 1, attempts: 1 } as const;
   const tcp = (host: string, ips: readonly string[]): readonly unknown[] => {
-    const question = questionOf({ ...common, kind: 'tcp', host, port: 80 }, ips);
+    const question = toIsolatedCheck({ ...common, kind: 'tcp', host, port: 80 }, ips);
     return question?.ask == null ? [] : ['host' in question.ask ? question.ask.host : '', question.sure];
   };
   assert.deepEqual(tcp('10.0.0.101', ['10.0.0.101']), ['10.0.0.101', true]);
@@ -149,23 +149,23 @@ test('only a check that goes to the container itself speaks against it', () => {
   assert.deepEqual(tcp('10.0.0.150', []), ['127.0.0.1', true]);
   // The name may lead to a reverse proxy.
   assert.deepEqual(tcp('wiki.example', ['10.0.0.101']), ['10.0.0.101', false]);
-  assert.equal(questionOf({ ...common, kind: 'ping', host: '10.0.0.101' }, ['10.0.0.101']), null);
+  assert.equal(toIsolatedCheck({ ...common, kind: 'ping', host: '10.0.0.101' }, ['10.0.0.101']), null);
 });
 
 describe('the test that is due', () => {
   const day = 86_400_000;
-  const at = (name: string, ago: number): Record<string, Drilled> => {
+  const at = (name: string, ago: number): Record<string, DrillHistory> => {
     const last = { ...TESTED, at: NOW - ago };
     return { [name]: { last, passed: last } };
   };
   const due = (
-    more: Partial<DueInput> = {},
+    more: Partial<DrillDueInput> = {},
     between: { from: number; to: number } | null = null,
   ): string | undefined => {
     const w = world().has({ name: 'other', vmid: 102 });
     const wanted = { ...w.container(), drill: { everyMs: 7 * day, between } };
     return dueForDrill({
-      inventory: { containers: { dns: wanted, other: { ...wanted, name: 'other' } } },
+      inventory: { guests: { dns: wanted, other: { ...wanted, name: 'other' } } },
       state: w.state,
       observation: w.observation,
       decisions: w.decisions(),

@@ -4,15 +4,15 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import type { ClusterView } from '../../lib/model/observation.ts';
-import { recalled } from '../../lib/decide/nodes/silent-cluster.ts';
-import type { Container } from '../../lib/model/inventory.ts';
-import { backupOf, guestOf, incarnationOf, lineOf, MINUTE, NOW } from './parts.ts';
+import { withLastKnownMembers } from '../../lib/decide/nodes/silent-cluster.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory.ts';
+import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from './parts.ts';
 import { World } from './world.ts';
 
 const CELLAR = { cluster: 'cellar', node: 'pve9' };
-const ELSEWHERE: Container['elsewhere'] = {
+const ELSEWHERE: ProtectedGuest['elsewhere'] = {
   cellar: { vmids: [101, 10_000_101], backupStorage: 'backups', restoreStorage: 'tank', mountStorage: {} },
 };
 
@@ -86,7 +86,7 @@ function silent(view: ClusterView): ClusterView {
 function dead(w = pair()): typeof w {
   w.answers('dns', 'silent').failed();
   w.observation.backups = w.observation.backups.filter((b) => b.cluster !== 'home');
-  w.observation.clusters['home'] = recalled(silent(w.view), w.state);
+  w.observation.clusters['home'] = withLastKnownMembers(silent(w.view), w.state);
   return w;
 }
 
@@ -98,7 +98,7 @@ function said(w: World): typeof w {
 
 describe('what is remembered', () => {
   test('of a silent cluster: its nodes, and the copies that were last known to be there', () => {
-    const view = recalled(silent(pair().view), pair().state);
+    const view = withLastKnownMembers(silent(pair().view), pair().state);
     assert.equal(view.remembered, NOW - MINUTE);
     assert.deepEqual([view.standalone, view.quorate, view.via], [true, false, null]);
     assert.deepEqual(
@@ -119,10 +119,13 @@ describe('what is remembered', () => {
         ...silent(w.view),
         endpoints: silent(w.view).endpoints.map((e) => ({ ...e, ...patch })),
       };
-      assert.equal(recalled(view, w.state).remembered, undefined);
+      assert.equal(withLastKnownMembers(view, w.state).remembered, undefined);
     }
-    assert.equal(recalled(silent(w.view), { clusters: {}, containers: {} }).remembered, undefined);
-    assert.equal(recalled(w.view, w.state), w.view);
+    assert.equal(
+      withLastKnownMembers(silent(w.view), { clusters: {}, containers: {} }).remembered,
+      undefined,
+    );
+    assert.equal(withLastKnownMembers(w.view, w.state), w.view);
   });
 });
 
@@ -210,7 +213,7 @@ describe('a silent stand-alone node', () => {
 describe('a cluster that could hold a later copy', () => {
   const living = () => pair().answers('dns', 'refused').failed().record('dns', { restartedAt: 1 });
   const hide = (w: ReturnType<typeof pair>) => {
-    w.observation.clusters['cellar'] = recalled(silent(w.cellar), w.state);
+    w.observation.clusters['cellar'] = withLastKnownMembers(silent(w.cellar), w.state);
     return w;
   };
 
@@ -275,7 +278,7 @@ describe('copies in several clusters', () => {
     const line = lineOf({ cluster: 'cellar', node: 'pve9', vmid: 101, supersedes: 'home/pve1/101@0' });
     w.cellar.guests.push(guestOf('pve9', 101));
     w.cellar.lineages.push({ node: 'pve9', vmid: 101, line });
-    const { current, superseded, problems } = incarnationsOf(
+    const { current, superseded, problems } = copiesOf(
       w.container(),
       w.observation,
       w.state.containers['dns'],
@@ -299,7 +302,7 @@ describe('copies in several clusters', () => {
       view.guests.push(guestOf(node, vmid));
       view.lineages.push({ node, vmid, line: lineOf({ cluster, node, vmid, supersedes: 'pve1/101@0' }) });
     }
-    const { problems } = incarnationsOf(w.container(), w.observation, w.state.containers['dns']);
+    const { problems } = copiesOf(w.container(), w.observation, w.state.containers['dns']);
     assert.match(
       problems.join(),
       /two copies of dns have the epoch 1: CT 1000101 on pve1 and CT 101 on cellar\/pve1/,
@@ -308,10 +311,10 @@ describe('copies in several clusters', () => {
 
   test('a copy in a cluster that is silent now is remembered by the state', () => {
     const w = pair();
-    const copy = incarnationOf({ cluster: 'cellar', node: 'pve9', vmid: 101, epoch: 1, phase: 'live' });
+    const copy = copyOf({ cluster: 'cellar', node: 'pve9', vmid: 101, epoch: 1, phase: 'live' });
     w.record('dns', { current: copy });
-    w.observation.clusters['cellar'] = recalled(silent(w.cellar), w.state);
-    const { current } = incarnationsOf(w.container(), w.observation, w.state.containers['dns']);
+    w.observation.clusters['cellar'] = withLastKnownMembers(silent(w.cellar), w.state);
+    const { current } = copiesOf(w.container(), w.observation, w.state.containers['dns']);
     assert.deepEqual(current, copy);
   });
 });

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fenceable, fenceBackoff } from '../../lib/decide/nodes/may-fence.ts';
+import { whyNotFence, fenceBackoffReason } from '../../lib/decide/nodes/may-fence.ts';
 import { lineOf, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
 const dead = (): World => world().dies('pve1').plug('pve1');
 
 function why(w: World): string | null {
-  return fenceable(w, w.view, 'pve1');
+  return whyNotFence(w, w.view, 'pve1');
 }
 
 /** web (102) is failed over: its copy is CT 1000102. */
@@ -124,7 +124,7 @@ test('a container on another node may answer', () => {
 
 test('a fence that has failed in three runs is tried again ever more rarely', () => {
   const after = (failed: number, ms: number): string | null =>
-    fenceBackoff(
+    fenceBackoffReason(
       { fenced: { 'home/pve1': { at: NOW, othersOnline: [], failed } }, lastSeenOnline: {} },
       'home/pve1',
       NOW + ms,
@@ -141,11 +141,11 @@ test('a fence that has failed in three runs is tried again ever more rarely', ()
 test('another outage is another matter, and so is a fence that worked', () => {
   const fenced = { 'home/pve1': { at: NOW, othersOnline: [], failed: 9 } };
   assert.equal(
-    fenceBackoff({ fenced, lastSeenOnline: { 'home/pve1': NOW + 1 } }, 'home/pve1', NOW + MINUTE),
+    fenceBackoffReason({ fenced, lastSeenOnline: { 'home/pve1': NOW + 1 } }, 'home/pve1', NOW + MINUTE),
     null,
   );
   assert.equal(
-    fenceBackoff(
+    fenceBackoffReason(
       { fenced: { 'home/pve1': { at: NOW, othersOnline: [] } }, lastSeenOnline: {} },
       'home/pve1',
       NOW,

@@ -282,7 +282,7 @@ function tenOf(w: World): World {
       .failed(name);
   }
   w.view.details = [];
-  for (const name of Object.keys(w.containers)) w.record(name, { lastFailoverAt: NOW - HOUR / 2 });
+  for (const name of Object.keys(w.guests)) w.record(name, { lastFailoverAt: NOW - HOUR / 2 });
   return w;
 }
 
@@ -318,7 +318,7 @@ test('the same when a fence is still to switch the node off', () => {
 test('on the cluster’s word alone they count one by one', () => {
   const w = tenOf(dueWorld());
   w.view.fences.length = 0;
-  for (const name of Object.keys(w.containers))
+  for (const name of Object.keys(w.guests))
     w.entry(name, { failover: { proof: 'offline-accepted' } }).record(name, { lastFailoverAt: null });
   assert.equal(moved(w), 3);
 });

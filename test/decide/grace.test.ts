@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fold } from '../../lib/decide/health/counts.ts';
-import { emptyContainerState, type ContainerState } from '../../lib/model/state.ts';
+import { updateCounts } from '../../lib/decide/health/counts.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
 import { containerOf, MINUTE, NOW } from './parts.ts';
 import { failedGates, world, type World } from './world.ts';
 
@@ -20,15 +20,15 @@ function downAfter(...seen: readonly (readonly [Seen, number])[]): number | null
 }
 
 function looks(seen: readonly (readonly [Seen, number])[]): {
-  record: ContainerState;
+  record: GuestState;
   downAt: number | null;
 } {
-  let [now, record] = [NOW, emptyContainerState()];
+  let [now, record] = [NOW, emptyGuestState()];
   let downAt: number | null = null;
   for (const [kind, times] of seen)
     for (let n = 0; n < times; n += 1) {
       const verdict = { kind: kind === 'healthy' ? kind : 'unhealthy', reason: 'because' } as const;
-      record = fold(record, verdict, containerOf(GRACES), now, {
+      record = updateCounts(record, verdict, containerOf(GRACES), now, {
         failing: kind === 'healthy' ? 'failing' : kind,
         runs: [now - 10_000],
       });
@@ -75,7 +75,7 @@ test('it has recovered when it has answered for a minute', () => {
 test('a copy begins anew, whatever the one before it has done', () => {
   const { record } = looks([['failing', 30]]);
   const moved = { ...record, failures: 0, successes: 0 };
-  const next = fold(moved, { kind: 'unhealthy', reason: '' }, containerOf(GRACES), NOW + 10 * MINUTE);
+  const next = updateCounts(moved, { kind: 'unhealthy', reason: '' }, containerOf(GRACES), NOW + 10 * MINUTE);
   assert.deepEqual(next.streak, { kind: 'failing', since: NOW + 10 * MINUTE });
 });
 

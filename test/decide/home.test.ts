@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { homeOf, wantedGate } from '../../lib/decide/copies/home.ts';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
+import { homeOf, failbackHealthGate } from '../../lib/decide/copies/home.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
 import { containerOf, lineOf } from './parts.ts';
 import { world, type World } from './world.ts';
@@ -9,8 +9,8 @@ import { world, type World } from './world.ts';
 const PVE1 = { cluster: 'home', node: 'pve1' };
 
 function home(w: World, patch: Parameters<typeof containerOf>[0] = {}) {
-  const container = containerOf(patch);
-  return homeOf(container, incarnationsOf(container, w.observation, undefined), w.observation);
+  const guest = containerOf(patch);
+  return homeOf(guest, copiesOf(guest, w.observation, undefined), w.observation);
 }
 
 test('home is the node of the original, as long as it is there', () => {
@@ -45,7 +45,7 @@ test('when that copy is gone, too, nothing says where home is', () => {
 
 test('only what answers, or was stopped on purpose, goes home', () => {
   const wanted = (kind: Verdict['kind']): boolean =>
-    wantedGate(containerOf(), { kind, reason: 'so' }, PVE1).ok;
+    failbackHealthGate(containerOf(), { kind, reason: 'so' }, PVE1).ok;
   assert.deepEqual(
     { healthy: wanted('healthy'), byHand: wanted('stopped-by-hand') },
     { healthy: true, byHand: true },

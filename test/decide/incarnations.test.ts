@@ -1,25 +1,25 @@
-import { leastEpochOf } from '../../lib/decide/copies/next-copy.ts';
+import { lowestEpochOf } from '../../lib/decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../lib/model/vmid-pool.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { incarnationKey, parseIncarnationKey } from '../../lib/decide/copies/names.ts';
-import { TAG } from '../../lib/model/lineage.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
-import { at, containerOf, guestOf, incarnationOf, lineOf } from './parts.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copyKey, parseCopyKey } from '../../lib/decide/copies/names.ts';
+import { PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
+import { at, containerOf, guestOf, copyOf, lineOf } from './parts.ts';
 import { world, type World } from './world.ts';
 import { fc } from '../seeded.ts';
 
 function of(w: World, name = 'dns') {
-  const { current, superseded, pending, problems } = incarnationsOf(
+  const { current, superseded, pending, problems } = copiesOf(
     w.container(name),
     w.observation,
     w.state.containers[name],
   );
   return {
-    current: current === null ? null : incarnationKey(current),
-    superseded: superseded.map((i) => incarnationKey(i)),
-    pending: pending.map((i) => incarnationKey(i)),
+    current: current === null ? null : copyKey(current),
+    superseded: superseded.map((i) => copyKey(i)),
+    pending: pending.map((i) => copyKey(i)),
     problems,
   };
 }
@@ -51,7 +51,7 @@ test('a virtual machine is protected as a container is', () => {
   const w = world().but((x) => {
     x.view.guests = [guestOf('pve1', 101, { type: 'qemu' })];
   });
-  const { current } = incarnationsOf(w.container('dns'), w.observation, undefined);
+  const { current } = copiesOf(w.container('dns'), w.observation, undefined);
   assert.equal(current?.type, 'qemu');
 });
 
@@ -59,8 +59,8 @@ test('the cluster’s word says what it is now, while the node of what it was an
   const w = world().but((x) => {
     x.view.guests = [guestOf('pve2', 101, { type: 'qemu' })];
     x.state.containers['dns'] = {
-      ...emptyContainerState(),
-      current: incarnationOf(),
+      ...emptyGuestState(),
+      current: copyOf(),
     };
   });
   assert.deepEqual(of(w), { ...ONLY_ORIGINAL, current: 'pve2/101@0' });
@@ -123,7 +123,7 @@ test('an unstarted leftover of a lower epoch is superseded, not pending', () => 
 
 test('a line found under another vmid is somebody’s restore of our copy, and not ours', () => {
   const w = world().but((x) => {
-    x.runs('pve3', 555, { tags: [TAG] });
+    x.runs('pve3', 555, { tags: [PROXWARDEN_TAG] });
     x.view.lineages.push({ node: 'pve3', vmid: 555, line: lineOf() });
   });
   assert.deepEqual(of(w), ONLY_ORIGINAL);
@@ -139,7 +139,7 @@ test('a line of another cluster is not ours', () => {
 
 test('a migrated copy is the current copy on its new node, before its line says so', () => {
   const w = world().but((x) => {
-    x.runs('pve3', 1_000_101, { tags: [TAG] });
+    x.runs('pve3', 1_000_101, { tags: [PROXWARDEN_TAG] });
     x.view.lineages.push({ node: 'pve3', vmid: 1_000_101, line: lineOf() });
   });
   assert.deepEqual([of(w).current, of(w).problems], ['pve3/1000101@1', []]);
@@ -189,7 +189,7 @@ test('a container that was renamed after its failover is drift', () => {
   const w = world()
     .copy()
     .but((x) => {
-      x.containers['resolver'] = containerOf({ name: 'resolver' });
+      x.guests['resolver'] = containerOf({ name: 'resolver' });
     });
   assert.match(of(w, 'resolver').problems.join(), /CT 101 has been taken over by dns/);
 });
@@ -198,7 +198,7 @@ test('renamed, and its lineage no longer names the original: its copy on our vmi
   const w = world()
     .copy({ epoch: 2 })
     .but((x) => {
-      x.containers['resolver'] = containerOf({ name: 'resolver' });
+      x.guests['resolver'] = containerOf({ name: 'resolver' });
     });
   assert.match(of(w, 'resolver').problems.join(), /CT 2000101 on pve2, .* is a copy of dns/);
 });
@@ -307,10 +307,10 @@ test('keys come back as they were written, and nothing else is one', () => {
       fc.integer({ min: 100, max: 999_999_999 }),
       fc.integer({ min: 0, max: 999_999 }),
       (node, vmid, epoch) => {
-        const key = incarnationKey({ node, vmid, epoch });
-        assert.deepEqual(parseIncarnationKey(key), { cluster: null, node, vmid, epoch });
-        const far = incarnationKey({ cluster: 'attic', node, vmid, epoch }, 'home');
-        assert.deepEqual(parseIncarnationKey(far), { cluster: 'attic', node, vmid, epoch });
+        const key = copyKey({ node, vmid, epoch });
+        assert.deepEqual(parseCopyKey(key), { cluster: null, node, vmid, epoch });
+        const far = copyKey({ cluster: 'attic', node, vmid, epoch }, 'home');
+        assert.deepEqual(parseCopyKey(far), { cluster: 'attic', node, vmid, epoch });
       },
     ),
   );
@@ -324,18 +324,18 @@ test('keys come back as they were written, and nothing else is one', () => {
     'a/b/c/101@0',
     'pve 1/101@0',
   ])
-    assert.equal(parseIncarnationKey(text), null, text);
+    assert.equal(parseCopyKey(text), null, text);
 });
 
 test('epochs take the vmids in turn, those of the list first', () => {
-  const container = containerOf({ failover: { vmids: [901, 902, 903] } });
+  const guest = containerOf({ failover: { vmids: [901, 902, 903] } });
   assert.deepEqual(
-    [1, 2, 3, 4, 902, 903].map((epoch) => vmidOfEpoch(container, epoch)),
+    [1, 2, 3, 4, 902, 903].map((epoch) => vmidOfEpoch(guest, epoch)),
     [901, 902, 903, 1_000_101, 998_000_101, 901],
   );
   assert.throws(() => vmidOfEpoch(containerOf({ failover: { vmids: [] } }), 1), RangeError);
   assert.deepEqual(
-    [101, 901, 903, 904].map((vmid) => leastEpochOf(container, 'home', vmid)),
+    [101, 901, 903, 904].map((vmid) => lowestEpochOf(guest, 'home', vmid)),
     [0, 1, 3, null],
   );
 });
@@ -351,24 +351,24 @@ test('what the state caches is never preferred to a later epoch in the cluster',
 test('the cached original never stands in for anything', () => {
   const w = world().but((x) => {
     x.view.guests = [];
-    x.record('dns', { current: incarnationOf() });
+    x.record('dns', { current: copyOf() });
   });
   assert.equal(of(w).current, null);
 });
 
 test('a copy that an operation could not take away counts as pending as long as its cluster lists it', () => {
-  const attempt = incarnationOf({ node: 'pve3', vmid: 1_000_101, epoch: 1, phase: 'restored' });
+  const attempt = copyOf({ node: 'pve3', vmid: 1_000_101, epoch: 1, phase: 'restored' });
   const left = world().but((w) => {
     w.view.guests = [...w.view.guests, guestOf('pve3', 1_000_101, { status: 'unknown' })];
   });
   assert.match(of(left).problems.join(), /CT 1000101 on pve3 may be a later copy/);
-  const state = (w: World) => ({ ...emptyContainerState(), ...w.state.containers['dns'], attempt });
-  const known = incarnationsOf(left.container('dns'), left.observation, state(left));
+  const state = (w: World) => ({ ...emptyGuestState(), ...w.state.containers['dns'], attempt });
+  const known = copiesOf(left.container('dns'), left.observation, state(left));
   assert.deepEqual(
     { pending: known.pending, problems: known.problems, current: known.current?.epoch },
     { pending: [attempt], problems: [], current: 0 },
   );
   const gone = world();
-  const after = incarnationsOf(gone.container('dns'), gone.observation, state(gone));
+  const after = copiesOf(gone.container('dns'), gone.observation, state(gone));
   assert.deepEqual(after.pending, []);
 });

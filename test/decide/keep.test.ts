@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isMended, lastBefore } from '../../lib/decide/backups/keep.ts';
-import { backupOf, containerOf, HOUR, incarnationOf, MAC, NOW } from './parts.ts';
+import { isRecoveredAndBackedUp, lastBackupBefore } from '../../lib/decide/backups/keep.ts';
+import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from './parts.ts';
 
-const rules = { container: containerOf(), current: incarnationOf(), macs: [MAC] };
+const rules = { guest: containerOf(), current: copyOf(), macs: [MAC] };
 
 test('what is kept is the newest sound backup from before the outage, however old it is', () => {
   const [during, failed, last, older] = [
@@ -12,14 +12,14 @@ test('what is kept is the newest sound backup from before the outage, however ol
     backupOf({ minutes: 100_000 }),
     backupOf({ minutes: 200_000 }),
   ];
-  assert.equal(lastBefore(NOW - 2 * HOUR, [during, failed, last, older], rules), last);
-  assert.equal(lastBefore(NOW - 2 * HOUR, [during, failed], rules), null);
+  assert.equal(lastBackupBefore(NOW - 2 * HOUR, [during, failed, last, older], rules), last);
+  assert.equal(lastBackupBefore(NOW - 2 * HOUR, [during, failed], rules), null);
 });
 
 test('it is needed until the service has answered for a day and has been backed up since', () => {
   const next = backupOf({ minutes: 60 });
-  assert.ok(isMended({ mendedAt: NOW - 24 * HOUR }, next, NOW));
-  assert.ok(!isMended({ mendedAt: NOW - 23 * HOUR }, next, NOW));
-  assert.ok(!isMended({}, next, NOW));
-  assert.ok(!isMended({ mendedAt: NOW - 24 * HOUR }, backupOf({ minutes: 25 * 60 }), NOW));
+  assert.ok(isRecoveredAndBackedUp({ mendedAt: NOW - 24 * HOUR }, next, NOW));
+  assert.ok(!isRecoveredAndBackedUp({ mendedAt: NOW - 23 * HOUR }, next, NOW));
+  assert.ok(!isRecoveredAndBackedUp({}, next, NOW));
+  assert.ok(!isRecoveredAndBackedUp({ mendedAt: NOW - 24 * HOUR }, backupOf({ minutes: 25 * 60 }), NOW));
 });

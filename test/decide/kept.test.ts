@@ -1,14 +1,14 @@
 /** Tests a copy that a failover has restored and kept, since its original was back before the start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { whyOver } from '../../lib/decide/copies/kept.ts';
+import { whyNoLongerReusable } from '../../lib/decide/copies/kept.ts';
 import { startProblems } from '../../lib/decide/proof/start.ts';
-import type { Incarnation } from '../../lib/model/decision.ts';
+import type { Copy } from '../../lib/model/decision.ts';
 import { at, backupOf, lineOf, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
 const ORIGINAL = at('pve1/101@0');
-const KEPT: Incarnation = at('pve2/1000101@1', {
+const KEPT: Copy = at('pve2/1000101@1', {
   phase: 'restored',
   operation: lineOf().operation,
   source: lineOf().source,
@@ -21,10 +21,10 @@ function kept(w: World, known = true): World {
   return known ? w.record('dns', { attempt: KEPT }) : w;
 }
 
-function starting(w: World, copy: Incarnation): string {
+function starting(w: World, copy: Copy): string {
   const { inventory, observation, now, state } = w;
   const from = copy === ORIGINAL ? null : ORIGINAL;
-  return startProblems({ container: w.container(), copy, from, inventory, observation, now, state }).join();
+  return startProblems({ guest: w.container(), copy, from, inventory, observation, now, state }).join();
 }
 
 const stopped = (): World => world().stops('pve1', 101).answers('dns', 'silent');
@@ -75,10 +75,10 @@ test('it goes when the container answers, a later copy has taken over, or there 
   const unhealthy = { kind: 'unhealthy', reason: '' } as const;
   const own = backupOf({ volid: KEPT.source ?? '', at: NOW - 60 * MINUTE });
   const why = (
-    current: Incarnation,
+    current: Copy,
     backups = [own],
-    verdict: Parameters<typeof whyOver>[1]['verdict'] = unhealthy,
-  ) => whyOver(KEPT, { verdict, incarnations: { current }, observation: { backups } });
+    verdict: Parameters<typeof whyNoLongerReusable>[1]['verdict'] = unhealthy,
+  ) => whyNoLongerReusable(KEPT, { verdict, copies: { current }, observation: { backups } });
   assert.equal(why(ORIGINAL), null);
   assert.match(why(ORIGINAL, [own], { kind: 'healthy', reason: '' }) ?? '', /answers/);
   assert.match(why(at('pve3/2000101@2')) ?? '', /later copy/);

@@ -1,15 +1,19 @@
 /** Tests when ProxWarden may make the last of two nodes writable, and when only a person may. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { whyNotAlone, whyNotLowered, type Survivor } from '../../lib/decide/nodes/left-alone.ts';
+import {
+  whyNotContinueAlone,
+  whyNeverLowerVotes,
+  type SurvivorFacts,
+} from '../../lib/decide/nodes/left-alone.ts';
 import { emptyState, type State } from '../../lib/model/state.ts';
-import { printOf } from '../../lib/decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 
 const BOOTED = NOW - 24 * HOUR;
-const LEFT: Survivor = {
+const LEFT: SurvivorFacts = {
   cluster: 'home',
   node: 'pve2',
   other: 'pve1',
@@ -21,7 +25,7 @@ const LEFT: Survivor = {
 type Quorum = NonNullable<State['clusters'][string]['quorum']>;
 
 function why(
-  left: Partial<Survivor> = {},
+  left: Partial<SurvivorFacts> = {},
   {
     quorum = { at: NOW - MINUTE, booted: { pve1: BOOTED, pve2: BOOTED } },
     machine = {},
@@ -29,10 +33,10 @@ function why(
 ): string | null {
   const state = emptyState();
   state.clusters['home'] = { at: NOW, standalone: false, nodes: [], ...(quorum === null ? {} : { quorum }) };
-  const not = whyNotLowered(
+  const not = whyNeverLowerVotes(
     { ...LEFT, ...left },
     {
-      inventory: { containers: { dns: containerOf() } },
+      inventory: { guests: { dns: containerOf() } },
       state,
       machine: { addresses: ['10.0.0.5'], macs: ['02:00:00:00:00:05'], ...machine },
       addresses: ['10.0.0.11', '10.0.0.12'],
@@ -86,10 +90,10 @@ for (const [name, given, expected] of REFUSED)
 function alone(change: (w: World) => unknown): string | null {
   const w = world().dies('pve1').plug('pve1');
   w.view.leftAlone = { node: 'pve2', other: 'pve1', bootedAt: BOOTED };
-  w.state.takesDown['home/pve1'] = { [printOf(HTTP_FENCE)]: NOW - HOUR };
+  w.state.takesDown['home/pve1'] = { [fenceFingerprint(HTTP_FENCE)]: NOW - HOUR };
   change(w);
   const { inventory, observation, state } = w;
-  return whyNotAlone(w.view, { inventory, observation, state })?.why ?? null;
+  return whyNotContinueAlone(w.view, { inventory, observation, state })?.why ?? null;
 }
 const untried = (w: World): unknown => (w.state.takesDown = {});
 

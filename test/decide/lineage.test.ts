@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import {
   composeDescription,
   formatLineage,
-  isAtHome,
+  lineageMatchesGuest,
   parseLineage,
   withoutLineage,
   type Lineage,
@@ -121,9 +121,9 @@ for (const [what, text] of broken)
 
 test('a line is valid only for the cluster and vmid that it names, and before the first start only on its node', () => {
   const place = { cluster: 'home', node: 'pve2', vmid: 1_000_101 };
-  assert.equal(isAtHome(lineOf(), place), true);
-  assert.equal(isAtHome(lineOf(), { ...place, cluster: 'office' }), false);
-  assert.equal(isAtHome(lineOf(), { ...place, node: 'pve3' }), true);
-  assert.equal(isAtHome(lineOf({ phase: 'restored' }), { ...place, node: 'pve3' }), false);
-  assert.equal(isAtHome(lineOf(), { ...place, vmid: 555 }), false);
+  assert.equal(lineageMatchesGuest(lineOf(), place), true);
+  assert.equal(lineageMatchesGuest(lineOf(), { ...place, cluster: 'office' }), false);
+  assert.equal(lineageMatchesGuest(lineOf(), { ...place, node: 'pve3' }), true);
+  assert.equal(lineageMatchesGuest(lineOf({ phase: 'restored' }), { ...place, node: 'pve3' }), false);
+  assert.equal(lineageMatchesGuest(lineOf(), { ...place, vmid: 555 }), false);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { madeAt } from '../../lib/decide/backups/made-at.ts';
+import { backupCreatedAt } from '../../lib/decide/backups/made-at.ts';
 import { backupOf, HOUR } from './parts.ts';
 import { world } from './world.ts';
 
@@ -12,7 +12,7 @@ function made(zones: Record<string, string>, volid?: string): number {
     if (zone !== undefined) node.version = { text: '9.1.10', readAt: 0, zone };
   }
   const backup = backupOf({ minutes: 60, ...(volid === undefined ? {} : { volid }) });
-  return (madeAt(backup, view, 'pve2') - backup.at) / HOUR;
+  return (backupCreatedAt(backup, view, 'pve2') - backup.at) / HOUR;
 }
 
 test('a file is as old as by the clock of the node that made it', () => {

@@ -1,9 +1,9 @@
 /** Tests whose trouble it is when a container needs another one, or may need it (lib/decide/needs.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startsAfter } from '../../lib/decide/needs.ts';
+import { dependsOn } from '../../lib/decide/needs.ts';
 import type { Decision } from '../../lib/model/decision.ts';
-import type { Container } from '../../lib/model/inventory.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory.ts';
 import { containerOf, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
@@ -65,11 +65,11 @@ test('an inventory that says what a container needs is taken at its word', () =>
 });
 
 test('who starts after whom, by way of others, too', () => {
-  const containers: Record<string, Container> = {
+  const guests: Record<string, ProtectedGuest> = {
     web: containerOf({ name: 'web', needs: ['app'] }),
     app: containerOf({ name: 'app', needs: ['db'] }),
     db: containerOf({ name: 'db' }),
   };
-  const after = (one: string, other: string): boolean => startsAfter(containers, one, other);
+  const after = (one: string, other: string): boolean => dependsOn(guests, one, other);
   assert.deepEqual([after('web', 'db'), after('db', 'web'), after('web', 'web')], [true, false, false]);
 });

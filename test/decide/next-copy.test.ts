@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { leastEpochOf, nextEpoch, vmidsLeft } from '../../lib/decide/copies/next-copy.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { lowestEpochOf, nextEpoch, freeVmidCount } from '../../lib/decide/copies/next-copy.ts';
 import { derivedVmids, poolSize, vmidOfEpoch } from '../../lib/model/vmid-pool.ts';
 import { containerOf } from './parts.ts';
 import { world } from './world.ts';
@@ -9,21 +9,21 @@ import { world } from './world.ts';
 const DERIVED = { failover: { vmids: derivedVmids(101) } };
 
 test('derived vmids last for 899 moves and leave out those of other clusters', () => {
-  const container = containerOf(DERIVED);
-  assert.equal(poolSize(container), 899);
-  const all = Array.from({ length: 899 }, (_, index) => vmidOfEpoch(container, index + 1));
+  const guest = containerOf(DERIVED);
+  assert.equal(poolSize(guest), 899);
+  const all = Array.from({ length: 899 }, (_, index) => vmidOfEpoch(guest, index + 1));
   assert.equal(new Set(all).size, 899);
   assert.deepEqual(all.slice(8, 11), [9_000_101, 11_000_101, 12_000_101]);
   assert.equal(all.at(-1), 998_000_101);
-  assert.equal(vmidOfEpoch(container, 900), 1_000_101);
+  assert.equal(vmidOfEpoch(guest, 900), 1_000_101);
   assert.ok(all.every((vmid) => Math.floor(vmid / 1_000_000) % 10 !== 0 && vmid < 999_999_999));
   // The result doesn't depend on the direction.
   assert.deepEqual(
-    all.map((vmid) => leastEpochOf(container, 'home', vmid)),
+    all.map((vmid) => lowestEpochOf(guest, 'home', vmid)),
     all.map((_, index) => index + 1),
   );
   for (const other of [101, 102, 10_000_101, 999_000_101, 1_000_102])
-    assert.equal(leastEpochOf(container, 'home', other), other === 101 ? 0 : null, String(other));
+    assert.equal(lowestEpochOf(guest, 'home', other), other === 101 ? 0 : null, String(other));
 });
 
 test('the next copy passes over a vmid that is held, and not over one that may be that very copy', () => {
@@ -44,7 +44,7 @@ test('a list comes first and comes again; where all of it is held, derived vmids
   const w = world().entry('dns', { failover: { vmids: [901, 902, 903] } });
   const next = (highest: number): number =>
     vmidOfEpoch(w.container(), nextEpoch(w.container(), w.view, highest));
-  const left = (): number => vmidsLeft(w.container(), w.view, 3, 2);
+  const left = (): number => freeVmidCount(w.container(), w.view, 3, 2);
   w.copy({ epoch: 2, vmid: 902, node: 'pve3', supersedes: 'pve2/901@1' }, 'stopped', false);
   w.copy({ epoch: 3, vmid: 903, node: 'pve2', supersedes: 'pve3/902@2' });
   assert.equal(next(3), 901);
@@ -63,7 +63,7 @@ test('a copy on a silent node counts as perhaps later where the next one could h
   // Epoch 4 would get 901, which is taken, so the next epoch is 5, with 902, whose last holder has been deleted.
   w.runs('pve3', 902, { status: 'stopped' }).dies('pve3');
   const problems = (): readonly string[] =>
-    incarnationsOf(w.container(), w.observation, w.state.containers['dns']).problems;
+    copiesOf(w.container(), w.observation, w.state.containers['dns']).problems;
   assert.deepEqual(problems(), [], 'the line of 903 says that it took over from it');
   w.view.lineages = w.view.lineages.map((l) =>
     l.vmid === 903 ? { ...l, line: { ...l.line, supersedes: 'pve2/901@1' } } : l,
@@ -74,8 +74,8 @@ test('a copy on a silent node counts as perhaps later where the next one could h
 test('what an earlier version made in turn is found, and feared where the state knows nothing', () => {
   const w = world().entry('dns', DERIVED);
   w.copy({ epoch: 10, vmid: 1_000_101, node: 'pve2', supersedes: 'pve3/9000101@9' });
-  const seen = (): ReturnType<typeof incarnationsOf> =>
-    incarnationsOf(w.container(), w.observation, w.state.containers['dns']);
+  const seen = (): ReturnType<typeof copiesOf> =>
+    copiesOf(w.container(), w.observation, w.state.containers['dns']);
   assert.deepEqual([seen().current?.vmid, seen().problems], [1_000_101, []]);
   assert.equal(vmidOfEpoch(w.container(), nextEpoch(w.container(), w.view, 10)), 12_000_101);
   // The container's eleventh copy has the second vmid.

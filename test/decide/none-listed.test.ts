@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noneListed } from '../../lib/decide/backups/none-listed.ts';
+import { noBackupsAdvice } from '../../lib/decide/backups/none-listed.ts';
 
 test('a backup server that lists none may have those of another of its users', () => {
   const storage = {
@@ -12,6 +12,9 @@ test('a backup server that lists none may have those of another of its users', (
     total: null,
     used: null,
   };
-  assert.match(noneListed({ storages: [{ ...storage, type: 'pbs' }] }, 'pbs'), /^make one.*another user/);
-  assert.doesNotMatch(noneListed({ storages: [{ ...storage, type: 'nfs' }] }, 'pbs'), /another user/);
+  assert.match(
+    noBackupsAdvice({ storages: [{ ...storage, type: 'pbs' }] }, 'pbs'),
+    /^make one.*another user/,
+  );
+  assert.doesNotMatch(noBackupsAdvice({ storages: [{ ...storage, type: 'nfs' }] }, 'pbs'), /another user/);
 });

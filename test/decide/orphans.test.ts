@@ -1,8 +1,8 @@
 /** Tests copies that run without a config: how they are found, and when one may be ended. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { endingProblem, orphanByHand, orphansOf, orphanWay } from '../../lib/decide/copies/orphans.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { orphanStopProblem, orphanAdvice, orphansOf, orphanPolicy } from '../../lib/decide/copies/orphans.ts';
 import { guestOf } from './parts.ts';
 import { world, type World } from './world.ts';
 
@@ -18,11 +18,11 @@ function orphaned(): World {
 }
 
 function problem(w: World, way: 'stop' | 'reboot' = 'stop'): string | null {
-  const container = w.container();
-  const [orphan] = orphansOf(container, w.view);
+  const guest = w.container();
+  const [orphan] = orphansOf(guest, w.view);
   assert.ok(orphan !== undefined, 'there is no orphan');
-  const incarnations = incarnationsOf(container, w.observation, w.state.containers['dns']);
-  return endingProblem({ container, orphan, view: w.view, incarnations, way });
+  const copies = copiesOf(guest, w.observation, w.state.containers['dns']);
+  return orphanStopProblem({ guest, orphan, view: w.view, copies, way });
 }
 
 test('a vmid of ours in the netstat of a node that has no config of it', () => {
@@ -42,11 +42,8 @@ test('a virtual machine is called one, and lxc-stop does not end it', () => {
   const [orphan] = orphansOf(w.container(), w.view);
   assert.deepEqual(orphan, { node: 'pve1', vmid: 101, type: 'qemu' });
   assert.match(problem(w) ?? '', /lxc-stop ends containers only/);
-  const incarnations = incarnationsOf(w.container(), w.observation, w.state.containers['dns']);
-  assert.match(
-    orphanByHand(orphan, incarnations),
-    /on pve1, `kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)`/,
-  );
+  const copies = copiesOf(w.container(), w.observation, w.state.containers['dns']);
+  assert.match(orphanAdvice(orphan, copies), /on pve1, `kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)`/);
 });
 
 test('one whose container is known to be a later copy may be ended', () => {
@@ -117,15 +114,15 @@ test('a node is not rebooted over the heads of others, nor of the quorum', () =>
 test('what the inventory says: the node before the cluster, and nothing means tell', () => {
   const nodes = { pve1: { fence: [], orphans: 'reboot' as const }, pve2: { fence: [] } };
   assert.deepEqual(
-    ['pve1', 'pve2', 'pve3'].map((node) => orphanWay({ nodes, orphans: 'stop' }, node)),
+    ['pve1', 'pve2', 'pve3'].map((node) => orphanPolicy({ nodes, orphans: 'stop' }, node)),
     ['reboot', 'stop', 'stop'],
   );
-  assert.equal(orphanWay({ nodes }, 'pve2'), 'tell');
-  assert.equal(orphanWay(undefined, 'pve1'), 'tell');
+  assert.equal(orphanPolicy({ nodes }, 'pve2'), 'tell');
+  assert.equal(orphanPolicy(undefined, 'pve1'), 'tell');
 });
 
 test('a token that sees no copy at all may lack a right: nobody is told to end what runs', () => {
   const orphan = { node: 'pve1', vmid: 101 };
-  assert.match(orphanByHand(orphan, { current: null }), /the token lacks VM\.Audit/);
-  assert.doesNotMatch(orphanByHand(orphan, { current: null }), /lxc-stop/);
+  assert.match(orphanAdvice(orphan, { current: null }), /the token lacks VM\.Audit/);
+  assert.doesNotMatch(orphanAdvice(orphan, { current: null }), /lxc-stop/);
 });

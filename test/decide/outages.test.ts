@@ -1,16 +1,16 @@
 /** Tests how outages add up (lib/decide/health/outages.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { againAndAgain, outagesAfter, worthAMove } from '../../lib/decide/health/outages.ts';
+import { repeatedOutagesText, updateOutages, outageFailoverReason } from '../../lib/decide/health/outages.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
-import { emptyContainerState, type ContainerState } from '../../lib/model/state.ts';
-import { containerOf, HOUR, incarnationOf, MINUTE, NOW, probeOf } from './parts.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
+import { containerOf, HOUR, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { failedGates, world, type World } from './world.ts';
 
 type Kind = Verdict['kind'];
 
 /** The record after runs a minute apart, the last one now. Each letter is a run: healthy, unhealthy, in doubt, stopped by hand. */
-function after(runs: string, change: (w: World) => unknown = () => undefined, held = false): ContainerState {
+function after(runs: string, change: (w: World) => unknown = () => undefined, held = false): GuestState {
   const w = world();
   change(w);
   const kinds: Readonly<Record<string, Kind>> = {
@@ -19,16 +19,16 @@ function after(runs: string, change: (w: World) => unknown = () => undefined, he
     d: 'inconclusive',
     s: 'stopped-by-hand',
   };
-  let record: ContainerState = { ...emptyContainerState(), current: incarnationOf() };
+  let record: GuestState = { ...emptyGuestState(), current: copyOf() };
   runs.split('').forEach((letter, index) => {
     const now = NOW - (runs.length - 1 - index) * MINUTE;
     const verdict = { kind: kinds[letter] ?? 'healthy', reason: '' };
-    const folded: ContainerState = { ...record, verdict };
+    const folded: GuestState = { ...record, verdict };
     if (verdict.kind === 'healthy') folded.lastHealthyAt = now;
-    const outages = outagesAfter(record, folded, {
-      container: containerOf(),
+    const outages = updateOutages(record, folded, {
+      guest: containerOf(),
       observation: w.observation,
-      current: incarnationOf(),
+      current: copyOf(),
       held,
       elsewhere: false,
       lacksNeed: false,
@@ -44,17 +44,20 @@ const refused = (w: World): unknown => w.answers('dns', 'refused');
 
 test('three short outages within an hour are told, five allow a move', () => {
   const told = after('huuhhuuhhuuh', refused);
-  assert.equal(againAndAgain(told, false, NOW), 'down 3 times within the last hour, for 6 min in all');
-  assert.equal(worthAMove(told), null);
-  assert.match(worthAMove(after('huuh'.repeat(5), refused)) ?? '', /^down 5 times .* 10 min in all$/);
+  assert.equal(repeatedOutagesText(told, false, NOW), 'down 3 times within the last hour, for 6 min in all');
+  assert.equal(outageFailoverReason(told), null);
+  assert.match(
+    outageFailoverReason(after('huuh'.repeat(5), refused)) ?? '',
+    /^down 5 times .* 10 min in all$/,
+  );
 });
 
 test('it is told for as long as one of them is remembered, and then forgotten', () => {
   const one = after('huuhh', refused);
-  assert.equal(againAndAgain(one, false, NOW), null);
-  assert.equal(againAndAgain(one, true, NOW), 'down once within the last hour, for 2 min in all');
-  assert.equal(againAndAgain(one, true, NOW + 2 * HOUR), null, 'though no run has looked at it since');
-  assert.equal(againAndAgain(after(`huuh${'h'.repeat(61)}`, refused), true, NOW), null);
+  assert.equal(repeatedOutagesText(one, false, NOW), null);
+  assert.equal(repeatedOutagesText(one, true, NOW), 'down once within the last hour, for 2 min in all');
+  assert.equal(repeatedOutagesText(one, true, NOW + 2 * HOUR), null, 'though no run has looked at it since');
+  assert.equal(repeatedOutagesText(after(`huuh${'h'.repeat(61)}`, refused), true, NOW), null);
 });
 
 const MANY = 'huuh'.repeat(6);
@@ -70,7 +73,7 @@ for (const [what, runs, change, held] of [
   ],
 ] as const)
   test(`outages that don't count: ${what}`, () => {
-    assert.equal(againAndAgain(after(runs, change, held), true, NOW), null);
+    assert.equal(repeatedOutagesText(after(runs, change, held), true, NOW), null);
   });
 
 test('outages that a person has caused by a reboot do not count, those that made one reboot it do', () => {
@@ -88,22 +91,22 @@ test('outages that a person has caused by a reboot do not count, those that made
     w.view.powerTasks = [{ ...task, type: 'vzreboot' }];
   };
   // The last good answer was three minutes ago, the first failure two.
-  assert.equal(againAndAgain(after('huuh', reboot(NOW - 2.5 * MINUTE)), true, NOW), null);
-  assert.notEqual(againAndAgain(after('huuh', reboot(NOW - 1.5 * MINUTE)), true, NOW), null);
+  assert.equal(repeatedOutagesText(after('huuh', reboot(NOW - 2.5 * MINUTE)), true, NOW), null);
+  assert.notEqual(repeatedOutagesText(after('huuh', reboot(NOW - 1.5 * MINUTE)), true, NOW), null);
 });
 
 test('error pages are told, and no reason for a move', () => {
   const pages = after(MANY, (w) => {
     w.observation.probes['dns'] = [{ ...probeOf('refused'), said: 'failure' }];
   });
-  assert.notEqual(againAndAgain(pages, false, NOW), null);
-  assert.equal(worthAMove(pages), null);
+  assert.notEqual(repeatedOutagesText(pages, false, NOW), null);
+  assert.equal(outageFailoverReason(pages), null);
 });
 
 test('a container on another node begins anew', () => {
   const before = after(MANY, refused);
   const around = {
-    container: containerOf(),
+    guest: containerOf(),
     observation: world().observation,
     held: false,
     elsewhere: false,
@@ -111,7 +114,7 @@ test('a container on another node begins anew', () => {
     runs: [],
     now: NOW,
   };
-  assert.deepEqual(outagesAfter(before, before, { ...around, current: incarnationOf({ node: 'pve2' }) }), []);
+  assert.deepEqual(updateOutages(before, before, { ...around, current: copyOf({ node: 'pve2' }) }), []);
 });
 
 /** The container answers, but has been down again and again. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { missedBy, outdatedIn } from '../../lib/decide/copies/outdated.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
-import { HOUR, incarnationOf, NOW } from './parts.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { nodesThatMissedFailover, findOutdatedEntries } from '../../lib/decide/copies/outdated.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
+import { HOUR, copyOf, NOW } from './parts.ts';
 import { World } from './world.ts';
 
-const COPY = incarnationOf({ node: 'pve2', vmid: 1_000_101, epoch: 1, phase: 'live', since: NOW - HOUR });
+const COPY = copyOf({ node: 'pve2', vmid: 1_000_101, epoch: 1, phase: 'live', since: NOW - HOUR });
 
 /** The state has recorded a copy on pve2, which pve1 has missed. The view shows only the original. */
 function world(...offline: string[]): World {
@@ -17,7 +17,7 @@ function world(...offline: string[]): World {
 }
 
 function causes({ view, inventory, observation, state }: World): string[] {
-  return outdatedIn(view, { inventory, observation, state }).map(({ cause }) => cause);
+  return findOutdatedEntries(view, { inventory, observation, state }).map(({ cause }) => cause);
 }
 
 test('a view without the recorded copy is outdated if no node of its quorum saw the failover', () => {
@@ -36,8 +36,8 @@ test('a view that lists a vmid which only the failover created is not outdated',
 test('a higher epoch in the cluster beats the state, even if the recorded copy is missing', () => {
   const w = world('pve2', 'pve3').copy({ epoch: 2, node: 'pve1' }, 'running', false);
   assert.deepEqual(causes(w), []);
-  const { current, problems } = incarnationsOf(
-    w.containers['dns'] ?? assert.fail(),
+  const { current, problems } = copiesOf(
+    w.guests['dns'] ?? assert.fail(),
     w.observation,
     w.state.containers['dns'],
   );
@@ -54,7 +54,9 @@ test('without a record of its own, a node has missed a failover if it has not re
     },
     lastSeenOnline: { 'home/pve1': NOW - 2 * HOUR, 'home/pve2': NOW, 'home/pve3': NOW - HOUR / 2 },
   };
-  const record = { ...emptyContainerState(), current: COPY };
-  assert.deepEqual(missedBy(record, state), ['pve1']);
-  assert.deepEqual(missedBy({ ...record, missedBy: { epoch: 0, nodes: [] } }, state), ['pve1']);
+  const record = { ...emptyGuestState(), current: COPY };
+  assert.deepEqual(nodesThatMissedFailover(record, state), ['pve1']);
+  assert.deepEqual(nodesThatMissedFailover({ ...record, missedBy: { epoch: 0, nodes: [] } }, state), [
+    'pve1',
+  ]);
 });

@@ -1,9 +1,9 @@
 /** Tests a container that has come home and has its own vmid again, as a later copy. Nothing may take that copy for the original. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { incarnationKey } from '../../lib/decide/copies/names.ts';
-import { RETIRED_TAG, TAG } from '../../lib/model/lineage.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copyKey } from '../../lib/decide/copies/names.ts';
+import { RETIRED_TAG, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
 import { backupOf, lineOf, MINUTE, NOW } from './parts.ts';
 import { failedGates, world, type World } from './world.ts';
 
@@ -19,7 +19,7 @@ const HOME = lineOf({
 function cameHome(): World {
   return world()
     .copy({ next: 'pve1/101@2' }, 'stopped')
-    .changeDetail('pve2', 1_000_101, { tags: [TAG, RETIRED_TAG] })
+    .changeDetail('pve2', 1_000_101, { tags: [PROXWARDEN_TAG, RETIRED_TAG] })
     .but((w) => {
       w.view.lineages.push({ node: 'pve1', vmid: 101, line: HOME });
       w.state.containers = {};
@@ -36,12 +36,8 @@ function alone(): World {
 }
 
 function seen(w: World) {
-  const { current, superseded, problems } = incarnationsOf(
-    w.container(),
-    w.observation,
-    w.state.containers['dns'],
-  );
-  return [current && incarnationKey(current), superseded.map((i) => incarnationKey(i)), problems.join('; ')];
+  const { current, superseded, problems } = copiesOf(w.container(), w.observation, w.state.containers['dns']);
+  return [current && copyKey(current), superseded.map((i) => copyKey(i)), problems.join('; ')];
 }
 
 test('its own line says what it is', () => {
@@ -111,7 +107,7 @@ test('the next failover passes over its epoch, with the state or without it', ()
     w.dies('pve1').answers('dns', 'silent').plug('pve1').reads('pve1', 'off').failed();
     const { action, why } = w.decides();
     assert.ok(action !== null, why);
-    return [incarnationKey(action.from), action.epoch, action.vmid];
+    return [copyKey(action.from), action.epoch, action.vmid];
   };
   const backedUp = (w: World) =>
     w.entry('dns', { macs: ['BC:24:11:00:01:01'] }).but((x) => {
@@ -128,7 +124,7 @@ test('the next failover passes over its epoch, with the state or without it', ()
 test('beside it on its node there is a later copy that the state knows: when that node dies it is still the original', () => {
   const w = world()
     .copy({ next: 'pve1/2000101@2' }, 'stopped')
-    .changeDetail('pve2', 1_000_101, { tags: [TAG, RETIRED_TAG] })
+    .changeDetail('pve2', 1_000_101, { tags: [PROXWARDEN_TAG, RETIRED_TAG] })
     .stops('pve1', 101)
     .copy({ node: 'pve1', epoch: 2, supersedes: 'pve2/1000101@1' });
   const as = ['pve1/2000101@2', ['pve2/1000101@1', 'pve1/101@0'], ''];

@@ -3,11 +3,11 @@ import type { DrillResult } from '../../lib/model/drill.ts';
 import type { ArchivedConfig } from '../../lib/model/guest-config.ts';
 import type { GuestDetail, GuestView, ProbeResult } from '../../lib/model/observation.ts';
 import type { BackupView } from '../../lib/model/storage.ts';
-import type { Incarnation } from '../../lib/model/decision.ts';
+import type { Copy } from '../../lib/model/decision.ts';
 import type { Lineage } from '../../lib/model/lineage.ts';
-import { parseIncarnationKey } from '../../lib/decide/copies/names.ts';
-import type { Container } from '../../lib/model/inventory.ts';
-import type { ContainerState } from '../../lib/model/state.ts';
+import { parseCopyKey } from '../../lib/decide/copies/names.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory.ts';
+import type { GuestState } from '../../lib/model/state.ts';
 
 export const NOW = Date.UTC(2026, 10, 22, 12, 0, 0);
 export const MINUTE = 60_000;
@@ -16,14 +16,14 @@ export const GIB = 1024 ** 3;
 export const MAC = 'BC:24:11:00:01:01';
 
 /** An inventory entry, sections merged. */
-export type ContainerPatch = Partial<Omit<Container, 'backup' | 'failover' | 'hooks'>> & {
-  readonly backup?: Partial<Container['backup']>;
-  readonly failover?: Partial<Container['failover']>;
-  readonly hooks?: Partial<Container['hooks']>;
+export type ContainerPatch = Partial<Omit<ProtectedGuest, 'backup' | 'failover' | 'hooks'>> & {
+  readonly backup?: Partial<ProtectedGuest['backup']>;
+  readonly failover?: Partial<ProtectedGuest['failover']>;
+  readonly hooks?: Partial<ProtectedGuest['hooks']>;
 };
 
 /** `dns`, vmid 101, automatic, P2 demanded, may go to pve2 and pve3. */
-export function containerOf(patch: ContainerPatch = {}): Container {
+export function containerOf(patch: ContainerPatch = {}): ProtectedGuest {
   const vmid = patch.vmid ?? 101;
   return {
     name: 'dns',
@@ -166,7 +166,7 @@ export function lineOf(patch: Partial<Lineage> = {}): Lineage {
   };
 }
 
-export function incarnationOf(patch: Partial<Incarnation> = {}): Incarnation {
+export function copyOf(patch: Partial<Copy> = {}): Copy {
   return {
     cluster: 'home',
     node: 'pve1',
@@ -249,7 +249,7 @@ export function deepFreeze<T>(value: T): T {
 }
 
 /** The state's memory of a container's config. */
-export function identityOf(): NonNullable<ContainerState['identity']> {
+export function identityOf(): NonNullable<GuestState['identity']> {
   return {
     cluster: 'home',
     vmid: 101,
@@ -262,11 +262,11 @@ export function identityOf(): NonNullable<ContainerState['identity']> {
 }
 
 /** A key as an incarnation of `home`. */
-export function at(key: string, patch: Partial<Incarnation> = {}): Incarnation {
-  const parsed = parseIncarnationKey(key);
+export function at(key: string, patch: Partial<Copy> = {}): Copy {
+  const parsed = parseCopyKey(key);
   if (parsed === null) throw new Error(`${key} is no incarnation key`);
   const { cluster, ...place } = parsed;
-  return incarnationOf({
+  return copyOf({
     ...place,
     ...(cluster === null ? {} : { cluster }),
     phase: parsed.epoch === 0 ? 'original' : 'live',

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../lib/model/decision.ts';
-import { place, type PlacementInput } from '../../lib/decide/target/placement.ts';
-import { backupOf, configOf, GIB, incarnationOf } from './parts.ts';
+import { choosePlacement, type PlacementInput } from '../../lib/decide/target/placement.ts';
+import { backupOf, configOf, GIB, copyOf } from './parts.ts';
 import { World } from './world.ts';
 import { fc } from '../seeded.ts';
 
@@ -91,7 +91,7 @@ function build({ ones, free, shared, offline, lives, coming }: Batch, only = one
   w.dies('pve1').reads('pve1', 'off');
   for (const node of offline) w.dies(node);
   if (coming > 0)
-    w.underWay.push({
+    w.pendingCopies.push({
       operation: 'op-1',
       container: 'another',
       target: { cluster: 'home', node: 'pve2' },
@@ -165,9 +165,9 @@ check('no two of a group on one node, those that live there already included', (
 check('the same whatever the order of the inventory’s entries', (b) => {
   const w = build(b);
   const again = build(b);
-  for (const [name, container] of Object.entries(again.containers).toReversed()) {
-    delete again.containers[name];
-    again.containers[name] = container;
+  for (const [name, guest] of Object.entries(again.guests).toReversed()) {
+    delete again.guests[name];
+    again.guests[name] = guest;
   }
   const text = (x: World): string =>
     JSON.stringify(x.decisions().map((d) => [d.container, d.kind, d.action]));
@@ -198,7 +198,7 @@ test('less room, or a node less, never gives one container a node that it could 
   fc.assert(
     fc.property(batch, less, (b, { node, how }) => {
       const w = build(b);
-      const asked = (): string[] => place(inputOf(w)).targets.map((t) => t.node);
+      const asked = (): string[] => choosePlacement(inputOf(w)).targets.map((t) => t.node);
       const before = asked();
       if (how === 'dies') w.dies(node);
       if (how === 'memory') w.node(node).memUsed = (w.node(node).memUsed ?? 0) + GIB;
@@ -212,8 +212,8 @@ test('less room, or a node less, never gives one container a node that it could 
 
 function inputOf(w: World): PlacementInput {
   return {
-    container: w.container('c0'),
-    current: incarnationOf({ vmid: 110 }),
+    guest: w.container('c0'),
+    current: copyOf({ vmid: 110 }),
     observation: w.observation,
     backup: backupOf(),
     memory: GIB,

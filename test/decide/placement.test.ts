@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { roomProblem } from '../../lib/decide/drill/test-copy.ts';
-import { promised } from '../../lib/decide/target/reservations.ts';
+import { capacityProblem } from '../../lib/decide/drill/test-copy.ts';
+import { existingReservations } from '../../lib/decide/target/reservations.ts';
 import type { ArchivedConfig } from '../../lib/model/guest-config.ts';
-import { takesOf } from '../../lib/decide/target/takes.ts';
-import { place, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
-import { backupOf, configOf, detailOf, GIB, guestOf, incarnationOf } from './parts.ts';
+import { resourceDemandOf } from '../../lib/decide/target/takes.ts';
+import { choosePlacement, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
+import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from './parts.ts';
 import { dueWorld, world, type World } from './world.ts';
 
 function placed(w: World, patch: Partial<PlacementInput> = {}): Placement {
-  return place(inputOf(w, patch));
+  return choosePlacement(inputOf(w, patch));
 }
 
 function inputOf(w: World, patch: Partial<PlacementInput>): PlacementInput {
   return {
-    container: w.container(),
-    current: incarnationOf(),
+    guest: w.container(),
+    current: copyOf(),
     observation: w.observation,
     backup: backupOf(),
     memory: GIB,
@@ -227,7 +227,7 @@ test('kept apart: nor where another of its group is on its way, in this run or a
   const targets = w.decisions().map((d) => `${d.container} ${d.action?.target.node ?? d.kind}`);
   assert.deepEqual(targets, ['dns pve2', 'web pve3']);
   w.busy.set('web', 'op-1');
-  w.underWay.push({
+  w.pendingCopies.push({
     operation: 'op-1',
     container: 'web',
     target: { cluster: 'home', node: 'pve2' },
@@ -254,7 +254,7 @@ function disk(bytes: number): ArchivedConfig {
 }
 
 function fits(input: PlacementInput): boolean {
-  return place(input).targets.length > 0;
+  return choosePlacement(input).targets.length > 0;
 }
 
 test('the recorded use must fit with the reserve, whatever the size of the disk', () => {
@@ -265,24 +265,27 @@ test('the recorded use must fit with the reserve, whatever the size of the disk'
 });
 
 test('a running restore counts with the part of its need that it has not written yet', () => {
-  const takes = takesOf(onThinPool(43), PVE2);
+  const takes = resourceDemandOf(onThinPool(43), PVE2);
   const other = { operation: 'op', container: 'db', target: PVE2, vmid: null, backups: null, turn: true };
   const fitsBeside = (free: number): boolean => {
     const input = onThinPool(free);
-    return fits({ ...input, reserved: promised(input.observation, [{ ...other, restoring: true, takes }]) });
+    return fits({
+      ...input,
+      reserved: existingReservations(input.observation, [{ ...other, restoring: true, takes }]),
+    });
   };
   assert.equal(fitsBeside(43), true);
   assert.equal(fitsBeside(28), true, 'it has written 15 GiB');
   assert.equal(fitsBeside(22), false, 'the pool has lost more than the restore explains');
-  const tooLarge = takesOf(onThinPool(43, { diskUsed: 21 * GIB }), PVE2);
+  const tooLarge = resourceDemandOf(onThinPool(43, { diskUsed: 21 * GIB }), PVE2);
   const input = onThinPool(43);
-  const reserved = promised(input.observation, [{ ...other, restoring: true, takes: tooLarge }]);
+  const reserved = existingReservations(input.observation, [{ ...other, restoring: true, takes: tooLarge }]);
   assert.equal(fits({ ...input, reserved }), false);
 });
 
 test('an old copy that is replaced frees up to the size of its disks', () => {
   const fitsOver = (size: number): boolean => {
-    const input = onThinPool(10, { over: incarnationOf({ node: 'pve2', vmid: 105 }) });
+    const input = onThinPool(10, { over: copyOf({ node: 'pve2', vmid: 105 }) });
     input.observation.clusters['home']?.details.push(detailOf('pve2', 105, { config: disk(size * GIB) }));
     return fits(input);
   };
@@ -291,7 +294,7 @@ test('an old copy that is replaced frees up to the size of its disks', () => {
 
 test('a test restore or a standby needs space for the size of its disks, or for their data if they have no size', () => {
   const problem = (free: number, patch: Partial<PlacementInput>, copies = 1): string | null => {
-    return roomProblem(onThinPool(free, patch), PVE2, copies);
+    return capacityProblem(onThinPool(free, patch), PVE2, copies);
   };
   const config = disk(0);
   assert.notEqual(problem(90, {}), null);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision, FailoverAction } from '../../lib/model/decision.ts';
-import { makePlan, planActs, sameAction } from '../../lib/decide/plan.ts';
+import { makePlan, planHasActions, isSameAction } from '../../lib/decide/plan.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, world } from './world.ts';
 import { fc } from '../seeded.ts';
@@ -75,8 +75,8 @@ test('the id changes with the inventory, and with one more action', () => {
 test('what does nothing is not part of it', () => {
   const idle = world().decides();
   assert.equal(id([due, { ...idle, container: 'web' }]), id([due]));
-  assert.equal(planActs(makePlan(inventory, [idle], NOW)), false);
-  assert.equal(planActs(makePlan(inventory, [due], NOW)), true);
+  assert.equal(planHasActions(makePlan(inventory, [idle], NOW)), false);
+  assert.equal(planHasActions(makePlan(inventory, [due], NOW)), true);
 });
 
 test('it holds for half an hour', () => {
@@ -86,11 +86,11 @@ test('it holds for half an hour', () => {
 
 test('a node fenced meanwhile needs no fence; anything else is another action', () => {
   const planned = withAction({ fence: ['home/pve1'] });
-  assert.equal(sameAction(due, planned), true);
-  assert.equal(sameAction(planned, planned), true);
-  assert.equal(sameAction(planned, due), false, 'a fence that the plan did not speak of');
+  assert.equal(isSameAction(due, planned), true);
+  assert.equal(isSameAction(planned, planned), true);
+  assert.equal(isSameAction(planned, due), false, 'a fence that the plan did not speak of');
   for (const [what, decision] of changes)
-    if (what !== 'what it fences') assert.equal(sameAction(decision, due), false, what);
+    if (what !== 'what it fences') assert.equal(isSameAction(decision, due), false, what);
 });
 
 test('the id changes with what was asked for, since only that is looked at again', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asIfStopped, startProblems, type Start } from '../../lib/decide/proof/start.ts';
-import type { Incarnation } from '../../lib/model/decision.ts';
+import { asIfStopped, startProblems, type PlannedStart } from '../../lib/decide/proof/start.ts';
+import type { Copy } from '../../lib/model/decision.ts';
 import { at, guestOf, lineOf, MINUTE } from './parts.ts';
 import { world, World } from './world.ts';
 
@@ -11,11 +11,11 @@ const COPY = at('pve2/1000101@1', { phase: 'restored' });
 function problems(
   w: World,
   copy = COPY,
-  from: Incarnation | null = ORIGINAL,
-  how: Pick<Start, 'fromSilent' | 'ranHere'> = {},
+  from: Copy | null = ORIGINAL,
+  how: Pick<PlannedStart, 'fromSilent' | 'ranHere'> = {},
 ): string[] {
   const { inventory, observation, now, state } = w;
-  return startProblems({ container: w.container(), copy, from, inventory, observation, now, state, ...how });
+  return startProblems({ guest: w.container(), copy, from, inventory, observation, now, state, ...how });
 }
 
 /** The original is stopped on its living node, the copy restored and not started. */
@@ -162,7 +162,7 @@ test('before a running copy is stopped: what would be in the way of its start is
   const observation = asIfStopped(w.observation, w.container(), ORIGINAL);
   const { inventory, now, state } = w;
   const stopped = {
-    container: w.container(),
+    guest: w.container(),
     copy: ORIGINAL,
     from: null,
     inventory,

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyProofs } from '../../lib/decide/copy-proofs.ts';
 import { explainCopies } from '../../lib/tell/format.ts';
-import { FRESH_MS } from '../../lib/decide/proof/evidence.ts';
+import { MAX_READ_AGE_MS } from '../../lib/decide/proof/evidence.ts';
 import {
-  isEnough,
+  isProofSufficient,
   proofOf,
   requiredLevel,
-  SILENT_LONG_MS,
+  MIN_OFFLINE_MS,
   TRUTH_TABLE,
 } from '../../lib/decide/proof/proof.ts';
 import type { ProbeResult } from '../../lib/model/observation.ts';
@@ -17,7 +17,7 @@ import { world, World, type World as Worldly } from './world.ts';
 
 function proof(w: Worldly, probes?: readonly ProbeResult[]): Proof {
   return proofOf({
-    incarnation: { cluster: 'home', node: 'pve1', vmid: 101 },
+    copy: { cluster: 'home', node: 'pve1', vmid: 101 },
     observation: w.observation,
     probes: probes ?? w.observation.probes['dns'] ?? [],
     inventory: w.inventory,
@@ -98,7 +98,7 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     'the state read is too old',
     0,
     /read 11 s ago/,
-    stopped().changeDetail('pve1', 101, { readAt: NOW - FRESH_MS - 1000 }),
+    stopped().changeDetail('pve1', 101, { readAt: NOW - MAX_READ_AGE_MS - 1000 }),
   ],
   [
     'the state read is of the future, the clock was set back',
@@ -110,10 +110,10 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     'the whole view is too old',
     0,
     /reads are 11 s old/,
-    stopped().but((w) => void (w.now += FRESH_MS + 1000)),
+    stopped().but((w) => void (w.now += MAX_READ_AGE_MS + 1000)),
   ],
   ['the whole view is of the future', 0, /reads are -60 s old/, stopped().but((w) => void (w.now -= 60_000))],
-  ['a read of exactly ten seconds', 2, /itself says/, stopped().but((w) => void (w.now += FRESH_MS))],
+  ['a read of exactly ten seconds', 2, /itself says/, stopped().but((w) => void (w.now += MAX_READ_AGE_MS))],
   [
     'its cluster was not observed',
     0,
@@ -225,12 +225,12 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     dead().but((w) => void (w.node('pve1').pingAnswers = null)),
   ],
   // The length of the silence, and whether this runner can know it.
-  ['it was seen a moment ago', 0, /silent for 59 s only/, silent(SILENT_LONG_MS - 1000)],
+  ['it was seen a moment ago', 0, /silent for 59 s only/, silent(MIN_OFFLINE_MS - 1000)],
   [
     'it has been silent for long enough',
     1,
     /offline, as 2 other nodes with quorum say/,
-    silent(SILENT_LONG_MS),
+    silent(MIN_OFFLINE_MS),
   ],
   [
     'nobody has watched',
@@ -304,7 +304,12 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   ],
   ['the second fence is silent', 3, /http says off/, fenced().reads('pve1', 'unknown', 'redfish')],
   ['another node’s fence says off', 1, /offline/, dead().reads('pve2', 'off')],
-  ['the fence was read too long ago', 1, /offline/, dead().reads('pve1', 'off', 'http', NOW - FRESH_MS - 1)],
+  [
+    'the fence was read too long ago',
+    1,
+    /offline/,
+    dead().reads('pve1', 'off', 'http', NOW - MAX_READ_AGE_MS - 1),
+  ],
   ['the fence was read in the future', 1, /offline/, dead().reads('pve1', 'off', 'http', NOW + HOUR)],
   ['a person’s word, an hour old', 3, /manual says off/, dead().reads('pve1', 'off', 'manual', NOW - HOUR)],
   ['two votes: one node is dead', 0, /only 1 other vote/, new World(['pve1', 'pve2']).has().dies('pve1')],
@@ -351,7 +356,9 @@ test('the inventory’s words and their levels', () => {
 
 test('P2 is enough where a fence is needed: a living node alone can give it', () => {
   const accepted = (['fenced', 'stopped', 'offline-accepted'] as const).map((asked) =>
-    ([0, 1, 2, 3] as const).filter((level) => isEnough({ level }, { proof: asked, identity: 'new-vmid' })),
+    ([0, 1, 2, 3] as const).filter((level) =>
+      isProofSufficient({ level }, { proof: asked, identity: 'new-vmid' }),
+    ),
   );
   assert.deepEqual(accepted, [
     [2, 3],

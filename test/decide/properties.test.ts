@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide } from '../../lib/decide/decide.ts';
-import { fold } from '../../lib/decide/health/counts.ts';
+import { updateCounts } from '../../lib/decide/health/counts.ts';
 import type { Decision } from '../../lib/model/decision.ts';
 import { proofOf } from '../../lib/decide/proof/proof.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { deepFreeze, GIB, HOUR, MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 import { fc } from '../seeded.ts';
@@ -70,8 +70,8 @@ function boldness({ kind }: Decision): number {
 test('deciding is a pure function: frozen input, and the same bytes twice', () => {
   fc.assert(
     fc.property(facts, (f) => {
-      const { inventory, observation, state, now, busy, underWay } = build(f);
-      const input = deepFreeze(structuredClone({ inventory, observation, state, now, busy, underWay }));
+      const { inventory, observation, state, now, busy, pendingCopies } = build(f);
+      const input = deepFreeze(structuredClone({ inventory, observation, state, now, busy, pendingCopies }));
       const before = JSON.stringify(input);
       const once = JSON.stringify(decide(input));
       assert.equal(JSON.stringify(decide(input)), once);
@@ -87,7 +87,7 @@ const losses: Readonly<Record<string, (w: World) => World>> = {
   'all canaries are silent': (w) =>
     w.but(() => w.observation.canaries.splice(0, 2, probeOf('silent'), probeOf('silent'))),
   'the neighbours fail': (w) => {
-    for (const name of Object.keys(w.containers)) if (name !== 'dns') w.answers(name, 'silent');
+    for (const name of Object.keys(w.guests)) if (name !== 'dns') w.answers(name, 'silent');
     return w;
   },
   'no node with quorum answers': (w) =>
@@ -134,7 +134,7 @@ test('an answering address never lets a dead node be proven dead, by whatever ev
     fc.property(facts, fc.constantFrom('ok' as const, 'refused' as const), (f, service) => {
       const w = build({ ...f, dead: true, service });
       const proof = proofOf({
-        incarnation: { cluster: 'home', node: 'pve1', vmid: 101 },
+        copy: { cluster: 'home', node: 'pve1', vmid: 101 },
         observation: w.observation,
         probes: w.observation.probes['dns'] ?? [],
         inventory: w.inventory,
@@ -166,7 +166,7 @@ test('a failover that is decided has proven every copy, or fences it, or stops i
       const level = { fenced: 3, stopped: 2, 'offline-accepted': 1 }[f.proof];
       if (f.dead) {
         const { level: proven } = proofOf({
-          incarnation: { cluster: 'home', node: 'pve1', vmid: 101 },
+          copy: { cluster: 'home', node: 'pve1', vmid: 101 },
           observation: w.observation,
           probes: [],
           inventory: w.inventory,
@@ -187,10 +187,14 @@ test('an inconclusive verdict never moves a count', () => {
       assert.ok(w !== undefined);
       const { verdict } = w.decides();
       assert.equal(verdict.kind, 'inconclusive');
-      const record = w.state.containers['dns'] ?? emptyContainerState();
+      const record = w.state.containers['dns'] ?? emptyGuestState();
       const { firstFailureAt } = record;
       // Between two runs that are far apart the container may have answered, so the time of the first failure is no count.
-      const after = { ...fold(record, verdict, w.container(), NOW + later), verdict: null, firstFailureAt };
+      const after = {
+        ...updateCounts(record, verdict, w.container(), NOW + later),
+        verdict: null,
+        firstFailureAt,
+      };
       assert.deepEqual(after, record);
     }),
   );

@@ -2,34 +2,23 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { formatNotes } from '../../lib/decide/backups/notes.ts';
-import { keptBy, prunePlan, type PruneRules } from '../../lib/decide/backups/prune.ts';
+import { formatBackupNotes } from '../../lib/decide/backups/notes.ts';
+import { retainingRules, prunePlan, type PruneRules } from '../../lib/decide/backups/prune.ts';
 import type { BackupView } from '../../lib/model/storage.ts';
-import type { KeepPolicy } from '../../lib/model/inventory.ts';
-import {
-  archivedOf,
-  at,
-  backupOf,
-  containerOf,
-  HOUR,
-  incarnationOf,
-  lineOf,
-  MAC,
-  MINUTE,
-  NOW,
-} from './parts.ts';
+import type { RetentionPolicy } from '../../lib/model/inventory.ts';
+import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from './parts.ts';
 import { fc } from '../seeded.ts';
 
-const NOTHING: KeepPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+const NOTHING: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 const DAY = 24 * HOUR;
 
-function keep(patch: Partial<KeepPolicy>): KeepPolicy {
+function keep(patch: Partial<RetentionPolicy>): RetentionPolicy {
   return { ...NOTHING, ...patch };
 }
 
 /** The times (ISO, minutes) that a policy keeps. */
-function kept(times: readonly string[], policy: Partial<KeepPolicy>): string[] {
-  const marks = keptBy(
+function kept(times: readonly string[], policy: Partial<RetentionPolicy>): string[] {
+  const marks = retainingRules(
     times.map((text) => Date.parse(`${text}Z`)),
     keep(policy),
   );
@@ -96,7 +85,7 @@ test('the same as a genuine PVE marks (recording 8/05)', () => {
   const { body } = entry ?? {};
   const { data } = Preview.parse(typeof body === 'string' ? JSON.parse(body) : body);
   const newestFirst = data.toSorted((a, b) => b.ctime - a.ctime);
-  const marks = keptBy(
+  const marks = retainingRules(
     newestFirst.map(({ ctime }) => ctime * 1000),
     keep({ last: 2 }),
   );
@@ -122,16 +111,16 @@ const anyTimes = fc
 test('whatever the times: no more than the policy’s sum, the newest always, and a second pruning removes nothing', () => {
   fc.assert(
     fc.property(anyTimes, anyPolicy, (times, policy) => {
-      const marks = keptBy(times, policy);
+      const marks = retainingRules(times, policy);
       const sum = Object.values(policy).reduce((a, b) => a + b, 0);
       const left = times.filter((_, index) => marks[index] !== null);
       assert.ok(left.length <= sum);
       assert.equal(left.length > 0, sum > 0 && times.length > 0);
       if (left.length > 0) assert.equal(left[0], times[0]);
-      assert.ok(keptBy(left, policy).every((mark) => mark !== null));
+      assert.ok(retainingRules(left, policy).every((mark) => mark !== null));
       // If two backups may be kept, a new one never removes the newest of the old ones.
       if (policy.last >= 2)
-        assert.notEqual(keptBy([NOW + MINUTE, ...times], policy)[Math.min(1, times.length)], null);
+        assert.notEqual(retainingRules([NOW + MINUTE, ...times], policy)[Math.min(1, times.length)], null);
     }),
   );
 });
@@ -139,7 +128,7 @@ test('whatever the times: no more than the policy’s sum, the newest always, an
 test('days are counted as a person would: the newest of the newest N days', () => {
   fc.assert(
     fc.property(anyTimes, fc.integer({ min: 1, max: 9 }), (times, daily) => {
-      const marks = keptBy(times, keep({ daily }));
+      const marks = retainingRules(times, keep({ daily }));
       const days = [...new Set(times.map((time) => new Date(time).toISOString().slice(0, 10)))].slice(
         0,
         daily,
@@ -153,7 +142,7 @@ test('days are counted as a person would: the newest of the newest N days', () =
   );
 });
 
-const OURS = formatNotes({
+const OURS = formatBackupNotes({
   container: 'dns',
   epoch: 0,
   purpose: 'by hand',
@@ -166,8 +155,8 @@ function ours(minutes: number, patch: Partial<BackupView> = {}): BackupView {
 
 function rules(patch: Partial<PruneRules> = {}): PruneRules {
   return {
-    container: containerOf(),
-    current: incarnationOf(),
+    guest: containerOf(),
+    current: copyOf(),
     macs: [MAC],
     now: NOW,
     keep: keep({ last: 1 }),
@@ -254,8 +243,8 @@ test('what is spared does not count: the policy keeps its number of the others',
 });
 
 test('the one that a failover would use stays, although the policy does not keep it', () => {
-  const container = containerOf({ backup: { requireVerified: true } });
-  const entries = prunePlan([ours(10), ours(20, { verification: 'ok' }), ours(30)], rules({ container }));
+  const guest = containerOf({ backup: { requireVerified: true } });
+  const entries = prunePlan([ours(10), ours(20, { verification: 'ok' }), ours(30)], rules({ guest }));
   assert.deepEqual(
     entries.map((e) => e.why),
     ['kept: last', 'the newest usable one: a failover would use it', 'the policy does not keep it'],
@@ -263,9 +252,9 @@ test('the one that a failover would use stays, although the policy does not keep
 });
 
 test('too old for a failover, it is still the newest usable one: a person may accept its age', () => {
-  const container = containerOf({ backup: { requireVerified: true } });
+  const guest = containerOf({ backup: { requireVerified: true } });
   const old = [60, 61].map((hours) => ours(hours * 60, { verification: 'ok' }));
-  const entries = prunePlan([ours(10), ...old], rules({ container }));
+  const entries = prunePlan([ours(10), ...old], rules({ guest }));
   assert.deepEqual(
     entries.map((e) => e.remove),
     [false, false, true],
@@ -273,8 +262,8 @@ test('too old for a failover, it is still the newest usable one: a person may ac
 });
 
 test('without a usable backup nothing is removed', () => {
-  const container = containerOf({ backup: { requireVerified: true } });
-  const entries = prunePlan([ours(10), ours(20), ours(30)], rules({ container }));
+  const guest = containerOf({ backup: { requireVerified: true } });
+  const entries = prunePlan([ours(10), ours(20), ours(30)], rules({ guest }));
   assert.ok(entries.every((e) => !e.remove));
 });
 
@@ -328,11 +317,14 @@ test('whatever there is: only our own, sound or not, of the current copy, unprot
 
 test('a day in the policy is a UTC day', () => {
   const midnight = Math.floor(NOW / DAY) * DAY;
-  assert.deepEqual(keptBy([midnight, midnight - 1], keep({ daily: 2 })), ['kept: daily', 'kept: daily']);
+  assert.deepEqual(retainingRules([midnight, midnight - 1], keep({ daily: 2 })), [
+    'kept: daily',
+    'kept: daily',
+  ]);
 });
 
 test('backups of copies that were handed over whole are older ones of the same data', () => {
-  const current = incarnationOf({ vmid: 2_000_101, node: 'pve3', epoch: 2, since: NOW - 2 * HOUR });
+  const current = copyOf({ vmid: 2_000_101, node: 'pve3', epoch: 2, since: NOW - 2 * HOUR });
   const first = lineOf({ epoch: 1, vmid: 1_000_101, supersedes: 'pve1/101@0', at: NOW - 4 * HOUR });
   const line = lineOf({
     epoch: 2,
@@ -347,7 +339,7 @@ test('backups of copies that were handed over whole are older ones of the same d
       vmid,
       minutes,
       archived: archivedOf({ lineage }),
-      notes: formatNotes({
+      notes: formatBackupNotes({
         container: 'dns',
         epoch,
         purpose: 'by hand',
@@ -364,7 +356,7 @@ test('backups of copies that were handed over whole are older ones of the same d
       made(0, 101, 200, null),
       made(0, 101, 241, null),
     ];
-    const asked = { container: containerOf(), current, line, macs: [MAC], keep: keep({ last: 1 }) };
+    const asked = { guest: containerOf(), current, line, macs: [MAC], keep: keep({ last: 1 }) };
     return prunePlan(backups, { ...asked, all: false, inUse: new Set(), now: NOW })
       .filter((e) => e.remove)
       .map((e) => e.backup.volid.replace('nas:backup/', ''));
@@ -389,7 +381,7 @@ test('backups of copies that were handed over whole are older ones of the same d
 test('a dead node’s backups up to the one that was restored are older ones of the same data; later ones stay', () => {
   const volid = (day: number): string => `nas:backup/vzdump-lxc-101-2026_11_${day}-20_00_00.tar.zst`;
   const line = lineOf({ source: volid(20), at: NOW - DAY });
-  const current = incarnationOf({ vmid: 1_000_101, node: 'pve2', epoch: 1, since: NOW - DAY });
+  const current = copyOf({ vmid: 1_000_101, node: 'pve2', epoch: 1, since: NOW - DAY });
   const own = backupOf({ vmid: 1_000_101, minutes: 30, archived: archivedOf({ lineage: line }) });
   const old = [18, 19, 20, 21].map((day) =>
     backupOf({ volid: volid(day), at: Date.UTC(2026, 10, day, 20), archived: archivedOf({}) }),

@@ -1,7 +1,7 @@
 /** After which runs it is enough to ask the services, for the rest of the minute. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countsAgainMs, quietOnes } from '../../lib/decide/health/quiet.ts';
+import { nextUsefulPollMs, guestsIfAllHealthy } from '../../lib/decide/health/quiet.ts';
 import { NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
@@ -9,7 +9,7 @@ const settled = (): World => world().record('dns', { successes: 2 });
 
 function asked(w: World): string[] | null {
   const { inventory, observation, state } = w;
-  const found = quietOnes(inventory, { observation, state, decisions: w.decisions() });
+  const found = guestsIfAllHealthy(inventory, { observation, state, decisions: w.decisions() });
   return found === null ? null : found.map(({ name }) => name);
 }
 
@@ -41,7 +41,7 @@ for (const [what, change] of Object.entries(TROUBLE))
 
 test('what is being counted is looked at again after half an interval, what has a grace when that is over, and nothing else', () => {
   const after = (w: World): number =>
-    countsAgainMs(w.inventory, { decisions: w.decisions(), state: w.state }, NOW);
+    nextUsefulPollMs(w.inventory, { decisions: w.decisions(), state: w.state }, NOW);
   const failing = (): World =>
     settled().entry('dns', { intervalMs: 10_000, serviceGraceMs: 60_000 }).answers('dns', 'refused');
   assert.equal(after(settled()), Infinity);

@@ -1,17 +1,22 @@
 /** Tests the room that is reserved for copies beyond the memory in use, and whose turn it is. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { promised } from '../../lib/decide/target/reservations.ts';
-import { beginOf, preparesAhead, turnOf, underWayOf } from '../../lib/decide/target/restore-slots.ts';
-import type { UnderWay } from '../../lib/model/under-way.ts';
+import { existingReservations } from '../../lib/decide/target/reservations.ts';
+import {
+  whyPreparationWaits,
+  preparesAhead,
+  whyRestoreWaits,
+  pendingCopyOf,
+} from '../../lib/decide/target/restore-slots.ts';
+import type { PendingCopy } from '../../lib/model/under-way.ts';
 import { GIB, HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, world, type World } from './world.ts';
 
-type Making = Parameters<typeof underWayOf>[0];
+type Making = Parameters<typeof pendingCopyOf>[0];
 
 const PVE2 = { cluster: 'home', node: 'pve2' };
 
-function coming(patch: Partial<UnderWay> = {}): UnderWay {
+function coming(patch: Partial<PendingCopy> = {}): PendingCopy {
   return {
     operation: 'op-1',
     container: 'web',
@@ -25,8 +30,8 @@ function coming(patch: Partial<UnderWay> = {}): UnderWay {
   };
 }
 
-function memoryOf(w: World, underWay: readonly UnderWay[] = []): number {
-  return (promised(w.observation, underWay).get('home/pve2') ?? 0) / GIB;
+function memoryOf(w: World, pendingCopies: readonly PendingCopy[] = []): number {
+  return (existingReservations(w.observation, pendingCopies).get('home/pve2') ?? 0) / GIB;
 }
 
 /** A copy of `dns` on pve2, made this long ago, that uses a quarter of its GiB. */
@@ -67,8 +72,8 @@ test('an operation under way keeps what it takes, less what its copy uses alread
 });
 
 test('its disks are kept until its restore is over; then the storage itself says so', () => {
-  const local = (one: UnderWay): number | undefined =>
-    promised(world().observation, [one]).get('home/pve2/local');
+  const local = (copy: PendingCopy): number | undefined =>
+    existingReservations(world().observation, [copy]).get('home/pve2/local');
   assert.equal(local(coming()), 30 * GIB);
   assert.equal(local(coming({ restoring: false })), undefined);
 });
@@ -78,7 +83,7 @@ test('what another process is about to put there is not given to a second', () =
     .entry('dns', { nodes: [PVE2] })
     .uses('pve1', 101, GIB);
   const takes = { memory: 15 * GIB, memoryUsed: 15 * GIB, disks: {}, backups: 'nas' };
-  w.underWay.push(coming({ restoring: false, takes }));
+  w.pendingCopies.push(coming({ restoring: false, takes }));
   const { kind, why } = w.decides();
   assert.equal(kind, 'blocked');
   assert.match(why, /pve2: it has 0 B of memory free \(beside 15 GiB promised to others\)/);
@@ -93,9 +98,11 @@ test('at the limit it waits for its turn, and takes its room all the same', () =
     .uses('pve1', 105, GIB)
     .uses('pve2', 700, 9.5 * GIB);
   w.node('pve2').memUsed = 10.5 * GIB;
-  w.underWay.push(coming());
+  w.pendingCopies.push(coming());
   assert.equal(w.decides().kind, 'failover', 'one is prepared while another is restored');
-  w.underWay.push(coming({ container: 'db', turn: false, takes: { memory: 0, disks: {}, backups: 'nas' } }));
+  w.pendingCopies.push(
+    coming({ container: 'db', turn: false, takes: { memory: 0, disks: {}, backups: 'nas' } }),
+  );
   const { kind, why, gates } = w.decides();
   assert.equal(kind, 'wait');
   assert.equal(
@@ -108,7 +115,7 @@ test('at the limit it waits for its turn, and takes its room all the same', () =
 });
 
 const limits = { restoresPerNode: 1, restoresPerStorage: 2 };
-const turns: readonly (readonly [string, readonly UnderWay[], RegExp | null])[] = [
+const turns: readonly (readonly [string, readonly PendingCopy[], RegExp | null])[] = [
   ['nobody', [], null],
   ['one on another node', [coming({ target: { ...PVE2, node: 'pve3' } })], null],
   [
@@ -141,14 +148,15 @@ const turns: readonly (readonly [string, readonly UnderWay[], RegExp | null])[] 
 ];
 for (const [what, others, expected] of turns)
   test(`whose turn it is, with ${what} under way`, () => {
-    const why = turnOf(limits, others, PVE2, 'home/nas');
+    const why = whyRestoreWaits(limits, others, PVE2, 'home/nas');
     if (expected === null) assert.equal(why, null);
     else assert.match(why ?? '', expected);
   });
 
 test('where it is prepared ahead, there may be one more for each place', () => {
   const next = coming({ container: 'db', turn: false });
-  const why = (...others: UnderWay[]): string | null => beginOf(limits, others, PVE2, 'home/nas');
+  const why = (...others: PendingCopy[]): string | null =>
+    whyPreparationWaits(limits, others, PVE2, 'home/nas');
   assert.equal(why(coming()), null);
   assert.equal(why(next), null);
   assert.match(why(coming(), next) ?? '', /^web is being restored on pve2 and db is next, the limit is 1 /);
@@ -173,7 +181,7 @@ test('operations that make no copy, or have ended, are not under way', () => {
     undoing: null,
   };
   const op: Making = { id: 'op-1', container: 'dns', kind: 'failover', status: 'running', action, data };
-  const read = (patch: Partial<Making>): UnderWay | null => underWayOf({ ...op, ...patch });
+  const read = (patch: Partial<Making>): PendingCopy | null => pendingCopyOf({ ...op, ...patch });
   assert.deepEqual(read({}), {
     operation: 'op-1',
     container: 'dns',

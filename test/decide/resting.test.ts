@@ -1,31 +1,31 @@
 /** Tests when a copy need not be read again: only while the lists, which every run reads, show no change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { stillRests, stillRuns } from '../../lib/decide/copies/resting.ts';
+import { isStoppedCacheValid, isRunningCacheValid } from '../../lib/decide/copies/resting.ts';
 import type { GuestView, NodeView } from '../../lib/model/observation.ts';
 import type { HaEntry } from '../../lib/model/ha.ts';
-import type { Resting } from '../../lib/model/state.ts';
+import type { CachedCopy } from '../../lib/model/state.ts';
 import { nodeOf } from './node-parts.ts';
 import { guestOf, MINUTE, NOW } from './parts.ts';
 
 interface Change {
-  readonly known?: Partial<Resting>;
+  readonly known?: Partial<CachedCopy>;
   readonly guest?: Partial<GuestView>;
   readonly node?: Partial<NodeView>;
   readonly ha?: readonly HaEntry[];
 }
 
 /** The copy was read ten minutes ago on pve1, which has been up for a day. */
-function unchanged(of: typeof stillRests, status: string, change: Change): boolean {
-  const known: Resting = { readAt: NOW - 10 * MINUTE, tags: ['a', 'b'], line: null, ...change.known };
+function unchanged(of: typeof isStoppedCacheValid, status: string, change: Change): boolean {
+  const known: CachedCopy = { readAt: NOW - 10 * MINUTE, tags: ['a', 'b'], line: null, ...change.known };
   const guest = guestOf('pve1', 101, { status, tags: ['b', 'a'], ...change.guest });
   const lists = { nodes: [nodeOf('pve2'), nodeOf('pve1', change.node)], ha: [...(change.ha ?? [])] };
   return of(known, guest, lists, NOW);
 }
 
 test('nothing has changed: neither an older copy that rests nor the one that runs is read', () => {
-  assert.ok(unchanged(stillRests, 'stopped', {}));
-  assert.ok(unchanged(stillRuns, 'running', {}));
+  assert.ok(unchanged(isStoppedCacheValid, 'stopped', {}));
+  assert.ok(unchanged(isRunningCacheValid, 'running', {}));
 });
 
 const CHANGES: readonly (readonly [string, Change])[] = [
@@ -40,13 +40,13 @@ const CHANGES: readonly (readonly [string, Change])[] = [
 ];
 for (const [what, change] of CHANGES)
   test(`read again: ${what}`, () => {
-    assert.ok(!unchanged(stillRests, 'stopped', change));
-    assert.ok(!unchanged(stillRuns, 'running', change));
+    assert.ok(!unchanged(isStoppedCacheValid, 'stopped', change));
+    assert.ok(!unchanged(isRunningCacheValid, 'running', change));
   });
 
 test('read again: an older copy that runs, by the list or by its interface, and a current one that does not', () => {
-  assert.ok(!unchanged(stillRests, 'running', {}));
-  assert.ok(!unchanged(stillRests, 'stopped', { node: { netstat: [101] } }));
-  assert.ok(!unchanged(stillRests, 'stopped', { node: { netstat: null } }));
-  assert.ok(!unchanged(stillRuns, 'stopped', {}));
+  assert.ok(!unchanged(isStoppedCacheValid, 'running', {}));
+  assert.ok(!unchanged(isStoppedCacheValid, 'stopped', { node: { netstat: [101] } }));
+  assert.ok(!unchanged(isStoppedCacheValid, 'stopped', { node: { netstat: null } }));
+  assert.ok(!unchanged(isRunningCacheValid, 'stopped', {}));
 });

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ArchivedConfig, Bridge, Mount } from '../../lib/model/guest-config.ts';
-import { containerIssues, restoreTarget } from '../../lib/decide/target/container-issues.ts';
+import { guestIssues, restoreTarget } from '../../lib/decide/target/container-issues.ts';
 import type { RestoreTarget } from '../../lib/decide/target/issue.ts';
 import { targetIssues } from '../../lib/decide/target/node-issues.ts';
-import { mountsToName } from '../../lib/decide/target/mounts.ts';
-import type { Container } from '../../lib/model/inventory.ts';
+import { explicitMounts } from '../../lib/decide/target/mounts.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory.ts';
 import type { StorageView } from '../../lib/model/storage.ts';
 import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from './parts.ts';
 import { world } from './world.ts';
@@ -37,14 +37,14 @@ const ROOT = mountOf({ key: 'rootfs', path: '/', bytes: 8 * GIB });
 interface Row {
   readonly archived?: Partial<ArchivedConfig>;
   readonly mounts?: readonly Mount[];
-  readonly failover?: Partial<Container['failover']>;
+  readonly failover?: Partial<ProtectedGuest['failover']>;
   readonly target?: Partial<RestoreTarget>;
 }
 
 function issuesOf({ archived = {}, mounts, failover = {}, target = {} }: Row): string[] {
   const config = configOf({ ...archived, ...(mounts === undefined ? {} : { mounts: [ROOT, ...mounts] }) });
-  const [container, there] = [containerOf({ failover }), targetOf(target)];
-  return [...containerIssues(container, config, there), ...targetIssues(container, config, there)].map(
+  const [guest, there] = [containerOf({ failover }), targetOf(target)];
+  return [...guestIssues(guest, config, there), ...targetIssues(guest, config, there)].map(
     ({ severity, what, fix }) => `${severity}: ${what}${fix === null ? '' : ` — ${fix}`}`,
   );
 }
@@ -309,20 +309,20 @@ test('a disk of the node that a raw line or a device passes through blocks until
 test('what a restore call names: nothing, unless disks go to several storages or something is left out', () => {
   const failover = { restoreStorage: 'local', mountStorage: {}, restoreVia: 'api' } as const;
   const data = mountOf({ options: { acl: '1' }, bytes: GIB / 4 });
-  assert.equal(mountsToName(failover, { mounts: [ROOT, data] }), null);
-  assert.equal(mountsToName({ ...failover, mountStorage: { mp7: 'big' } }, { mounts: [ROOT, data] }), null);
-  assert.deepEqual(mountsToName({ ...failover, mountStorage: { mp0: 'big' } }, { mounts: [ROOT, data] }), {
+  assert.equal(explicitMounts(failover, { mounts: [ROOT, data] }), null);
+  assert.equal(explicitMounts({ ...failover, mountStorage: { mp7: 'big' } }, { mounts: [ROOT, data] }), null);
+  assert.deepEqual(explicitMounts({ ...failover, mountStorage: { mp0: 'big' } }, { mounts: [ROOT, data] }), {
     rootfs: 'local:8',
     mp0: 'big:0.25,mp=/data,backup=1,acl=1',
   });
   const bind = { ...BIND, key: 'mp1', path: '/srv', options: { ro: '1' } };
-  assert.deepEqual(mountsToName(failover, { mounts: [ROOT, UNSAVED, bind] }), {
+  assert.deepEqual(explicitMounts(failover, { mounts: [ROOT, UNSAVED, bind] }), {
     rootfs: 'local:8',
     mp0: 'local:1,mp=/data',
   });
-  assert.equal(mountsToName({ ...failover, restoreVia: 'shell' }, { mounts: [ROOT, bind] }), null);
+  assert.equal(explicitMounts({ ...failover, restoreVia: 'shell' }, { mounts: [ROOT, bind] }), null);
   assert.deepEqual(
-    mountsToName(
+    explicitMounts(
       { ...failover, restoreVia: 'shell', mountStorage: { mp0: 'big' } },
       { mounts: [ROOT, data, bind] },
     ),

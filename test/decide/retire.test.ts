@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guardInPlace, guardMeasured, guardObstacle } from '../../lib/decide/nodes/ha-guard.ts';
-import { retirement } from '../../lib/decide/proof/return.ts';
-import { incarnationOf, MINUTE, NOW } from './parts.ts';
+import { isGuardInPlace, isGuardTestedOn, guardObstacle } from '../../lib/decide/nodes/ha-guard.ts';
+import { decideRetirement } from '../../lib/decide/proof/return.ts';
+import { copyOf, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
 interface Expected {
-  readonly retire: ReturnType<typeof retirement>['retire'];
+  readonly retire: ReturnType<typeof decideRetirement>['retire'];
   readonly ok: boolean;
   readonly settled: boolean;
 }
@@ -76,21 +76,21 @@ const obstacles: readonly (readonly [string, RegExp, World])[] = [
 for (const [what, why, w] of obstacles) {
   test(`no guard: ${what}`, () => check(w, REFUSED, why));
   test(`the risk is named only where no step avoids it: ${what}`, () => {
-    const { flip } = retirement(
-      w.containers['dns'] ?? assert.fail(),
-      incarnationOf(),
+    const { flip } = decideRetirement(
+      w.guests['dns'] ?? assert.fail(),
+      copyOf(),
       w.view,
       false,
       w.state,
     ).gate;
-    assert.equal(flip?.includes('returnRisk'), guardObstacle(w.view, incarnationOf())?.fix === null);
+    assert.equal(flip?.includes('returnRisk'), guardObstacle(w.view, copyOf())?.fix === null);
   });
   test(`accepted by name: ${what}`, () =>
     check(w.entry('dns', { failover: { returnRisk: 'accepted' } }), ACCEPTED, why));
 }
 
 function check(w: World, expected: Expected, evidence: RegExp, alive = false, what = ''): void {
-  const { retire, gate, settled } = retirement(w.container(), incarnationOf(), w.view, alive, w.state);
+  const { retire, gate, settled } = decideRetirement(w.container(), copyOf(), w.view, alive, w.state);
   assert.deepEqual({ retire, ok: gate.ok, settled }, expected, `${what} ${gate.evidence}`);
   assert.match(gate.evidence, evidence);
   assert.equal(gate.flip === null, gate.ok);
@@ -120,7 +120,7 @@ test('on 9.x a guard by rule does the same, whatever the second number; one that
 });
 test('a guard of a group counts as absent once one node runs 9.x', () => {
   const w = upgrading('8.4.1', '8.4.1', '9.0.3').guard('pve1', 101);
-  assert.equal(guardInPlace(w.view, 'pve1', 101), false);
+  assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
   check(w, REFUSED, /side by side/);
 });
 test('autostart: proxwarden: onboot=0 that its node said right before it fell silent settles it', () => {
@@ -206,9 +206,9 @@ const spoilt: readonly (readonly [string, (w: World) => void])[] = [
 for (const [what, spoil] of spoilt)
   test(`no inert guard: ${what}`, () => {
     const w = dead().guard('pve1', 101);
-    assert.equal(guardInPlace(w.view, 'pve1', 101), true);
+    assert.equal(isGuardInPlace(w.view, 'pve1', 101), true);
     spoil(w);
-    assert.equal(guardInPlace(w.view, 'pve1', 101), false);
+    assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
   });
 
 /** The guard uses a rule of ours, or one that a migration has made from our group. */
@@ -228,7 +228,7 @@ const byRule = (name = 'pw-guard-pve1-101'): World =>
 test('a guard by rule in place settles it, also one that was a group before its migration', () => {
   const migrated = byRule('ha-group-pw-guard-pve1').but((w) => w.view.haRules[0]?.resources.push('ct:102'));
   for (const w of [byRule(), migrated]) {
-    assert.equal(guardInPlace(w.view, 'pve1', 101), true);
+    assert.equal(isGuardInPlace(w.view, 'pve1', 101), true);
     check(w, { retire: 'ha-guard', ok: true, settled: true }, /in place/);
   }
 });
@@ -253,12 +253,12 @@ for (const [what, spoil] of spoiltRules)
   test(`no inert guard by rule: ${what}`, () => {
     const w = byRule();
     spoil(w);
-    assert.equal(guardInPlace(w.view, 'pve1', 101), false);
+    assert.equal(isGuardInPlace(w.view, 'pve1', 101), false);
   });
 
 test('the guard is measured on 8.x and 9.x and nowhere else', () => {
   assert.deepEqual(
-    ['8.0', '8.4.21', '9.0', '9.1.10', '9.2', '10.0', '18.1', '7.4', null].map(guardMeasured),
+    ['8.0', '8.4.21', '9.0', '9.1.10', '9.2', '10.0', '18.1', '7.4', null].map(isGuardTestedOn),
     [true, true, true, true, true, false, false, false, false],
   );
 });

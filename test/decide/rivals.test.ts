@@ -28,7 +28,7 @@ function taken(msAgo: number, rival: Partial<Lineage> | null, lock: string | nul
   const copy = at(`pve3/${VMID}@2`, { phase: 'restored' });
   const takenAt = NOW - msAgo;
   return {
-    container: w.container(),
+    guest: w.container(),
     copy,
     from: at('pve1/101@0'),
     takenAt,

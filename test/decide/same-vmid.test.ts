@@ -1,11 +1,11 @@
 /** Tests `identity: same-vmid`: its conditions, its obstacles, and how a copy is told from its original. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { incarnationKey } from '../../lib/decide/copies/names.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copyKey } from '../../lib/decide/copies/names.ts';
 import { proofOf } from '../../lib/decide/proof/proof.ts';
-import { movingObstacles } from '../../lib/decide/copies/same-vmid.ts';
-import { at, backupOf, configOf, incarnationOf, lineOf, NOW } from './parts.ts';
+import { configMoveObstacles } from '../../lib/decide/copies/same-vmid.ts';
+import { at, backupOf, configOf, copyOf, lineOf, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
 const SAME = { failover: { identity: 'same-vmid' as const } };
@@ -23,14 +23,14 @@ function copied(status: 'running' | 'stopped' = 'running', phase: 'restored' | '
 }
 
 function seen(w: World) {
-  const { current, superseded, pending, problems } = incarnationsOf(
+  const { current, superseded, pending, problems } = copiesOf(
     w.container(),
     w.observation,
     w.state.containers['dns'],
   );
   return {
-    current: current && incarnationKey(current),
-    others: [superseded.map((i) => incarnationKey(i)), pending.map((i) => incarnationKey(i))],
+    current: current && copyKey(current),
+    others: [superseded.map((i) => copyKey(i)), pending.map((i) => copyKey(i))],
     problems: problems.join('; '),
   };
 }
@@ -46,7 +46,7 @@ test('the copy is current, and its original is in no list', () => {
 
 test('the next copy of a copy: the config of what the state knows has been moved aside', () => {
   const w = copied('stopped', 'restored')
-    .record('dns', { current: incarnationOf({ node: 'pve3', vmid: 101, epoch: 1 }) })
+    .record('dns', { current: copyOf({ node: 'pve3', vmid: 101, epoch: 1 }) })
     .but((x) => {
       x.view.lineages = [
         {
@@ -68,7 +68,7 @@ test('without the state nobody can say what has died there', () => {
   const w = copied().dies('pve2').forgets('pve2').record('dns', { current: null });
   assert.match(seen(w).problems, /whether CT 101 on pve2 is the original of dns or a later copy/);
   // Another runner has moved the container there since.
-  w.record('dns', { current: incarnationOf({ node: 'pve1', vmid: 101 }) });
+  w.record('dns', { current: copyOf({ node: 'pve1', vmid: 101 }) });
   assert.match(seen(w).problems, /this state has never seen it there/);
 });
 
@@ -91,7 +91,7 @@ test('without the state a backup of it says what has died there', () => {
 
 function proofOfOriginal(w: World) {
   return proofOf({
-    incarnation: at('pve1/101@0'),
+    copy: at('pve1/101@0'),
     observation: w.observation,
     probes: [],
     inventory: w.inventory,
@@ -129,8 +129,8 @@ test('silence is not enough, whatever the inventory accepts', () => {
 
 test('what stands in the way of moving a config', () => {
   const obstacles = (w: World, config = configOf()): string =>
-    movingObstacles({
-      container: w.container(),
+    configMoveObstacles({
+      guest: w.container(),
       current: at('pve1/101@0'),
       view: w.view,
       cluster: w.inventory.clusters['home'],

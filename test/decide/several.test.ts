@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assess } from '../../lib/decide/decide.ts';
-import { decideSeveral, downOn } from '../../lib/decide/several.ts';
-import type { Decision, Request } from '../../lib/model/decision.ts';
+import { decideBatch, guestsDownOn } from '../../lib/decide/several.ts';
+import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
 import { deepFreeze, GIB } from './parts.ts';
 import { world, type World } from './world.ts';
 
@@ -15,10 +15,10 @@ function full(): World {
   return w;
 }
 
-function decided(w: World, names: readonly string[], mode: Request['mode'] = 'by-hand'): Decision[] {
-  const { inventory, observation, state, now, busy, underWay } = w;
-  const input = deepFreeze(structuredClone({ inventory, observation, state, now, busy, underWay }));
-  return decideSeveral(input, new Map(names.map((container) => [container, { container, mode }])));
+function decided(w: World, names: readonly string[], mode: FailoverRequest['mode'] = 'by-hand'): Decision[] {
+  const { inventory, observation, state, now, busy, pendingCopies } = w;
+  const input = deepFreeze(structuredClone({ inventory, observation, state, now, busy, pendingCopies }));
+  return decideBatch(input, new Map(names.map((container) => [container, { container, mode }])));
 }
 const moved = (those: readonly Decision[]): string[] =>
   those.flatMap(({ action, container }) => (action === null ? [] : [container]));
@@ -67,7 +67,7 @@ test('what is in hand already holds up nobody', () => {
 function downAt(w: World, node: string): string[] {
   const { inventory, observation, state } = w;
   const found = assess(inventory, observation, state);
-  return downOn(found, observation, { cluster: 'home', node }, state).map(({ name }) => name);
+  return guestsDownOn(found, observation, { cluster: 'home', node }, state).map(({ name }) => name);
 }
 
 test('down on a dead node is all that was there, but for what people leave alone', () => {

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assess, sharedAssess } from '../../lib/decide/decide.ts';
-import { withoutAlone } from '../../lib/decide/nodes/left-alone.ts';
+import { withoutSurvivorGuests } from '../../lib/decide/nodes/left-alone.ts';
 import { dueWorld, world } from './world.ts';
 
 test('the same inventory, observation and state are assessed once', () => {
   const { inventory, observation, state } = dueWorld();
   const shared = sharedAssess();
-  const first = shared(inventory, withoutAlone(observation), state);
+  const first = shared(inventory, withoutSurvivorGuests(observation), state);
   assert.deepEqual(first, assess(inventory, observation, state));
   assert.equal(shared(inventory, observation, state), first);
 });
@@ -16,7 +16,7 @@ test('the same inventory, observation and state are assessed once', () => {
 test('another inventory, observation or state is assessed again', () => {
   const { inventory, observation, state } = dueWorld();
   const others: Parameters<typeof assess>[] = [
-    [{ ...inventory, containers: {} }, observation, state],
+    [{ ...inventory, guests: {} }, observation, state],
     [inventory, world().observation, state],
     [inventory, observation, { ...state, containers: {} }],
   ];

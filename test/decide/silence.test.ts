@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noteSights, silentFor } from '../../lib/decide/nodes/silent-since.ts';
+import { recordReachability, unreachableForMs } from '../../lib/decide/nodes/silent-since.ts';
 import { emptyState } from '../../lib/model/state.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
@@ -11,8 +11,8 @@ const MINUTES = [0, 1, 2];
 /** How long pve1 has been silent at `now`, after looks at these times, each of which saw this world. */
 function after(looks: readonly (readonly [at: number, seen: World])[], now: number): number | null {
   const state = emptyState();
-  for (const [at, seen] of looks) noteSights(state, seen.view, seen.inventory, at);
-  return silentFor(state, world().inventory, PLACE, now);
+  for (const [at, seen] of looks) recordReachability(state, seen.view, seen.inventory, at);
+  return unreachableForMs(state, world().inventory, PLACE, now);
 }
 
 const dead = (): World => world().dies('pve1');
@@ -56,25 +56,25 @@ test('rare runs are a gap of their own kind: three intervals are none', () => {
   const state = emptyState();
   for (const hour of [0, 2]) {
     const w = rare(dead());
-    noteSights(state, w.view, w.inventory, NOW + hour * HOUR);
+    recordReachability(state, w.view, w.inventory, NOW + hour * HOUR);
   }
-  assert.equal(silentFor(state, rare(world()).inventory, PLACE, NOW + 2 * HOUR), 2 * HOUR);
+  assert.equal(unreachableForMs(state, rare(world()).inventory, PLACE, NOW + 2 * HOUR), 2 * HOUR);
 });
 
 test('a node that has booted without quorum is not off any more: it refuses connections', () => {
   const state = emptyState();
   const seen = world();
-  noteSights(state, seen.view, seen.inventory, NOW);
+  recordReachability(state, seen.view, seen.inventory, NOW);
   const nodes = ['pve1', 'pve2'].map((name) => ({ name, ip: null }));
   state.clusters['home'] = { at: NOW, standalone: false, nodes };
   for (const { name } of nodes) state.fenced[`home/${name}`] = { at: NOW, othersOnline: [], offAt: NOW };
-  const endpoints = seen.view.endpoints.map((one, index) => ({
-    ...one,
+  const endpoints = seen.view.endpoints.map((endpoint, index) => ({
+    ...endpoint,
     ok: false,
     failure: 'network' as const,
     ...(index === 0 ? {} : { silent: true as const }),
   }));
-  noteSights(state, { ...seen.view, via: null, endpoints }, seen.inventory, NOW + MINUTE);
+  recordReachability(state, { ...seen.view, via: null, endpoints }, seen.inventory, NOW + MINUTE);
   assert.equal(state.fenced['home/pve1']?.offAt, undefined);
   assert.equal(state.fenced['home/pve2']?.offAt, NOW);
 });

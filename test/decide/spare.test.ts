@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnationsOf } from '../../lib/decide/copies/incarnations.ts';
-import { notInBackup, whyNotSpare, type SpareInput } from '../../lib/decide/leftovers/spare.ts';
+import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { dataNotInBackup, whyNotRedundant, type RedundancyInput } from '../../lib/decide/leftovers/spare.ts';
 import type { ClusterView } from '../../lib/model/observation.ts';
 import { archivedOf, backupOf, configOf, detailOf, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
@@ -26,13 +26,13 @@ function moved(
   w.copy({ epoch: 1, node: 'pve2', at: NOW - 9 * HOUR, whole: whole[0] }, 'stopped');
   w.copy({ epoch: 2, node: 'pve3', at: NOW - 8 * HOUR, whole: whole[1] });
   change(w.view.lineages, w);
-  const incarnations = incarnationsOf(w.container(), w.observation, w.state.containers['dns']);
-  const old = incarnations.superseded.find((i) => i.epoch === 0);
+  const copies = copiesOf(w.container(), w.observation, w.state.containers['dns']);
+  const old = copies.superseded.find((i) => i.epoch === 0);
   assert.ok(old);
   return {
     container: 'dns',
     old,
-    incarnations,
+    copies,
     observation: w.observation,
     detail: detailOf('pve1', 101, { config: configOf({ mounts: [DISK] }) }),
     tasks: [
@@ -41,25 +41,28 @@ function moved(
       { type: 'vzdump', startedAt: NOW - 9.1 * HOUR },
     ],
     snapshots: [],
-  } satisfies SpareInput;
+  } satisfies RedundancyInput;
 }
 
 test('a copy that was handed over whole, and not touched since, holds nothing of its own', () => {
-  assert.equal(whyNotSpare(moved()), null);
+  assert.equal(whyNotRedundant(moved()), null);
   // The next copy's node died, and the copy after it was restored from a backup of that one.
-  assert.equal(whyNotSpare(moved(['yes', undefined])), null);
+  assert.equal(whyNotRedundant(moved(['yes', undefined])), null);
   // An interrupted backup has left its temporary snapshot.
-  assert.equal(whyNotSpare({ ...moved(), snapshots: ['vzdump'] }), null);
+  assert.equal(whyNotRedundant({ ...moved(), snapshots: ['vzdump'] }), null);
   // The nightly job backs up stopped containers as well.
   const { tasks, ...rest } = moved();
-  assert.equal(whyNotSpare({ ...rest, tasks: [...tasks, { type: 'vzdump', startedAt: NOW - HOUR }] }), null);
+  assert.equal(
+    whyNotRedundant({ ...rest, tasks: [...tasks, { type: 'vzdump', startedAt: NOW - HOUR }] }),
+    null,
+  );
 });
 
 test('anything that may be nowhere else keeps it', () => {
   const given = moved();
   const started = { type: 'vzstart', startedAt: NOW - 5 * HOUR };
   const bind = { ...DISK, key: 'mp0', kind: 'bind' as const, source: '/srv', backup: false };
-  const cases: [RegExp, SpareInput][] = [
+  const cases: [RegExp, RedundancyInput][] = [
     [/may hold what was written/, moved([undefined, 'yes'])],
     [/may hold what was written/, { ...given, container: 'db' }],
     [/worked on it since its backup \(vzstart\)/, { ...given, tasks: [...given.tasks, started] }],
@@ -78,7 +81,7 @@ test('anything that may be nowhere else keeps it', () => {
       },
     ],
   ];
-  for (const [why, input] of cases) assert.match(whyNotSpare(input) ?? 'it may go', why);
+  for (const [why, input] of cases) assert.match(whyNotRedundant(input) ?? 'it may go', why);
 });
 
 const successors: readonly (readonly [string, Parameters<typeof moved>[1], boolean])[] = [
@@ -107,7 +110,7 @@ const successors: readonly (readonly [string, Parameters<typeof moved>[1], boole
 ];
 for (const [what, change, goes] of successors)
   test(`the copy that took over is ${what}: ${goes ? 'the older one holds nothing of its own' : 'the older one stays'}`, () => {
-    const why = whyNotSpare(moved(undefined, change));
+    const why = whyNotRedundant(moved(undefined, change));
     assert.equal(why, goes ? null : 'it may hold what was written after its last backup');
   });
 
@@ -118,10 +121,13 @@ function secondOf({ line }: ClusterView['lineages'][number]): ClusterView['linea
 test('a copy that was restored and never started holds no more than its archive, unless somebody was at it', () => {
   const restore = { type: 'vzrestore', startedAt: NOW - 3 * HOUR };
   const old = { ...moved().old, phase: 'restored' as const };
-  const unused: SpareInput = { ...moved([undefined, undefined]), old, tasks: [restore] };
-  assert.equal(whyNotSpare(unused), null);
+  const unused: RedundancyInput = { ...moved([undefined, undefined]), old, tasks: [restore] };
+  assert.equal(whyNotRedundant(unused), null);
   const started = { type: 'vzstart', startedAt: NOW - HOUR };
-  assert.match(whyNotSpare({ ...unused, tasks: [restore, started] }) ?? '', /since its restore \(vzstart\)/);
+  assert.match(
+    whyNotRedundant({ ...unused, tasks: [restore, started] }) ?? '',
+    /since its restore \(vzstart\)/,
+  );
 });
 
 test('what no backup holds', () => {
@@ -139,7 +145,7 @@ test('what no backup holds', () => {
       { key: 'dev1', path: '/dev/sdb1' },
     ],
   });
-  assert.deepEqual(notInBackup(config, ['/tmp/', '/srv/cache']), [
+  assert.deepEqual(dataNotInBackup(config, ['/tmp/', '/srv/cache']), [
     'mp1',
     'lxc.mount.entry',
     'lxc.rootfs.path',

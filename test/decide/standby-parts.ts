@@ -1,9 +1,9 @@
 /** A standby as its node describes it. */
-import type { StandbySeen } from '../../lib/model/standby.ts';
+import type { ObservedStandby } from '../../lib/model/standby.ts';
 import { HOUR, MAC, MINUTE, NOW } from './parts.ts';
 
 /** A standby of `dns` on pve3: stopped, cut off, and never started. */
-export function seenStandby(patch: Partial<StandbySeen> = {}): StandbySeen {
+export function seenStandby(patch: Partial<ObservedStandby> = {}): ObservedStandby {
   return {
     container: 'dns',
     cluster: 'home',

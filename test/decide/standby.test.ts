@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { isDrillVmid } from '../../lib/model/drill.ts';
 import { composeDescription, parseLineage, withoutLineage } from '../../lib/model/lineage.ts';
 import { standbyCopyOf } from '../../lib/decide/standby/copy.ts';
-import { dueForRefresh, needsClearing } from '../../lib/decide/standby/due.ts';
-import { whyStandbyStays } from '../../lib/decide/standby/kept.ts';
-import { barredIn, standbyOverview, standbyText } from '../../lib/decide/standby/overview.ts';
-import { UNREAD } from '../../lib/decide/target/container-issues.ts';
+import { dueForRefresh, hasUnwantedStandbys } from '../../lib/decide/standby/due.ts';
+import { standbyModification } from '../../lib/decide/standby/kept.ts';
+import { blockerFromObservation, standbyOverview, standbyText } from '../../lib/decide/standby/overview.ts';
+import { UNKNOWN_PRIVILEGES } from '../../lib/decide/target/container-issues.ts';
 import type { KnownStandby } from '../../lib/state/standbys.ts';
 import {
   formatStandby,
@@ -14,7 +14,7 @@ import {
   standbyVmid,
   standbyVmids,
   type Standby,
-  type StandbySeen,
+  type ObservedStandby,
 } from '../../lib/model/standby.ts';
 import { derivedIndex } from '../../lib/model/vmid-pool.ts';
 import { standbyOf } from '../state/standby-parts.ts';
@@ -90,7 +90,7 @@ test('a standby is refreshed after each new backup, and a day after a refresh th
 test('what nobody wants or knows is looked after, and what a person has started is not', () => {
   const own = standbyOf('dns');
   const needs = (standbys: readonly KnownStandby[], tagged: readonly number[]): boolean =>
-    needsClearing(WANTED, { standbys: [...standbys] }, tagged);
+    hasUnwantedStandbys(WANTED, { standbys: [...standbys] }, tagged);
   assert.equal(needs([own], [own.vmid]), false);
   assert.equal(needs([standbyOf('gone')], [own.vmid]), true);
   assert.equal(needs([standbyOf('gone', { kept: 'somebody has started it' })], [own.vmid]), false);
@@ -98,7 +98,7 @@ test('what nobody wants or knows is looked after, and what a person has started 
 });
 
 test('only a standby that is exactly as it was made may be deleted by itself', () => {
-  const seen: StandbySeen = {
+  const seen: ObservedStandby = {
     ...LINE,
     readAt: NOW,
     status: 'stopped',
@@ -108,8 +108,8 @@ test('only a standby that is exactly as it was made may be deleted by itself', (
     digest: 'd',
     startedSinceRestore: false,
   };
-  const kept = (change: Partial<StandbySeen>, protection = false): string | null =>
-    whyStandbyStays({ standby: { ...seen, ...change }, protection });
+  const kept = (change: Partial<ObservedStandby>, protection = false): string | null =>
+    standbyModification({ standby: { ...seen, ...change }, protection });
   assert.equal(kept({}), null);
   assert.equal(kept({ lock: 'backup' }), null);
   assert.match(kept({ status: 'running' }) ?? '', /has started it/);
@@ -122,10 +122,10 @@ test('only a standby that is exactly as it was made may be deleted by itself', (
 });
 
 test('a container whose standby would lack something, or reach real data, gets none', () => {
-  const container = world().container();
-  const shell = { ...container, failover: { ...container.failover, restoreVia: 'shell' as const } };
-  const bars = (given: Parameters<typeof configOf>[0], of = container): string =>
-    standbyCopyOf(of, configOf(given), UNREAD)
+  const guest = world().container();
+  const shell = { ...guest, failover: { ...guest.failover, restoreVia: 'shell' as const } };
+  const bars = (given: Parameters<typeof configOf>[0], of = guest): string =>
+    standbyCopyOf(of, configOf(given), UNKNOWN_PRIVILEGES)
       .bars.map(({ what }) => what)
       .join('; ');
   const raw = [{ key: 'lxc.apparmor.profile', value: 'unconfined' }];
@@ -144,7 +144,7 @@ test('a container whose standby would lack something, or reach real data, gets n
   assert.match(bars({ devices: [{ key: 'dev0', path: '/dev/sdb' }] }), /dev0 would give a standby/);
   // A failover's copy has no stick either.
   const vm = { args: null, machine: null, cpu: null, media: [], agent: false, hibernated: false };
-  const accepted = { ...container, failover: { ...container.failover, acceptLoss: ['usb0'] } };
+  const accepted = { ...guest, failover: { ...guest.failover, acceptLoss: ['usb0'] } };
   const stick = { vm, devices: [{ key: 'usb0', path: 'host=10c4:ea60' }] };
   assert.equal(bars(stick, accepted), '');
   // Its node has a stick for it, which it uses only in service.
@@ -187,7 +187,7 @@ test('a standby that no failover could start now is not ready', () => {
     const there = guestOf(own.node, own.vmid, { status: 'stopped' });
     w.view.guests.push(there);
     change(w, there);
-    return standbyOverview(WANTED, record, {}, barredIn(w.observation.clusters, options))
+    return standbyOverview(WANTED, record, {}, blockerFromObservation(w.observation.clusters, options))
       .map((row) => standbyText(row, NOW))
       .join();
   };

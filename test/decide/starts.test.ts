@@ -1,30 +1,27 @@
 /** Tests that a container gets its usual time after a start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startLeftMs, startsAfter, usualStartMs } from '../../lib/decide/health/starts.ts';
-import { emptyContainerState, type ContainerState } from '../../lib/model/state.ts';
+import { startGraceLeftMs, updateStartHistory, usualStartMs } from '../../lib/decide/health/starts.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
 import { MINUTE, NOW } from './parts.ts';
 
 const PATIENT = { rebootGraceMs: 15 * MINUTE };
 
 /** The record after looks that found the container started at (minutes) and failing, or answering again (null). */
-function after(
-  looks: readonly (readonly [at: number, started: number | null])[],
-  given = {},
-): ContainerState {
-  const record: ContainerState = { ...emptyContainerState(), lastHealthyAt: NOW, ...given };
+function after(looks: readonly (readonly [at: number, started: number | null])[], given = {}): GuestState {
+  const record: GuestState = { ...emptyGuestState(), lastHealthyAt: NOW, ...given };
   for (const [at, started] of looks) {
     const now = NOW + at * MINUTE;
     const answers = started === null;
     const look = { answers, started: answers ? undefined : NOW + started * MINUTE, now };
-    record.starts = startsAfter(record, look);
+    record.starts = updateStartHistory(record, look);
     if (answers) record.lastHealthyAt = now;
   }
   return record;
 }
 
-function left(record: ContainerState, at: number): number {
-  return startLeftMs(PATIENT, record, NOW + at * MINUTE) / MINUTE;
+function left(record: GuestState, at: number): number {
+  return startGraceLeftMs(PATIENT, record, NOW + at * MINUTE) / MINUTE;
 }
 
 test('without an earlier start it gets rebootGrace, once in an outage', () => {

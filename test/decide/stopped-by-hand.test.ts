@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fold, reminderDue } from '../../lib/decide/health/counts.ts';
+import { updateCounts, isStopReminderDue } from '../../lib/decide/health/counts.ts';
 import { assess } from '../../lib/decide/decide.ts';
 import type { PowerTask } from '../../lib/model/observation.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
-import { noteStops } from '../../lib/decide/nodes/shutdown.ts';
-import { noteSights } from '../../lib/decide/nodes/silent-since.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { recordNodeStops } from '../../lib/decide/nodes/shutdown.ts';
+import { recordReachability } from '../../lib/decide/nodes/silent-since.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { at, containerOf, HOUR, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
 function verdictOf(w: World): Verdict {
-  const found = assess(w.inventory, w.observation, w.state).find((a) => a.container.name === 'dns');
+  const found = assess(w.inventory, w.observation, w.state).find((a) => a.guest.name === 'dns');
   assert.ok(found !== undefined);
   return found.verdict;
 }
@@ -354,8 +354,8 @@ test('a node that goes down, is gone and comes back: what the runs remember of i
   const w = listed(dead(), task('stopall', 0));
   const state = { ...w.state, lastSeenOnline: { 'home/pve1': NOW - MINUTE } };
   const step = (seenNow: World, now: number): void => {
-    noteStops(state, seenNow.view, now);
-    noteSights(state, seenNow.view, seenNow.inventory, now);
+    recordNodeStops(state, seenNow.view, now);
+    recordReachability(state, seenNow.view, seenNow.inventory, now);
   };
   step(w, NOW);
   assert.deepEqual(state.nodeStops['home/pve1'], {
@@ -383,36 +383,39 @@ const byHand: Verdict = { kind: 'stopped-by-hand', reason: 'stopped by root@pam 
 const DAY = 24 * HOUR;
 
 test('people are told again once a day, for as long as it lasts', () => {
-  const record = { ...emptyContainerState(), current: at('pve1/101@0') };
-  let now = fold(record, byHand, containerOf(), NOW);
+  const record = { ...emptyGuestState(), current: at('pve1/101@0') };
+  let now = updateCounts(record, byHand, containerOf(), NOW);
   assert.deepEqual([now.stoppedSince, now.stoppedToldAt], [NOW, NOW]);
-  assert.equal(reminderDue(now, NOW + DAY - 1), false);
-  now = fold(now, { kind: 'inconclusive', reason: 'no view' }, containerOf(), NOW + HOUR);
-  assert.equal(reminderDue(now, NOW + DAY), false, 'not while nothing is known');
-  now = fold(now, byHand, containerOf(), NOW + DAY);
-  assert.deepEqual([now.stoppedSince, reminderDue(now, NOW + DAY)], [NOW, true]);
+  assert.equal(isStopReminderDue(now, NOW + DAY - 1), false);
+  now = updateCounts(now, { kind: 'inconclusive', reason: 'no view' }, containerOf(), NOW + HOUR);
+  assert.equal(isStopReminderDue(now, NOW + DAY), false, 'not while nothing is known');
+  now = updateCounts(now, byHand, containerOf(), NOW + DAY);
+  assert.deepEqual([now.stoppedSince, isStopReminderDue(now, NOW + DAY)], [NOW, true]);
   const told = { ...now, stoppedToldAt: NOW + DAY };
-  assert.equal(reminderDue(fold(told, byHand, containerOf(), NOW + DAY + HOUR), NOW + DAY + HOUR), false);
-  const back = fold(told, byHand, containerOf(), NOW);
+  assert.equal(
+    isStopReminderDue(updateCounts(told, byHand, containerOf(), NOW + DAY + HOUR), NOW + DAY + HOUR),
+    false,
+  );
+  const back = updateCounts(told, byHand, containerOf(), NOW);
   assert.equal(back.stoppedToldAt, NOW, 'the clock was set back: the day begins anew');
 });
 
 test('a reboot of its node is not remembered as a stop of its own, and moves no count', () => {
   const record = {
-    ...emptyContainerState(),
+    ...emptyGuestState(),
     current: at('pve1/101@0'),
     failures: 1,
     countedAt: NOW - MINUTE,
   };
-  const after = fold(record, { ...byHand, until: NOW + HOUR }, containerOf(), NOW);
+  const after = updateCounts(record, { ...byHand, until: NOW + HOUR }, containerOf(), NOW);
   assert.deepEqual([after.stoppedByHand, after.stoppedSince, after.failures], [null, null, 1]);
 });
 
 test('another copy that is stopped by hand begins a story of its own', () => {
-  const record = { ...emptyContainerState(), current: at('pve1/101@0') };
-  const first = fold(record, byHand, containerOf(), NOW);
+  const record = { ...emptyGuestState(), current: at('pve1/101@0') };
+  const first = updateCounts(record, byHand, containerOf(), NOW);
   const moved = { ...first, current: at('pve2/1000101@1') };
-  const second = fold(moved, { ...byHand, reason: 'stopped by eve@pve' }, containerOf(), NOW + HOUR);
+  const second = updateCounts(moved, { ...byHand, reason: 'stopped by eve@pve' }, containerOf(), NOW + HOUR);
   assert.deepEqual(
     [second.stoppedByHand, second.stoppedCopy, second.stoppedSince],
     ['stopped by eve@pve', 'home/1000101@1', NOW + HOUR],

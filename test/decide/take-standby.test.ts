@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../lib/model/decision.ts';
-import type { StandbySeen } from '../../lib/model/standby.ts';
+import type { ObservedStandby } from '../../lib/model/standby.ts';
 import { backupOf, detailOf, GIB, HOUR, MINUTE, NOW } from './parts.ts';
 import { seenStandby } from './standby-parts.ts';
 import { dueWorld, type World } from './world.ts';
@@ -11,7 +11,7 @@ const { vmid: VMID, source } = seenStandby();
 const target = { cluster: 'home', node: 'pve3' };
 
 /** Its node is dead, its newest backup is an hour old, and a standby on pve3 holds it. */
-function withStandby(...standbys: readonly Partial<StandbySeen>[]): World {
+function withStandby(...standbys: readonly Partial<ObservedStandby>[]): World {
   const all = (standbys.length === 0 ? [{}] : standbys).map(seenStandby);
   return dueWorld()
     .entry('dns', { standby: { target } })

@@ -1,10 +1,10 @@
 /** Tests a service whose own page answers while its check of something else fails. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { troubleElsewhere } from '../../lib/decide/elsewhere.ts';
+import { externalFailure } from '../../lib/decide/elsewhere.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import type { ProbeSpec } from '../../lib/model/probe.ts';
-import { emptyContainerState, type State } from '../../lib/model/state.ts';
+import { emptyGuestState, type State } from '../../lib/model/state.ts';
 
 const common = { timeoutMs: 1000, attempts: 1 };
 const page = (label: string, url: string): ProbeSpec => ({
@@ -28,13 +28,13 @@ const OWN = page('own', 'http://10.0.0.101/');
 /** Returns the trouble that is found elsewhere when the checks in `bad` fail. The container's address is 10.0.0.101, or not known. */
 function found(checks: readonly ProbeSpec[], bad: readonly string[], ips = ['10.0.0.101']): string | null {
   const identity = { cluster: 'home', vmid: 101, macs: [], ips, onboot: true, memMax: null, readAt: 0 };
-  const state: Pick<State, 'containers'> = { containers: { web: { ...emptyContainerState(), identity } } };
-  const inventory: Pick<Inventory, 'clusters' | 'containers'> = { clusters: {}, containers: {} };
+  const state: Pick<State, 'containers'> = { containers: { web: { ...emptyGuestState(), identity } } };
+  const inventory: Pick<Inventory, 'clusters' | 'guests'> = { clusters: {}, guests: {} };
   const probes = checks.map(({ label }) => {
     const ok = !bad.includes(label);
     return { probe: label, ok, answered: ok, reason: '', latencyMs: 1, attempts: 1 };
   });
-  return troubleElsewhere({ name: 'web', checks }, probes, { inventory, state })?.probe ?? null;
+  return externalFailure({ name: 'web', checks }, probes, { inventory, state })?.probe ?? null;
 }
 
 test('another machine, another page of the same server, and a program are something else', () => {

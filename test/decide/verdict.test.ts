@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assess } from '../../lib/decide/decide.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import { probesPass } from '../../lib/decide/health/verdict.ts';
@@ -9,7 +9,7 @@ import { containerOf, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 
 function verdictOf(w: World, name = 'dns'): Verdict {
-  const found = assess(w.inventory, w.observation, w.state).find((a) => a.container.name === name);
+  const found = assess(w.inventory, w.observation, w.state).find((a) => a.guest.name === name);
   assert.ok(found !== undefined);
   return found.verdict;
 }
@@ -325,8 +325,8 @@ function besideAnother(
       home: { ...home, canaries: [canary('ping home')] },
       away: { ...home, name: 'away', canaries: [canary('ping away'), canary('ping far')] },
     },
-    containers: {
-      ...inventory.containers,
+    guests: {
+      ...inventory.guests,
       ...Object.fromEntries(
         names.map((name, index) => [name, containerOf({ name, vmid: 200 + index, cluster: 'away' })]),
       ),
@@ -357,7 +357,7 @@ function besideAnother(
 }
 
 function kindOf(found: ReturnType<typeof assess>, name: string): string | undefined {
-  return found.find((a) => a.container.name === name)?.verdict.kind;
+  return found.find((a) => a.guest.name === name)?.verdict.kind;
 }
 
 test('a cluster that cannot be seen at all does not hold up another, with all its canaries and containers', () => {
@@ -412,7 +412,7 @@ function askedByName(failing: number): World {
   for (const index of [1, 2, 3]) {
     const name = `c${index}`;
     delete w.observation.probes[name];
-    w.state.containers[name] = { ...emptyContainerState(), firstFailureAt: index <= failing ? NOW : null };
+    w.state.containers[name] = { ...emptyGuestState(), firstFailureAt: index <= failing ? NOW : null };
   }
   return w;
 }

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hazardsOf } from '../../lib/decide/target/hazards.ts';
-import { containerIssues, UNREAD } from '../../lib/decide/target/container-issues.ts';
-import { vmLimits } from '../../lib/decide/target/vm-issues.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../lib/decide/target/container-issues.ts';
+import { vmLimitations } from '../../lib/decide/target/vm-issues.ts';
 import { configFromText } from '../../lib/pve/parse.ts';
 import { vmFacts } from '../../lib/pve/parse-vm.ts';
 import { containerOf } from './parts.ts';
 
 function issues(config: string, acceptLoss: readonly string[] = []): string[] {
-  const container = containerOf({ vmid: 201, failover: { acceptLoss } });
-  return containerIssues(container, vmFacts(configFromText(config)), UNREAD).map(
+  const guest = containerOf({ vmid: 201, failover: { acceptLoss } });
+  return guestIssues(guest, vmFacts(configFromText(config)), UNKNOWN_PRIVILEGES).map(
     ({ severity, what }) => `${severity}: ${what}`,
   );
 }
@@ -60,9 +60,12 @@ test('a port of its node, and a folder that it shares, are said and bar nothing'
 
 test('no second copy gets the folder that the original writes to', () => {
   const config = vmFacts(configFromText('virtiofs0: photos'));
-  const [found] = hazardsOf(config, UNREAD, 'a test copy');
+  const [found] = hazardsOf(config, UNKNOWN_PRIVILEGES, 'a test copy');
   assert.equal(found?.severity, 'blocks');
-  assert.deepEqual(hazardsOf(vmFacts(configFromText('rng0: /dev/hwrng')), UNREAD, 'a test copy'), []);
+  assert.deepEqual(
+    hazardsOf(vmFacts(configFromText('rng0: /dev/hwrng')), UNKNOWN_PRIVILEGES, 'a test copy'),
+    [],
+  );
 });
 
 test('what runs as root on the other node is said, a hibernated one is woken first', () => {
@@ -73,8 +76,8 @@ test('what runs as root on the other node is said, a hibernated one is woken fir
 });
 
 test('what only containers can have is refused with its way out', () => {
-  const container = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
-  const found = containerIssues(container, vmFacts(configFromText('scsi0: local:1,size=8G')), UNREAD);
+  const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
+  const found = guestIssues(guest, vmFacts(configFromText('scsi0: local:1,size=8G')), UNKNOWN_PRIVILEGES);
   assert.deepEqual(
     found.map(({ severity, fix }) => [severity, fix]),
     [
@@ -89,9 +92,9 @@ test('what an inventory may say of containers only is said with the way out', ()
     { cluster: 'home', node: 'pve2' },
     { cluster: 'cellar', node: 'pve9' },
   ];
-  const container = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
+  const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
   assert.deepEqual(
-    vmLimits({ ...container, name: 'haos', cluster: 'home', nodes }).map(
+    vmLimitations({ ...guest, name: 'haos', cluster: 'home', nodes }).map(
       ({ what, fix }) => `${what} → ${fix}`,
     ),
     [
@@ -100,5 +103,5 @@ test('what an inventory may say of containers only is said with the way out', ()
       'a virtual machine moves within its cluster only, not to cellar/pve9 → name nodes of home under nodes of haos',
     ],
   );
-  assert.deepEqual(vmLimits(containerOf({})), []);
+  assert.deepEqual(vmLimitations(containerOf({})), []);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { proofOf } from '../../lib/decide/proof/proof.ts';
-import { foldWatchdogs, readWatchdog } from '../../lib/decide/nodes/watchdog.ts';
+import { updateWatchdogs, readWatchdog } from '../../lib/decide/nodes/watchdog.ts';
 import type { State } from '../../lib/model/state.ts';
 import { at, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
@@ -38,7 +38,7 @@ interface Story {
 /** Returns the watchdog's state at the last look. Each look is folded, as by a run of cron. */
 function told({ before = armed(), after = armed(), looks = [60, 260], masterLag = 0, word = 7 }: Story) {
   const known: State['watchdogs'] = {};
-  foldWatchdogs(known, before.view, ['pve1']);
+  updateWatchdogs(known, before.view, ['pve1']);
   after.dies('pve1');
   let read = readWatchdog(known['home/pve1'], after.view, 'pve1');
   for (const [index, seconds] of looks.entries()) {
@@ -49,7 +49,7 @@ function told({ before = armed(), after = armed(), looks = [60, 260], masterLag 
     lrms.masterAt = NOW + (seconds - (last ? masterLag : 0)) * SECOND;
     if (last) lrms.words = lrms.words.map((w) => ({ ...w, timestamp: word }));
     read = readWatchdog(known['home/pve1'], after.view, 'pve1');
-    foldWatchdogs(known, after.view, ['pve1']);
+    updateWatchdogs(known, after.view, ['pve1']);
   }
   return read;
 }
@@ -113,25 +113,25 @@ for (const [what, power, detail, story] of TABLE)
 
 test('back online with an active LRM: what was counted is forgotten', () => {
   const known: State['watchdogs'] = {};
-  foldWatchdogs(known, armed().view, ['pve1']);
-  foldWatchdogs(known, armed().dies('pve1').view, ['pve1']);
+  updateWatchdogs(known, armed().view, ['pve1']);
+  updateWatchdogs(known, armed().dies('pve1').view, ['pve1']);
   assert.notEqual(known['home/pve1']?.offline, null);
-  foldWatchdogs(known, armed().view, ['pve1']);
+  updateWatchdogs(known, armed().view, ['pve1']);
   assert.equal(known['home/pve1']?.offline, null);
-  foldWatchdogs(known, armed({ state: 'wait_for_agent_lock' }).view, ['pve1']);
+  updateWatchdogs(known, armed({ state: 'wait_for_agent_lock' }).view, ['pve1']);
   assert.equal(known['home/pve1'], undefined);
 });
 
 test('without quorum nothing is learnt', () => {
   const known: State['watchdogs'] = {};
-  foldWatchdogs(known, armed().but((w) => (w.view.quorate = false)).view, ['pve1']);
+  updateWatchdogs(known, armed().but((w) => (w.view.quorate = false)).view, ['pve1']);
   assert.deepEqual(known, {});
 });
 
 test('P3 by a watchdog: a plug that is on does not contradict it; anything that answers does', () => {
   const proof = (w: World) =>
     proofOf({
-      incarnation: at('pve1/101@0'),
+      copy: at('pve1/101@0'),
       observation: w.observation,
       probes: w.observation.probes['dns'] ?? [],
       inventory: w.inventory,

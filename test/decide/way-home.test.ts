@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { place, type PlacementInput } from '../../lib/decide/target/placement.ts';
-import { wayHome, type WayHome } from '../../lib/decide/target/way-home.ts';
-import { emptyContainerState, type State } from '../../lib/model/state.ts';
+import { choosePlacement, type PlacementInput } from '../../lib/decide/target/placement.ts';
+import { homeTarget, type HomeTarget } from '../../lib/decide/target/way-home.ts';
+import { emptyGuestState, type State } from '../../lib/model/state.ts';
 import { at, backupOf, configOf, containerOf, GIB, HOUR, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 
@@ -16,10 +16,10 @@ interface Given {
   readonly asked?: boolean;
 }
 
-function barOf({ returned, movedAt, sourceAlive = false, asked = false }: Given): WayHome['bar'] {
-  const record = { ...emptyContainerState(), autoFailovers: movedAt === undefined ? [] : [movedAt] };
+function barOf({ returned, movedAt, sourceAlive = false, asked = false }: Given): HomeTarget['bar'] {
+  const record = { ...emptyGuestState(), autoFailovers: movedAt === undefined ? [] : [movedAt] };
   const state = returned === undefined ? {} : { returned };
-  return wayHome(HOME, { container: containerOf(), record, state, now: NOW, sourceAlive, asked }).bar;
+  return homeTarget(HOME, { guest: containerOf(), record, state, now: NOW, sourceAlive, asked }).bar;
 }
 
 /** The node came back this long ago; `outage`: after a silence that nobody had caused on purpose. */
@@ -61,8 +61,8 @@ test('only the first minutes pass by themselves soon enough to wait for', () => 
 
 /** The container is on pve2, which has died, and its list names these nodes. */
 function placed(nodes: readonly string[], home: PlacementInput['home'], w: World = world().dies('pve2')) {
-  return place({
-    container: containerOf({ nodes: nodes.map((node) => ({ cluster: 'home', node })) }),
+  return choosePlacement({
+    guest: containerOf({ nodes: nodes.map((node) => ({ cluster: 'home', node })) }),
     current: at('pve2/1000101@1'),
     observation: w.observation,
     backup: backupOf(),
@@ -75,8 +75,8 @@ function placed(nodes: readonly string[], home: PlacementInput['home'], w: World
   });
 }
 const nodesOf = ({ targets }: ReturnType<typeof placed>): string[] => targets.map(({ node }) => node);
-const free: WayHome = { target: HOME, bar: null };
-const barred: WayHome = { target: HOME, bar: { what: 'too early', fix: null, waits: true } };
+const free: HomeTarget = { target: HOME, bar: null };
+const barred: HomeTarget = { target: HOME, bar: { what: 'too early', fix: null, waits: true } };
 
 test('home takes it when no node of its list can', () => {
   assert.deepEqual(nodesOf(placed(['pve2'], free)), ['pve1']);

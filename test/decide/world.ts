@@ -1,6 +1,6 @@
 /** Worlds for the tests of decisions: a healthy cluster of three nodes, and short methods for its troubles. */
 import { decide } from '../../lib/decide/decide.ts';
-import { TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
 import type {
   ClusterView,
   GuestDetail,
@@ -8,11 +8,11 @@ import type {
   NodeView,
   Observation,
 } from '../../lib/model/observation.ts';
-import type { Decision, Request } from '../../lib/model/decision.ts';
-import type { UnderWay } from '../../lib/model/under-way.ts';
-import type { Container, Inventory, Limits } from '../../lib/model/inventory.ts';
+import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
+import type { PendingCopy } from '../../lib/model/under-way.ts';
+import type { ProtectedGuest, Inventory, Limits } from '../../lib/model/inventory.ts';
 import type { FenceConfig } from '../../lib/model/fence.ts';
-import { emptyContainerState, emptyState, type ContainerState, type State } from '../../lib/model/state.ts';
+import { emptyGuestState, emptyState, type GuestState, type State } from '../../lib/model/state.ts';
 import { HTTP_FENCE, nodeOf, storagesOf } from './node-parts.ts';
 import {
   backupOf,
@@ -21,7 +21,7 @@ import {
   detailOf,
   guestOf,
   identityOf,
-  incarnationOf,
+  copyOf,
   lineOf,
   MINUTE,
   NOW,
@@ -34,12 +34,12 @@ export class World {
   readonly view: ClusterView;
   readonly observation: Observation;
   readonly state: State = emptyState();
-  readonly containers: Record<string, Container> = {};
+  readonly guests: Record<string, ProtectedGuest> = {};
   readonly fences: Record<string, FenceConfig[]> = {};
   readonly busy = new Map<string, string>();
   limits: Limits = { failoversPerRun: 3, failoversPerHour: 6, restoresPerNode: 1, restoresPerStorage: 2 };
   keepApart: Record<string, string[]> = {};
-  readonly underWay: UnderWay[] = [];
+  readonly pendingCopies: PendingCopy[] = [];
   now = NOW;
 
   constructor(nodes: readonly string[]) {
@@ -87,14 +87,14 @@ export class World {
 
   /** Adds a container to the inventory. Its original runs on `on` (null: there is none) and answers. */
   has(patch: ContainerPatch = {}, on: string | null = 'pve1'): this {
-    const container = containerOf(patch);
-    const { name, vmid } = container;
-    this.containers[name] = container;
-    this.observation.probes[name] = [probeOf('ok', container.checks[0]?.label)];
+    const guest = containerOf(patch);
+    const { name, vmid } = guest;
+    this.guests[name] = guest;
+    this.observation.probes[name] = [probeOf('ok', guest.checks[0]?.label)];
     if (on !== null) {
       this.runs(on, vmid);
       this.observation.backups.push(backupOf({ vmid }));
-      this.record(name, { identity: { ...identityOf(), vmid }, current: incarnationOf({ node: on, vmid }) });
+      this.record(name, { identity: { ...identityOf(), vmid }, current: copyOf({ node: on, vmid }) });
     }
     return this;
   }
@@ -121,11 +121,16 @@ export class World {
     const before = epoch === 1 ? 'pve1/101@0' : `pve2/${(epoch - 1) * 1_000_000 + 101}@${epoch - 1}`;
     const full = lineOf({ vmid: epoch * 1_000_000 + 101, supersedes: before, ...line });
     const { node, vmid, phase } = full;
-    this.runs(node, vmid, { tags: [TAG], status }, { status, onboot: status === 'running', tags: [TAG] });
+    this.runs(
+      node,
+      vmid,
+      { tags: [PROXWARDEN_TAG], status },
+      { status, onboot: status === 'running', tags: [PROXWARDEN_TAG] },
+    );
     this.view.lineages.push({ node, vmid, line: full });
     if (known)
       this.record(full.container, {
-        current: incarnationOf({ node, vmid, epoch, phase, since: full.at, operation: full.operation }),
+        current: copyOf({ node, vmid, epoch, phase, since: full.at, operation: full.operation }),
         identity: { ...identityOf(), vmid },
       });
     return this;
@@ -161,9 +166,9 @@ export class World {
     const lost = this.view.lineages.filter((l) => l.node === name);
     this.view.lineages = this.view.lineages.filter((l) => l.node !== name);
     this.view.unread.push(...lost.map(({ node, vmid }) => ({ node, vmid })));
-    for (const container of Object.values(this.containers)) {
-      const at = this.state.containers[container.name]?.current;
-      if (at?.node === name) this.answers(container.name, 'silent');
+    for (const guest of Object.values(this.guests)) {
+      const at = this.state.containers[guest.name]?.current;
+      if (at?.node === name) this.answers(guest.name, 'silent');
     }
     return this;
   }
@@ -178,7 +183,7 @@ export class World {
   }
 
   answers(name: string, how: 'ok' | 'silent' | 'refused' | 'unasked'): this {
-    this.observation.probes[name] = [probeOf(how, this.containers[name]?.checks[0]?.label)];
+    this.observation.probes[name] = [probeOf(how, this.guests[name]?.checks[0]?.label)];
     return this;
   }
 
@@ -187,8 +192,8 @@ export class World {
     return this.record(name, { failures: times, countedAt: NOW, firstFailureAt: NOW - times * MINUTE });
   }
 
-  record(name: string, patch: Partial<ContainerState>): this {
-    this.state.containers[name] = { ...(this.state.containers[name] ?? emptyContainerState()), ...patch };
+  record(name: string, patch: Partial<GuestState>): this {
+    this.state.containers[name] = { ...(this.state.containers[name] ?? emptyGuestState()), ...patch };
     return this;
   }
 
@@ -210,8 +215,8 @@ export class World {
   }
 
   entry(name: string, patch: ContainerPatch): this {
-    const before = this.containers[name] ?? containerOf({ name });
-    this.containers[name] = {
+    const before = this.guests[name] ?? containerOf({ name });
+    this.guests[name] = {
       ...before,
       ...patch,
       backup: { ...before.backup, ...patch.backup },
@@ -233,10 +238,10 @@ export class World {
     return node;
   }
 
-  container(name = 'dns'): Container {
-    const container = this.containers[name];
-    if (container === undefined) throw new Error(`no container ${name} in this world`);
-    return container;
+  container(name = 'dns'): ProtectedGuest {
+    const guest = this.guests[name];
+    if (guest === undefined) throw new Error(`no container ${name} in this world`);
+    return guest;
   }
 
   get inventory(): Inventory {
@@ -257,7 +262,7 @@ export class World {
           nodes: Object.fromEntries(Object.entries(this.fences).map(([node, fence]) => [node, { fence }])),
         },
       },
-      containers: this.containers,
+      guests: this.guests,
       limits: this.limits,
       keepApart: this.keepApart,
       notify: { to: [], repeatMs: 14_400_000 },
@@ -266,10 +271,10 @@ export class World {
     };
   }
 
-  decisions(request?: Request): Decision[] {
-    const { inventory, observation, state, now, busy, underWay } = this;
+  decisions(request?: FailoverRequest): Decision[] {
+    const { inventory, observation, state, now, busy, pendingCopies } = this;
     const decisions = decide(
-      deepFreeze(structuredClone({ inventory, observation, state, now, busy, underWay, request })),
+      deepFreeze(structuredClone({ inventory, observation, state, now, busy, pendingCopies, request })),
     );
     // Checks rule 9 in every test.
     for (const { evidence, flip, gate, ok } of decisions.flatMap(({ gates }) => gates))
@@ -281,7 +286,7 @@ export class World {
   }
 
   /** The decision on one container. */
-  decides(name = 'dns', request?: Omit<Request, 'container'>): Decision {
+  decides(name = 'dns', request?: Omit<FailoverRequest, 'container'>): Decision {
     const decision = this.decisions(request === undefined ? undefined : { ...request, container: name }).find(
       (d) => d.container === name,
     );

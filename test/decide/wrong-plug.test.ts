@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noteTakesDown, printOf } from '../../lib/decide/nodes/takes-down.ts';
+import { recordFenceVerified, fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
 import {
-  alarmIn,
-  doubtOf,
-  noteWord,
-  noteWrongPlugs,
-  toldTogether,
+  wrongPlugAlarm,
+  fenceDoubt,
+  clearAlarmIfConfirmed,
+  recordWrongPlugs,
+  nodesToConfirmTogether,
 } from '../../lib/decide/nodes/wrong-plug.ts';
 import { proofOf } from '../../lib/decide/proof/proof.ts';
 import { PLUG_CONFIG } from '../act/plug.ts';
@@ -25,17 +25,17 @@ function both(seen?: number): World {
 
 function noted(): World {
   const w = both();
-  noteWrongPlugs(w.state, w.view);
+  recordWrongPlugs(w.state, w.view);
   return w;
 }
 
 function say(w: World, node: string): void {
   w.state.fenceConfirmed[`home/${node}`] = { at: NOW, by: 'anna' };
-  noteWord(w.state, `home/${node}`);
+  clearAlarmIfConfirmed(w.state, `home/${node}`);
 }
 
 test('only a node that was online at the fence and not seen for a minute after it', () => {
-  const why = (w: World): string => alarmIn(w.state, w.view) ?? '';
+  const why = (w: World): string => wrongPlugAlarm(w.state, w.view) ?? '';
   const text = 'pve3 went down within a minute of the fence of pve1: perhaps the wrong plug';
   for (const seen of [undefined, FENCED_AT - MINUTE, FENCED_AT + MINUTE]) assert.equal(why(both(seen)), text);
   assert.equal(why(both(FENCED_AT + MINUTE + 1)), '');
@@ -48,63 +48,63 @@ test('one whose API falls silent is doubted for a minute, and nothing of it is k
   const w = world().dies('pve1');
   w.node('pve3').apiAnswers = false;
   w.state.fenced['home/pve1'] = { at: NOW, othersOnline: ['pve2', 'pve3'] };
-  noteWrongPlugs(w.state, w.view);
-  assert.match(doubtOf(w.state, w.view, 'pve1')?.why ?? '', /perhaps the wrong plug/);
+  recordWrongPlugs(w.state, w.view);
+  assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /perhaps the wrong plug/);
   w.node('pve3').apiAnswers = true;
-  assert.equal(doubtOf(w.state, w.view, 'pve1'), null);
+  assert.equal(fenceDoubt(w.state, w.view, 'pve1'), null);
 });
 
 test('it is noted of both, whose fences are known no more, and ends when both are said to be off', () => {
   const w = both();
   const fence = w.inventory.clusters['home']?.nodes['pve1']?.fence[0];
-  if (fence !== undefined) w.state.takesDown['home/pve1'] = { [printOf(fence)]: NOW };
-  noteWrongPlugs(w.state, w.view);
-  assert.deepEqual(toldTogether(w.state, 'home/pve1'), ['home/pve3']);
-  assert.deepEqual(toldTogether(w.state, 'home/pve3'), ['home/pve1']);
-  assert.deepEqual(doubtOf(w.state, w.view, 'pve3')?.others, ['home/pve1']);
+  if (fence !== undefined) w.state.takesDown['home/pve1'] = { [fenceFingerprint(fence)]: NOW };
+  recordWrongPlugs(w.state, w.view);
+  assert.deepEqual(nodesToConfirmTogether(w.state, 'home/pve1'), ['home/pve3']);
+  assert.deepEqual(nodesToConfirmTogether(w.state, 'home/pve3'), ['home/pve1']);
+  assert.deepEqual(fenceDoubt(w.state, w.view, 'pve3')?.others, ['home/pve1']);
   say(w, 'pve1');
-  assert.notEqual(alarmIn(w.state, w.view), null);
+  assert.notEqual(wrongPlugAlarm(w.state, w.view), null);
   say(w, 'pve3');
-  assert.equal(alarmIn(w.state, w.view), null);
-  noteWrongPlugs(w.state, w.view);
-  assert.equal(alarmIn(w.state, w.view), null, 'the next look does not begin it again');
-  assert.match(doubtOf(w.state, w.view, 'pve1')?.why ?? '', /nobody has rehearsed it since/);
+  assert.equal(wrongPlugAlarm(w.state, w.view), null);
+  recordWrongPlugs(w.state, w.view);
+  assert.equal(wrongPlugAlarm(w.state, w.view), null, 'the next look does not begin it again');
+  assert.match(fenceDoubt(w.state, w.view, 'pve1')?.why ?? '', /nobody has rehearsed it since/);
 });
 
 test('it ends when one of them is back; what was said of the other may have been meant of that one', () => {
   const w = noted();
   say(w, 'pve1');
   Object.assign(w.node('pve3'), { online: true, apiAnswers: true });
-  noteWrongPlugs(w.state, w.view);
-  assert.equal(alarmIn(w.state, w.view), null);
+  recordWrongPlugs(w.state, w.view);
+  assert.equal(wrongPlugAlarm(w.state, w.view), null);
   assert.deepEqual(w.state.fenceConfirmed, {});
-  assert.deepEqual(doubtOf(w.state, w.view, 'pve1')?.others, []);
+  assert.deepEqual(fenceDoubt(w.state, w.view, 'pve1')?.others, []);
 });
 
 test('once a rehearsal has seen it take its own node down, it counts again', () => {
   const w = noted();
   say(w, 'pve1');
   say(w, 'pve3');
-  noteTakesDown(w.state, 'home/pve1', PLUG_CONFIG, NOW);
-  assert.equal(doubtOf(w.state, w.view, 'pve1'), null);
-  assert.notEqual(doubtOf(w.state, w.view, 'pve3'), null);
+  recordFenceVerified(w.state, 'home/pve1', PLUG_CONFIG, NOW);
+  assert.equal(fenceDoubt(w.state, w.view, 'pve1'), null);
+  assert.notEqual(fenceDoubt(w.state, w.view, 'pve3'), null);
 });
 
 test('three of one strip: each of them has to be said', () => {
   const w = both();
   w.dies('pve2');
-  noteWrongPlugs(w.state, w.view);
+  recordWrongPlugs(w.state, w.view);
   say(w, 'pve1');
   say(w, 'pve2');
-  assert.deepEqual(toldTogether(w.state, 'home/pve1'), ['home/pve2', 'home/pve3']);
+  assert.deepEqual(nodesToConfirmTogether(w.state, 'home/pve1'), ['home/pve2', 'home/pve3']);
   say(w, 'pve3');
-  assert.equal(alarmIn(w.state, w.view), null);
+  assert.equal(wrongPlugAlarm(w.state, w.view), null);
 });
 
 test('the proof names the doubt, and asks for a word on both', () => {
   const w = noted();
   const { level, rests, raise } = proofOf({
-    incarnation: { cluster: 'home', node: 'pve1', vmid: 101 },
+    copy: { cluster: 'home', node: 'pve1', vmid: 101 },
     observation: w.observation,
     probes: w.observation.probes['dns'] ?? [],
     inventory: w.inventory,

@@ -55,7 +55,7 @@ test('every description says what the key is, and what holds without it stands a
 test('every example is of the kind that the schema wants', () => {
   let found = 0;
   const fits = (node: Node, value: unknown): boolean => {
-    if (node.anyOf !== undefined) return node.anyOf.some((one) => fits(one, value));
+    if (node.anyOf !== undefined) return node.anyOf.some((candidate) => fits(candidate, value));
     if (node.enum !== undefined) return node.enum.includes(value);
     if (Array.isArray(value))
       return node.items !== undefined && value.every((one) => fits(node.items ?? {}, one));

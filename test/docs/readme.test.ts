@@ -55,8 +55,8 @@ test('the inventory of the set-up page is valid, and begins by observing', () =>
   try {
     writeFileSync(join(dir, 'home.yaml'), yaml);
     const inventory = loadInventory(dir, { env: {} });
-    assert.deepEqual(Object.keys(inventory.containers), ['dns']);
-    assert.equal(inventory.containers['dns']?.failover.auto, false);
+    assert.deepEqual(Object.keys(inventory.guests), ['dns']);
+    assert.equal(inventory.guests['dns']?.failover.auto, false);
     assert.deepEqual(inventory.warnings, []);
   } finally {
     rmSync(dir, { recursive: true, force: true });
@@ -81,7 +81,8 @@ test('every link of a page leads to a file and a heading that are there, and the
     .object({ files: z.array(z.string()) })
     .parse(JSON.parse(readFileSync('package.json', 'utf8')));
   const isPacked = (file: string): boolean =>
-    file === 'README.md' || packed.files.some((one) => file === one || file.startsWith(`${one}/`));
+    file === 'README.md' ||
+    packed.files.some((candidate) => file === candidate || file.startsWith(`${candidate}/`));
   const broken: string[] = [];
   for (const document of DOCUMENTS) {
     if (!isPacked(document)) broken.push(`${document} is not in the package`);

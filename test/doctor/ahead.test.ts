@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { aheadOf } from '../../lib/decide/doctor/ahead.ts';
-import type { Finding } from '../../lib/decide/doctor/facts.ts';
+import { earlyWarnings } from '../../lib/decide/doctor/ahead.ts';
+import type { DoctorFinding } from '../../lib/decide/doctor/facts.ts';
 
-const certificate = (name: string): Finding => ({
+const certificate = (name: string): DoctorFinding => ({
   id: 'tls-expires',
   level: 'warn',
   cluster: 'home',
@@ -16,7 +16,7 @@ const certificate = (name: string): Finding => ({
 
 test('what wears out is told with its name and what to type; certificates that end together are one thing', () => {
   const findings = [certificate('pve1'), certificate('pve2')];
-  assert.deepEqual(aheadOf({ containers: {} }, { containers: {} }, { consequences: [], findings }), [
+  assert.deepEqual(earlyWarnings({ guests: {} }, { containers: {} }, { consequences: [], findings }), [
     {
       key: 'tls-expires home',
       title: 'pve1 and pve2: its certificate expires in 9 d',

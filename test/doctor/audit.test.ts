@@ -118,12 +118,14 @@ test('with a node down already, that one is to come back before the next one die
 
 test('a container that has moved is nobody else’s, also where a death leaves no quorum', async () => {
   const { diagnosis, facts } = await visit(() => {});
-  const unknown = diagnosis.consequences.map((one) =>
-    one.event === 'node-dies' ? { ...one, decision: { ...one.decision, current: null } } : one,
+  const unknown = diagnosis.consequences.map((consequence) =>
+    consequence.event === 'node-dies'
+      ? { ...consequence, decision: { ...consequence.decision, current: null } }
+      : consequence,
   );
   const others = (consequences: typeof unknown): number[] =>
     auditOf({ ...diagnosis, consequences, observation: facts.observation, now: facts.at }).map(
-      (one) => one.others,
+      (nodeAudit) => nodeAudit.others,
     );
   assert.deepEqual(others(unknown), others([...diagnosis.consequences]));
 });

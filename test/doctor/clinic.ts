@@ -3,24 +3,24 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Drilled } from '../../lib/model/drill.ts';
-import type { Certificate, Facts, RunnerFacts } from '../../lib/decide/doctor/facts.ts';
+import type { DrillHistory } from '../../lib/model/drill.ts';
+import type { CertificateFacts, DoctorFacts, HostFacts } from '../../lib/decide/doctor/facts.ts';
 import { diagnose, type Diagnosis } from '../../lib/decide/doctor/diagnose.ts';
 import { FailedError, PveError } from '../../lib/errors.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
-import type { Shelves } from '../../lib/lab/storage/shelf.ts';
+import type { SharedArchives } from '../../lib/lab/storage/shelf.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { Observation } from '../../lib/model/observation.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { observe } from '../../lib/observe/observe.ts';
-import { examine, type Access } from '../../lib/observe/doctor/examine.ts';
+import { collectFacts, type ClusterAccess } from '../../lib/observe/doctor/examine.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
 import type { Runtime, ShellResult } from '../../lib/model/runtime.ts';
-import { printOf } from '../../lib/decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
 import { emptyState, type State } from '../../lib/model/state.ts';
 import type { StandbyRecord } from '../../lib/state/standbys.ts';
 import { probeLab, type Network } from '../scenarios/harness/prober.ts';
@@ -40,19 +40,19 @@ export interface Patient {
   readonly state: State;
   /** Each fence has been seen to take its node down. */
   tried: boolean;
-  readonly drilled: Record<string, Drilled>;
+  readonly drilled: Record<string, DrillHistory>;
   /** If undefined, the record says that everything is in order. */
   standbys?: StandbyRecord;
   /** The journals of earlier failovers and tests. */
   readonly journals: Operation[];
-  runner: RunnerFacts;
-  certificate: (endpoint: string) => Certificate | null;
+  runner: HostFacts;
+  certificate: (endpoint: string) => CertificateFacts | null;
   /** Why TLS to an endpoint fails; null: it works. */
   refuse: (endpoint: string) => string | null;
   /** The answer when a root shell is greeted. */
   shell: (node: string) => ShellResult;
   /** By cluster; default: the lab's token. */
-  readonly credentials: Map<string, Access>;
+  readonly credentials: Map<string, ClusterAccess>;
   /** Called on the running lab, right before the examination. */
   readonly meanwhile: ((lab: StagedLab, clock: VirtualClock) => Promise<void> | void)[];
 }
@@ -132,7 +132,10 @@ function allTried({ clusters }: Inventory): State['takesDown'] {
     Object.entries(cluster.nodes).map(([node, { fence }]) => [`${cluster.name}/${node}`, fence] as const),
   );
   return Object.fromEntries(
-    nodes.map(([place, fences]) => [place, Object.fromEntries(fences.map((one) => [printOf(one), 1]))]),
+    nodes.map(([place, fences]) => [
+      place,
+      Object.fromEntries(fences.map((config) => [fenceFingerprint(config), 1])),
+    ]),
   );
 }
 
@@ -167,7 +170,7 @@ export function healthy(now: number): Patient {
 }
 
 export interface Visit {
-  readonly facts: Facts;
+  readonly facts: DoctorFacts;
   readonly diagnosis: Diagnosis;
   /** The writing calls that doctor made. */
   readonly writes: readonly string[];
@@ -178,7 +181,7 @@ export interface Aftermath {
   readonly lab: StagedLab;
   readonly clock: VirtualClock;
   readonly inventory: Inventory;
-  readonly facts: Facts;
+  readonly facts: DoctorFacts;
   /** Looks at everything closely, as a run does. */
   readonly observe: (state: State) => Promise<Observation>;
 }
@@ -198,7 +201,7 @@ export async function visit(
     String((digits += 1))
       .padStart(bytes * 2, '0')
       .slice(-bytes * 2);
-  const shelves: Shelves = new Map();
+  const shelves: SharedArchives = new Map();
   const labs = [patient.world, ...patient.others].map(
     (world) => new StagedLab({ clock, world, randomHex, shelves }, network),
   );
@@ -244,7 +247,7 @@ export async function visit(
       exec: execFile,
       shell: ({ node }) => Promise.resolve(patient.shell(node)),
     };
-    const access = new Map<string, Access>();
+    const access = new Map<string, ClusterAccess>();
     for (const { name, endpoints, tls, timeoutMs } of Object.values(inventory.clusters))
       access.set(
         name,
@@ -264,7 +267,7 @@ export async function visit(
       (async () => {
         for (const touch of patient.meanwhile) await touch(lab, clock);
         for (const each of labs) each.calls.length = 0;
-        return examine({
+        return collectFacts({
           inventory,
           state: patient.tried ? { ...patient.state, takesDown: allTried(inventory) } : patient.state,
           drilled: patient.drilled,
@@ -280,9 +283,11 @@ export async function visit(
     const diagnosis = diagnose(inventory, facts);
     if (afterwards !== undefined) {
       const apis = new Map(
-        [...access].flatMap(([name, one]) => ('api' in one ? [[name, one.api] as const] : [])),
+        [...access].flatMap(([name, clusterAccess]) =>
+          'api' in clusterAccess ? [[name, clusterAccess.api] as const] : [],
+        ),
       );
-      const focus = new Set(Object.keys(inventory.containers));
+      const focus = new Set(Object.keys(inventory.guests));
       const look = (state: State): Promise<Observation> =>
         observe({ inventory, state, apis, runtime, focus });
       await clock.run(afterwards({ lab, clock, inventory, facts, observe: look }));

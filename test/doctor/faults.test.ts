@@ -43,7 +43,8 @@ describe('one fault by itself is found, and nothing else', () => {
         doctorReport(seen.diagnosis, 120, seen.facts.at),
       );
       assert.deepEqual(seen.writes, []);
-      for (const one of seen.diagnosis.findings) assert.ok(one.text.length > 10 && one.id in FINDINGS);
+      for (const finding of seen.diagnosis.findings)
+        assert.ok(finding.text.length > 10 && finding.id in FINDINGS);
     });
 });
 

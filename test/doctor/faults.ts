@@ -1,7 +1,7 @@
 import type { DrillResult } from '../../lib/model/drill.ts';
 import type { Fault } from './plants.ts';
 import { container, entry, extra, fs, jobOf, node, rights, yaml } from './plants.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { standbyOf } from '../state/standby-parts.ts';
 
 const DAY_MS = 86_400_000;
@@ -109,7 +109,7 @@ export const FAULTS: readonly Fault[] = [
     'hands-off',
     (p) =>
       void (p.state.containers['ct3'] = {
-        ...emptyContainerState(),
+        ...emptyGuestState(),
         error: { at: 0, operation: 'op-1', reason: 'the copy did not answer' },
       }),
   ],
@@ -184,7 +184,7 @@ export const FAULTS: readonly Fault[] = [
     'onboot-lost',
     (p) => {
       container(p, 104, { onboot: false });
-      p.state.containers['ct4'] = { ...emptyContainerState(), onbootOwed: true };
+      p.state.containers['ct4'] = { ...emptyGuestState(), onbootOwed: true };
     },
   ],
   [

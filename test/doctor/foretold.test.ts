@@ -4,17 +4,17 @@ import { test } from 'node:test';
 import { diagnose } from '../../lib/decide/doctor/diagnose.ts';
 import { auditOf, staysDown } from '../../lib/tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../../lib/tell/audit/text.ts';
-import { outcomes, type Outcome } from '../../lib/tell/consequences.ts';
+import { predictionRows, type PredictionRow } from '../../lib/tell/consequences.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
 import { visit } from './clinic.ts';
 import { entry, yaml } from './plants.ts';
 
-function rowOf(rows: readonly Outcome[], event: string, name: string): string | undefined {
+function rowOf(rows: readonly PredictionRow[], event: string, name: string): string | undefined {
   return rows.find((row) => row.event === event && row.containers.includes(name))?.text;
 }
 
 test('a standby that is ready is started, and no backup is restored', async () => {
-  let rows: Outcome[] = [];
+  let rows: PredictionRow[] = [];
   await visit(
     (p) => entry(p, 'ct1', 'standby: { node: pve2 }'),
     ({ inventory, facts }) => {
@@ -32,7 +32,7 @@ test('a standby that is ready is started, and no backup is restored', async () =
       };
       const clusters = { home: { ...home, standbys: [seenStandby(ready)] } };
       const { consequences } = diagnose(inventory, { ...facts, observation: { ...observation, clusters } });
-      rows = outcomes(consequences, facts.at);
+      rows = predictionRows(consequences, facts.at);
       return Promise.resolve();
     },
   );
@@ -49,7 +49,9 @@ test('what somebody has stopped stays off when its node dies, and comes back now
       await clock.sleep(20_000);
     });
   });
-  const own = outcomes(diagnosis.consequences, facts.at).filter((row) => row.containers.includes('ct1'));
+  const own = predictionRows(diagnosis.consequences, facts.at).filter((row) =>
+    row.containers.includes('ct1'),
+  );
   assert.deepEqual(
     own.map(({ event, text }) => [event, text]),
     [['pve1 dies', 'it stays off: stopped by admin@pve!gui (vzstop)']],
@@ -65,7 +67,7 @@ test('what somebody has stopped stays off when its node dies, and comes back now
 
 test('where only the API can be asked, a node that is cut off counts as dead once that is silent', async () => {
   const { diagnosis, facts } = await visit((p) => yaml(p, "http: 'http://10.0.0.101/'", 'runs: true'));
-  const rows = outcomes(diagnosis.consequences, facts.at);
+  const rows = predictionRows(diagnosis.consequences, facts.at);
   const then = 'after that the same as if it had died: it is really powered off before the copy starts';
   assert.equal(rowOf(rows, 'pve1 is cut off', 'ct1'), `nothing while its API answers; ${then}`);
   const others = rows.find(

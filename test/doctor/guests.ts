@@ -1,5 +1,5 @@
 /** Faults of guests, their backups and copies that can't be there together with the others. */
-import { formatLineage, TAG } from '../../lib/model/lineage.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
 import { DRILL_POOL } from '../../lib/roles.ts';
 import { restored } from '../decide/times/journals.ts';
 import {
@@ -35,7 +35,7 @@ export const GUESTS: readonly Fault[] = [
         phase: 'live',
         at: 0,
       });
-      const copy = { vmid: 1_000_101, node: 'pve2', hostname: 'other', tags: [TAG], description };
+      const copy = { vmid: 1_000_101, node: 'pve2', hostname: 'other', tags: [PROXWARDEN_TAG], description };
       p.world = { ...p.world, containers: [...p.world.containers, copy] };
     },
   ],

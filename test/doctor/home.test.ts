@@ -13,7 +13,9 @@ test('a home that has just come back takes its own if the other node dies, and i
     patient.state.returned = { 'home/pve2': { at, outageAt: at } };
   });
   const of = (event: string) => {
-    const found = diagnosis.consequences.find((one) => one.container === 'ct1' && one.event === event);
+    const found = diagnosis.consequences.find(
+      (consequence) => consequence.container === 'ct1' && consequence.event === event,
+    );
     return [found?.outcome, found?.commands];
   };
   assert.deepEqual(of('node-dies'), ['automatic', []]);

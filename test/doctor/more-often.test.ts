@@ -1,33 +1,33 @@
 /** Tests the advice to lose less data: a backup job that runs more often, and keeps at least as much as before. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keptBy } from '../../lib/decide/backups/prune.ts';
-import { countOf, retentionFor } from '../../lib/decide/doctor/retention.ts';
+import { retainingRules } from '../../lib/decide/backups/prune.ts';
+import { maxRetainedCount, retentionFor } from '../../lib/decide/doctor/retention.ts';
 import { runsOfWeek } from '../../lib/decide/doctor/schedule.ts';
-import type { Finding } from '../../lib/decide/doctor/facts.ts';
-import type { KeepPolicy } from '../../lib/model/inventory.ts';
-import { savedIn } from '../../lib/observe/doctor/saved.ts';
+import type { DoctorFinding } from '../../lib/decide/doctor/facts.ts';
+import type { RetentionPolicy } from '../../lib/model/inventory.ts';
+import { parseBackupResults } from '../../lib/observe/doctor/saved.ts';
 import { visit, type Patient } from './clinic.ts';
 import { saved } from './plants.ts';
 import { fc } from '../seeded.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const NONE: KeepPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+const NONE: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 
 /** The backups that a job has kept after each of its runs, pruned as Proxmox VE does it. */
 function kept(
   before: readonly number[],
   runs: readonly number[],
   weeks: readonly number[],
-  keep: KeepPolicy,
+  keep: RetentionPolicy,
 ): { readonly at: number; readonly all: readonly number[] }[] {
   let all = before;
   return weeks.flatMap((week) =>
     runs.map((minute) => {
       const at = 4 * DAY_MS + week * 7 * DAY_MS + minute * 60_000;
       const now = [at, ...all];
-      const rules = keptBy(now, keep);
+      const rules = retainingRules(now, keep);
       all = now.filter((_, index) => rules[index] !== null);
       return { at, all };
     }),
@@ -55,7 +55,7 @@ test('no day, and no week, that a job covers today is lost when it runs more oft
   );
   fc.assert(
     fc.property(policy, schedule, fc.constantFrom(1, 2, 4, 6), (keep, event, hours) => {
-      fc.pre(countOf(keep) > 0);
+      fc.pre(maxRetainedCount(keep) > 0);
       const runs = runsOfWeek(event) ?? [];
       fc.pre(runs.every((minute) => (minute - (runs[0] ?? 0)) % (hours * 60) === 0));
       const then = retentionFor(keep, runs, hours * HOUR_MS);
@@ -112,13 +112,13 @@ INFO: Starting Backup of VM 105 (lxc)
 INFO: status = stopped
 INFO: backup mode: stop
 INFO: Finished Backup of VM 105 (01:00:00)`;
-  assert.deepEqual(savedIn('pve1', log.split('\n')), [
+  assert.deepEqual(parseBackupResults('pve1', log.split('\n')), [
     { vmid: 103, node: 'pve1', mode: 'suspend', ran: true, ms: 65_000, bytes: 1.5 * 2 ** 30 },
     { vmid: 105, node: 'pve1', mode: 'stop', ran: false, ms: HOUR_MS, bytes: null },
   ]);
 });
 
-async function steps(plant: (patient: Patient) => void): Promise<Finding[]> {
+async function steps(plant: (patient: Patient) => void): Promise<DoctorFinding[]> {
   const { diagnosis } = await visit(plant);
   return diagnosis.findings.filter(({ id }) => id === 'backup-more-often');
 }

@@ -1,11 +1,11 @@
 /** Plants single faults, and builds the worlds that they need. */
-import { formatLineage, TAG } from '../../lib/model/lineage.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
 import assert from 'node:assert/strict';
 import type { FindingId } from '../../lib/decide/doctor/facts.ts';
 import type { ContainerSpec, StorageSpec } from '../../lib/lab/spec.ts';
 import type { LabResponse } from '../../lib/lab/types.ts';
 import { HOLD_INSTALLED } from '../../lib/model/boot-hold.ts';
-import { printOf } from '../../lib/decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
 import type { Trap } from '../scenarios/harness/staged-lab.ts';
 import { healthyInventory, healthyWorld, print, type Patient } from './clinic.ts';
 
@@ -105,7 +105,7 @@ export function unplugged(text: string, which = 'pve\\d'): string {
 /** The node's plug has been seen to take it down. */
 export function tried(patient: Patient, name: string): void {
   const url = `http://10.0.0.8/plug/${name}/relay`;
-  const key = printOf({
+  const key = fenceFingerprint({
     driver: 'http',
     off: { url: `${url}?turn=off`, method: 'GET' },
     status: { url, method: 'GET', field: 'ison', off: false },
@@ -119,9 +119,11 @@ export function saved(
   patient: Patient,
   { mode = 'snapshot', server = false }: { readonly mode?: string; readonly server?: boolean } = {},
 ): void {
-  const storages = patient.world.storages.map((one) => {
-    if (one.id === 'local') return { ...one, type: 'lvmthin' as const };
-    return server && one.id === 'nas' ? { ...one, type: 'pbs' as const, server: '10.0.0.9' } : one;
+  const storages = patient.world.storages.map((storageSpec) => {
+    if (storageSpec.id === 'local') return { ...storageSpec, type: 'lvmthin' as const };
+    return server && storageSpec.id === 'nas'
+      ? { ...storageSpec, type: 'pbs' as const, server: '10.0.0.9' }
+      : storageSpec;
   });
   patient.world = { ...patient.world, storages };
   patient.meanwhile.push(async (lab, clock) => {
@@ -212,7 +214,7 @@ export function takenOver(p: Patient, pool?: string): void {
     node: 'pve2',
     hostname: 'ct1',
     running: true,
-    tags: [TAG],
+    tags: [PROXWARDEN_TAG],
     description,
     ...(pool === undefined ? {} : { pool }),
   };

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import type { EventKind } from '../../lib/decide/doctor/consequences.ts';
-import { outcomes } from '../../lib/tell/consequences.ts';
+import type { FailureScenario } from '../../lib/decide/doctor/consequences.ts';
+import { predictionRows } from '../../lib/tell/consequences.ts';
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { tried, unplugged, yaml } from './plants.ts';
 
@@ -84,13 +84,16 @@ function nodes(patient: Patient, which: readonly number[]): void {
 
 async function row(name: string, plant: (patient: Patient) => void): Promise<string> {
   const { diagnosis, facts } = await visit(plant);
-  const cell = (event: EventKind): string => {
-    const ours = diagnosis.consequences.filter((one) => one.container === 'ct1');
-    const [outcome] = outcomes(
+  const cell = (event: FailureScenario): string => {
+    const ours = diagnosis.consequences.filter((consequence) => consequence.container === 'ct1');
+    const [outcome] = predictionRows(
       // The prediction for a node that is cut off depends on what happens when it dies.
-      ours.filter((one) => one.event === event || (event === 'node-cut-off' && one.event === 'node-dies')),
+      ours.filter(
+        (consequence) =>
+          consequence.event === event || (event === 'node-cut-off' && consequence.event === 'node-dies'),
+      ),
       facts.at,
-    ).filter((one) => event !== 'node-cut-off' || one.event.endsWith('is cut off'));
+    ).filter((predictionRow) => event !== 'node-cut-off' || predictionRow.event.endsWith('is cut off'));
     assert.ok(outcome !== undefined, `${name}: ${event}`);
     const typed = outcome.commands.map((command) => `\`${command}\``).join(', then ');
     const remedy = outcome.remedy === null ? '' : ` → ${outcome.remedy}`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { longestGap } from '../../lib/decide/doctor/schedule.ts';
+import { longestScheduleGap } from '../../lib/decide/doctor/schedule.ts';
 
 const HOUR = 3_600_000;
 
@@ -29,5 +29,9 @@ test('the longest time between two runs of a calendar event', () => {
     ['', null],
   ];
   for (const [schedule, hours] of cases)
-    assert.equal(longestGap(schedule), hours === null ? null : hours * HOUR, JSON.stringify(schedule));
+    assert.equal(
+      longestScheduleGap(schedule),
+      hours === null ? null : hours * HOUR,
+      JSON.stringify(schedule),
+    );
 });

@@ -1,12 +1,12 @@
 /** Tests that doctor finds stand-alone nodes that prune each other's backups, and no others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Finding } from '../../lib/decide/doctor/facts.ts';
+import type { DoctorFinding } from '../../lib/decide/doctor/facts.ts';
 import type { StorageSpec } from '../../lib/lab/spec.ts';
 import { visit } from './clinic.ts';
 import { twins } from './twins.ts';
 
-async function found(storages: Parameters<typeof twins>[1], vmid?: number): Promise<Finding[]> {
+async function found(storages: Parameters<typeof twins>[1], vmid?: number): Promise<DoctorFinding[]> {
   const { diagnosis, writes } = await visit((patient) => twins(patient, storages, vmid));
   assert.deepEqual(writes, []);
   return diagnosis.findings.filter(({ id }) => id === 'backup-directory-shared');

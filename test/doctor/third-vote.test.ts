@@ -1,7 +1,7 @@
 /** Tests that two nodes get advice for a third vote, with commands that fit them, and that other clusters get none. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { thirdVoteRecipe } from '../../lib/decide/doctor/third-vote.ts';
+import { qdeviceRecipe } from '../../lib/decide/doctor/third-vote.ts';
 import { visit } from './clinic.ts';
 import { small } from './plants.ts';
 
@@ -11,7 +11,7 @@ const NODES = [
 ];
 
 function setupOf(runner: { addresses?: string[]; macs?: string[] }): string | undefined {
-  const { commands } = thirdVoteRecipe({ nodes: NODES, runner: { addresses: [], macs: [], ...runner } });
+  const { commands } = qdeviceRecipe({ nodes: NODES, runner: { addresses: [], macs: [], ...runner } });
   return commands.at(-1)?.split('#')[0]?.trim();
 }
 

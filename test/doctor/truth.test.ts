@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { EventKind } from '../../lib/decide/doctor/consequences.ts';
-import { nodeDead } from '../../lib/decide/doctor/suppose.ts';
+import type { FailureScenario } from '../../lib/decide/doctor/consequences.ts';
+import { simulateNodeFailure } from '../../lib/decide/doctor/suppose.ts';
 import { decide } from '../../lib/decide/decide.ts';
 import type { Decision } from '../../lib/model/decision.ts';
 import { healthyInventory, healthyWorld, visit, type Aftermath, type Patient } from './clinic.ts';
@@ -72,7 +72,7 @@ const SETUPS: readonly (readonly [string, (patient: Patient) => void])[] = [
   ],
 ];
 
-const EVENTS: readonly (readonly [EventKind, (aftermath: Aftermath) => void])[] = [
+const EVENTS: readonly (readonly [FailureScenario, (aftermath: Aftermath) => void])[] = [
   ['node-dies', ({ lab }) => lab.kill('pve1')],
   // The runner doesn't reach a node that is cut off here, so it looks dead.
   ['node-dies', ({ lab }) => lab.cut('pve1')],
@@ -98,7 +98,7 @@ describe('what doctor foretells comes true', () => {
         const { diagnosis } = await visit(plant, async (after) => {
           fate(after);
           await after.clock.sleep(20_000);
-          const { state } = nodeDead(after.inventory, after.facts, 'home', 'pve1');
+          const { state } = simulateNodeFailure(after.inventory, after.facts, 'home', 'pve1');
           const record = state.containers['ct1'];
           assert.ok(record !== undefined);
           record.failures = 3;
@@ -110,7 +110,7 @@ describe('what doctor foretells comes true', () => {
             state,
             now: observation.at,
             busy: new Map(),
-            underWay: [],
+            pendingCopies: [],
           }).filter((d) => d.container === 'ct1');
         });
         const foretold = diagnosis.consequences.find((c) => c.container === 'ct1' && c.event === event);

@@ -16,9 +16,13 @@ export function twins(
     const healthy = healthyWorld([n], null);
     const world = {
       ...healthy,
-      containers: healthy.containers.map((one) => ({ ...one, vmid: own, mac: `BC:24:11:00:0${n}:00` })),
-      backups: (healthy.backups ?? []).map((one) => ({ ...one, vmid: own, ageSeconds: one.ageSeconds + n })),
-      storages: healthy.storages.map((one) => (one.id === 'nas' ? { ...one, ...nas } : one)),
+      containers: healthy.containers.map((guest) => ({ ...guest, vmid: own, mac: `BC:24:11:00:0${n}:00` })),
+      backups: (healthy.backups ?? []).map((backup) => ({
+        ...backup,
+        vmid: own,
+        ageSeconds: backup.ageSeconds + n,
+      })),
+      storages: healthy.storages.map((storage) => (storage.id === 'nas' ? { ...storage, ...nas } : storage)),
     };
     if (index === 0) patient.world = world;
     else patient.others.push(world);

@@ -9,9 +9,9 @@ import { entry } from './plants.ts';
 /** Turns ct3 into VM 103, with disks in places that containers don't have. */
 function asVm(patient: Patient): void {
   const { containers, storages } = patient.world;
-  const [one] = containers.filter(({ vmid }) => vmid === 103);
+  const [guest] = containers.filter(({ vmid }) => vmid === 103);
   const local = storages.find(({ id }) => id === 'local');
-  assert.ok(one !== undefined && local !== undefined);
+  assert.ok(guest !== undefined && local !== undefined);
   const disks = { ...local, id: 'disks', content: ['images'] };
   patient.world = {
     ...patient.world,
@@ -21,7 +21,7 @@ function asVm(patient: Patient): void {
       privileges: { ...token.privileges, '/storage/disks': token.privileges['/storage/local'] ?? [] },
     })),
     containers: containers.filter(({ vmid }) => vmid !== 103),
-    vms: [{ ...one, storage: 'disks' }],
+    vms: [{ ...guest, storage: 'disks' }],
   };
   entry(patient, 'ct3', 'failover: { restoreStorage: disks }');
 }
@@ -48,8 +48,10 @@ test('Proxmox’s own HA manager runs it', async () => {
 test('an audit knows what it is also where its node’s death would leave no quorum', async () => {
   const { diagnosis, facts } = await visit(asVm);
   // Such a decision doesn't know where the copy is.
-  const consequences = diagnosis.consequences.map((one) =>
-    one.event === 'node-dies' ? { ...one, decision: { ...one.decision, current: null } } : one,
+  const consequences = diagnosis.consequences.map((consequence) =>
+    consequence.event === 'node-dies'
+      ? { ...consequence, decision: { ...consequence.decision, current: null } }
+      : consequence,
   );
   const { findings } = diagnosis;
   const audit = auditOf({ consequences, findings, observation: facts.observation, now: facts.at });

@@ -1,5 +1,5 @@
 import type { StorageSpec } from '../../lib/lab/spec.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
 import { GUESTS } from './guests.ts';
 import {
@@ -231,7 +231,7 @@ export const WORLDS: readonly Fault[] = [
         memMax: null,
         readAt: 0,
       };
-      p.state.containers['ct6'] = { ...emptyContainerState(), identity };
+      p.state.containers['ct6'] = { ...emptyGuestState(), identity };
     },
     'check-fails',
   ],

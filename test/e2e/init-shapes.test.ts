@@ -6,14 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { labUp } from '../../lib/lab/control/control.ts';
-import { layExample } from '../../lib/lab/control/inventory.ts';
-import { flagsOf, USUAL, type Shape } from '../../lib/lab/control/shape.ts';
+import { writeExample } from '../../lib/lab/control/inventory.ts';
+import { topologyFlags, DEFAULT_TOPOLOGY, type Topology } from '../../lib/lab/control/shape.ts';
 import { freeBase } from '../lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { told, type Ran } from './stage.ts';
 
 /** `warnings`: those of `doctor`, which are about the hardware, not about the inventory. */
-const SHAPES: readonly (Partial<Shape> & { pve?: 8; warnings?: string[] })[] = [
+const SHAPES: readonly (Partial<Topology> & { pve?: 8; warnings?: string[] })[] = [
   { pve: 8 },
   { pbs: true },
   { nodes: 2, warnings: ['quorum-fragile'] },
@@ -23,12 +23,12 @@ const SHAPES: readonly (Partial<Shape> & { pve?: 8; warnings?: string[] })[] = [
 
 describe('init against the lab', { skip: process.platform !== 'linux' && 'only Linux has 127/8' }, () => {
   for (const { pve, warnings = [], ...given } of SHAPES) {
-    const shape = { ...USUAL, ...given };
-    test(`lab up${flagsOf(shape)}${pve === undefined ? '' : ` --pve ${pve}`}`, async (t) => {
+    const shape = { ...DEFAULT_TOPOLOGY, ...given };
+    test(`lab up${topologyFlags(shape)}${pve === undefined ? '' : ` --pve ${pve}`}`, async (t) => {
       const folder = mkdtempSync(join(tmpdir(), 'proxwarden-init-'));
       t.after(() => rmSync(folder, { recursive: true, force: true }));
       const ground = { dir: join(folder, 'lab'), portBase: await freeBase(), shape };
-      layExample(ground, '.');
+      writeExample(ground, '.');
       const running = await labUp({ ...ground, speed: 1, ...(pve === undefined ? {} : { pve }) });
       t.after(() => running.close());
       const mine = join(folder, 'mine');

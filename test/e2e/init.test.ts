@@ -116,7 +116,7 @@ describe('init', { concurrency: 3 }, () => {
     assert.equal(readFileSync(file, 'utf8'), `${literal}\n`);
     assert.equal(statSync(file).mode & 0o777, 0o600);
     const inventory = loadInventory(dir, { env: {} });
-    assert.equal(inventory.containers['web']?.failover.auto, true);
+    assert.equal(inventory.guests['web']?.failover.auto, true);
     assert.deepEqual(inventory.clusters['home']?.credentials, {
       kind: 'token',
       token: { kind: 'file', path: file },

@@ -33,5 +33,5 @@ test('a run that lasts keeps no other from beginning, and all end with the conta
   const lines = readFileSync(log, 'utf8').trim().split('\n');
   // Another run may have just begun.
   for (const line of ['check-and-failover --for 55s --explain', 'ended'])
-    assert.ok(lines.filter((one) => one === line).length >= 2, lines.join());
+    assert.ok(lines.filter((candidate) => candidate === line).length >= 2, lines.join());
 });

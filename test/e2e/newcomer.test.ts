@@ -53,9 +53,9 @@ for (const pve of [8, 9] as const)
       /\nready: 4 of 4, by hand until you say so\nNothing watches them yet: this looks like a lab/,
       screen,
     );
-    const { clusters, containers } = loadInventory(at('new'), { env: {} });
+    const { clusters, guests } = loadInventory(at('new'), { env: {} });
     assert.deepEqual(Object.keys(clusters), ['home']);
-    assert.ok(Object.values(containers).every(({ failover }) => !failover.auto));
+    assert.ok(Object.values(guests).every(({ failover }) => !failover.auto));
 
     const token = readFileSync(at('token'), 'utf8').trim();
     keepSecret(token.split('=')[1] ?? '');

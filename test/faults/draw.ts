@@ -3,10 +3,10 @@ import type { Point } from './wire.ts';
 
 export function draw<T>(many: readonly T[], count: number, random: () => number): T[] {
   return many
-    .map((one) => ({ one, at: random() }))
+    .map((nullable) => ({ one: nullable, at: random() }))
     .toSorted((a, b) => a.at - b.at)
     .slice(0, count)
-    .map(({ one }) => one);
+    .map(({ one: nullable }) => nullable);
 }
 
 /** Whether something has just changed that later runs read. They read neither events nor the last observation. */

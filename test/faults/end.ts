@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { ctOrVm, type Guest } from '../../lib/model/guest-kind.ts';
+import { guestLabel, type GuestRef } from '../../lib/model/guest-kind.ts';
 import { parseLineage } from '../../lib/model/lineage.ts';
 import { guestPath } from '../../lib/pve/calls.ts';
 import { openOperations } from '../../lib/state/operations.ts';
@@ -79,11 +79,13 @@ async function copies(stage: Stage): Promise<string[]> {
   const { labs } = stage;
   const found = [];
   for (const { vmid, node, ...copy } of labs.containers()) {
-    const running = labs.running().find((one) => one.vmid === vmid && one.node === node);
+    const running = labs
+      .running()
+      .find((runningCopy) => runningCopy.vmid === vmid && runningCopy.node === node);
     const answers = running?.services.every((service) => service.up) === true;
     found.push(
       [
-        `${copy.hostname} as ${ctOrVm({ vmid, type: copy.type })} on ${node}: ${copy.state}`,
+        `${copy.hostname} as ${guestLabel({ vmid, type: copy.type })} on ${node}: ${copy.state}`,
         answers ? 'answers' : 'silent',
         `onboot ${copy.onboot ? 1 : 0}`,
         await lineOf(stage, node, { vmid, type: copy.type }),
@@ -94,8 +96,8 @@ async function copies(stage: Stage): Promise<string[]> {
   return found.toSorted();
 }
 
-async function lineOf(stage: Stage, node: string, guest: Guest): Promise<string> {
-  if (stage.labs.nodes().find((one) => one.name === node)?.api !== true) return 'unread';
+async function lineOf(stage: Stage, node: string, guest: GuestRef): Promise<string> {
+  if (stage.labs.nodes().find((nodeStatus) => nodeStatus.name === node)?.api !== true) return 'unread';
   const { data } = await read(stage.labs.of(node), stage, guestPath(node, guest, 'config'), Config);
   const line = parseLineage(data.description ?? '');
   return line === null ? 'no line' : `epoch ${line.epoch} ${line.phase}`;

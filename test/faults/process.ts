@@ -7,7 +7,7 @@ import { writeSync } from 'node:fs';
 import * as z from 'zod';
 import { Socket } from 'node:net';
 import { abortReason, type Clock } from '../../lib/clock.ts';
-import type { Asker } from '../../lib/cli/ask.ts';
+import type { Prompter } from '../../lib/cli/ask.ts';
 import { main } from '../../lib/cli/main.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import { FailedError } from '../../lib/errors.ts';
@@ -210,7 +210,7 @@ function runtimeOf(world: World, { env, seed }: Begin): Runtime {
 }
 
 /** The person who answers is in the world. */
-function personIn(world: World, signal: AbortSignal): Asker {
+function personIn(world: World, signal: AbortSignal): Prompter {
   const ask = async (text: string): Promise<string> =>
     z.string().parse(await world.ask({ what: 'question', text }, signal));
   return { ask, secret: ask, confirm: async (text) => (await ask(text)) === 'yes' };

@@ -101,7 +101,7 @@ fuzz('command lines', { runs: 80 }, line, async (words) => {
       .filter((one) => !one.startsWith('  → ') && !one.startsWith('warning: '));
     assert.match(lines[0] ?? '', /^(proxwarden: \S|\{"kind":"error")/, said);
     assert.ok(
-      lines.every((one) => one.length < 2_000),
+      lines.every((candidate) => candidate.length < 2_000),
       `${Math.max(...lines.map((one) => one.length))} characters`,
     );
   }

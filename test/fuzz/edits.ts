@@ -280,7 +280,7 @@ export function editLines(lines: string[], { at, how, what }: Edit): void {
 
 /** The JSON text with these edits of its values. */
 export function bentJson(text: string, edits: readonly Edit[]): string {
-  return textOf(edits.reduce((root, one) => editTree(root, one), treeOf(parsed(text))));
+  return textOf(edits.reduce((root, edit) => editTree(root, edit), treeOf(parsed(text))));
 }
 
 /** Returns the bytes with these edits; `others` provides pieces to splice in. */
@@ -289,5 +289,5 @@ export function bentBytes(
   edits: readonly Edit[],
   others: readonly Buffer[] = [bytes],
 ): Buffer {
-  return edits.reduce<Buffer>((changed, one) => editBytes(changed, one, others), bytes);
+  return edits.reduce<Buffer>((changed, edit) => editBytes(changed, edit, others), bytes);
 }

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createHttpFence } from '../../lib/fence/http.ts';
 import { runHooks } from '../../lib/act/operation/hooks.ts';
-import { carryOut } from '../../lib/act/failover/operate.ts';
+import { executeOperation } from '../../lib/act/failover/operate.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { main } from '../../lib/cli/main.ts';
 import { formatLineage, parseLineage } from '../../lib/model/lineage.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
-import { archivedFrom } from '../../lib/pve/guest.ts';
+import { parseArchivedConfig } from '../../lib/pve/guest.ts';
 import * as schemas from '../../lib/pve/schemas.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
@@ -65,11 +65,11 @@ test('what a server says of itself is one line', async (t) => {
 test('a memory that is no number is not known; it fits nowhere by itself, and never everywhere', () => {
   for (const memory of ['much', '1e308', '-1', '512.5', '9'.repeat(40)])
     assert.equal(
-      archivedFrom(`memory: ${memory}\nnet0: tag=${'9'.repeat(30)}\n`).config.memory,
+      parseArchivedConfig(`memory: ${memory}\nnet0: tag=${'9'.repeat(30)}\n`).config.memory,
       null,
       memory,
     );
-  assert.equal(archivedFrom('hostname: a\n').config.memory, 512 * 1024 ** 2);
+  assert.equal(parseArchivedConfig('hostname: a\n').config.memory, 512 * 1024 ** 2);
 });
 
 test('moments beyond all calendars are not known; vmids that are no whole numbers and tasks in no state are refused', () => {
@@ -141,8 +141,8 @@ test('a plug’s answer and a hook’s words are shown harmless', async (t) => {
 test('a journal that has lost the inventory’s entry is not gone on with, and says so', async (t) => {
   const bench = new ActBench(t);
   const { op } = bench.operation();
-  for (const entry of [null, 'x', { ...bench.container, checks: [{ kind: 'http', method: 'POST' }] }]) {
-    const carried = carryOut(bench.context, { ...op, entry });
+  for (const entry of [null, 'x', { ...bench.guest, checks: [{ kind: 'http', method: 'POST' }] }]) {
+    const carried = executeOperation(bench.context, { ...op, entry });
     await assert.rejects(carried, (error) =>
       assertClear(error).message.includes('does not hold the inventory'),
     );

@@ -59,11 +59,11 @@ export function fuzz<T>(
     let [slowest, refused] = [0, 0];
     try {
       const result = await fc.check(
-        fc.asyncProperty(input, async (one) => {
+        fc.asyncProperty(input, async (nullable) => {
           watchdog?.beat();
           const cpu = process.cpuUsage();
           const before = clearErrors();
-          await use(one);
+          await use(nullable);
           if (clearErrors() > before) refused += 1;
           const { user, system } = process.cpuUsage(cpu);
           const ms = (user + system) / 1000;

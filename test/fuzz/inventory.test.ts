@@ -10,7 +10,7 @@ import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { main } from '../../lib/cli/main.ts';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { ResolvedContainer } from '../../lib/model/resolved-container.ts';
+import { StoredGuest } from '../../lib/model/resolved-container.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
@@ -57,10 +57,10 @@ const otherNumbers = (yaml: string): fc.Arbitrary<Buffer> =>
     Buffer.from(
       changes.reduce((text, [at, number]) => {
         const found = [...text.matchAll(/\d+/g)];
-        const one = found[at % found.length];
-        return one === undefined
+        const regExpExecArray = found[at % found.length];
+        return regExpExecArray === undefined
           ? text
-          : `${text.slice(0, one.index)}${number}${text.slice(one.index + one[0].length)}`;
+          : `${text.slice(0, regExpExecArray.index)}${number}${text.slice(regExpExecArray.index + regExpExecArray[0].length)}`;
       }, yaml),
     ),
   );
@@ -141,8 +141,8 @@ fuzz('inventory folders', { runs: 60 }, folder, async ({ check, notify, files })
   putHook('check', check);
   putHook('notify', notify);
   const inventory = load();
-  for (const container of Object.values(inventory?.containers ?? {}))
-    assert.deepEqual(ResolvedContainer.parse(JSON.parse(JSON.stringify(container))), container);
+  for (const guest of Object.values(inventory?.guests ?? {}))
+    assert.deepEqual(StoredGuest.parse(JSON.parse(JSON.stringify(guest))), guest);
   turn += 1;
   if (turn % 10 === 0) assert.equal(await validate(), inventory === undefined ? 2 : 0);
 });

@@ -41,7 +41,7 @@ export function mutatedLines(samples: readonly string[]): fc.Arbitrary<Buffer> {
     })
     .map(({ sample, lines, raw }) => {
       const changed = (samples[sample] ?? '').split('\n');
-      for (const one of lines) editLines(changed, one);
+      for (const line of lines) editLines(changed, line);
       return bentBytes(Buffer.from(changed.join('\n')), raw, others);
     });
 }

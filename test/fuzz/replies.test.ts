@@ -8,7 +8,7 @@ import { after } from 'node:test';
 import * as fc from 'fast-check';
 import * as z from 'zod';
 import { EndpointView, GuestDetail, GuestView, PowerTask } from '../../lib/model/observation.ts';
-import { HaEntry, HaGroup, HaRule, LrmWord } from '../../lib/model/ha.ts';
+import { HaEntry, HaGroup, HaRule, LrmStatus } from '../../lib/model/ha.ts';
 import { BackupView, StorageView } from '../../lib/model/storage.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { DRIVES } from '../contract/drives.ts';
@@ -31,7 +31,7 @@ const SHAPES: Readonly<Record<string, z.ZodType>> = {
   haGroups: z.array(HaGroup),
   haRules: z.array(HaRule),
   haIgnoresEntries: z.boolean(),
-  haLrms: z.object({ masterAt: z.number().nullable(), words: z.array(LrmWord) }),
+  haLrms: z.object({ masterAt: z.number().nullable(), words: z.array(LrmStatus) }),
   powerTasks: z.array(PowerTask),
   nodePowerTasks: z.array(PowerTask),
   version: z.string(),

@@ -6,7 +6,7 @@ import { after } from 'node:test';
 import { main } from '../../lib/cli/main.ts';
 import { EXIT, InputError } from '../../lib/errors.ts';
 import type { Runtime } from '../../lib/model/runtime.ts';
-import { sameAction } from '../../lib/decide/plan.ts';
+import { isSameAction } from '../../lib/decide/plan.ts';
 import { readEvents } from '../../lib/state/events.ts';
 import { readObservation } from '../../lib/state/observation.ts';
 import { openOperations } from '../../lib/state/operations.ts';
@@ -138,7 +138,7 @@ fuzz('observation.json', { runs: 30 }, mutatedJson(samples.observations), async 
 fuzz('plans', { runs: 30 }, mutatedJson(texts(samples.plans)), async (bytes) => {
   put(`plans/${plan.id}.json`, bytes);
   const read = tried(() => loadPlan(dir, plan.id, samples.now));
-  for (const decision of read?.decisions ?? []) assert.ok(sameAction(decision, decision));
+  for (const decision of read?.decisions ?? []) assert.ok(isSameAction(decision, decision));
   // Whatever the plan says, the cluster can't be seen here, so nothing is done.
   turn += 1;
   if (turn % 4 === 0) assert.notEqual(await run(['failover', 'web', '--plan', plan.id], UNREACHED), 0);

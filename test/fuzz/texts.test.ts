@@ -15,7 +15,7 @@ import { ProbeResult } from '../../lib/model/observation.ts';
 import { BackupView } from '../../lib/model/storage.ts';
 import { readRunFile, RunFile } from '../../lib/lab/control/runfile.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
-import { archivedFrom } from '../../lib/pve/guest.ts';
+import { parseArchivedConfig } from '../../lib/pve/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../lib/pve/progress.ts';
 import { TaskLogReply, TaskStatusReply } from '../../lib/pve/schemas.ts';
 import { createdArchive, waitForTask } from '../../lib/pve/task.ts';
@@ -82,7 +82,7 @@ memory: 256
 `;
 
 fuzz('container configs', { runs: 100 }, mutatedLines([CONFIG, ...configs.slice(0, 20)]), (bytes) => {
-  const archived = archivedFrom(bytes.toString());
+  const archived = parseArchivedConfig(bytes.toString());
   BackupView.shape.archived.parse(archived);
   assert.deepEqual(JSON.parse(JSON.stringify(archived)), archived, 'not what JSON can hold');
 });

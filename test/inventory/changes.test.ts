@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { protectionChanges, type Change } from '../../lib/inventory/changes.ts';
+import { protectionChanges, type InventoryChange } from '../../lib/inventory/changes.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { programDigests } from '../../lib/inventory/program-digests.ts';
 import { changesMarkdown, changesSummary, changesText } from '../../lib/tell/changes.ts';
@@ -22,7 +22,7 @@ containers:
 `;
 
 /** The changes that are found after the text (and the program) is edited. The two folders are in different places. */
-function changes(t: TestContext, edit: (yaml: string) => string, program = '#!/bin/sh\n'): Change[] {
+function changes(t: TestContext, edit: (yaml: string) => string, program = '#!/bin/sh\n'): InventoryChange[] {
   const before = folder(t, { 'a.yaml': HOME, 'ca.pem': '', 'hooks/check': '#!/bin/sh\n' });
   const after = folder(t, { 'a.yaml': HOME, 'ca.pem': '', 'hooks/check': program });
   writeFileSync(join(after, 'a.yaml'), edit(readFileSync(join(after, 'a.yaml'), 'utf8')));
@@ -33,7 +33,7 @@ function changes(t: TestContext, edit: (yaml: string) => string, program = '#!/b
   );
 }
 
-const brief = (list: readonly Change[]): string[] =>
+const brief = (list: readonly InventoryChange[]): string[] =>
   list.map(({ kind, subject, text, details, risks }) =>
     [kind, subject, text, ...risks, ...details].join(' | '),
   );
@@ -117,7 +117,7 @@ test('what gives up safety, moves the token, or runs something new is pointed at
 });
 
 test('in a comment nothing of the inventory becomes markup or a mention', () => {
-  const nasty: Change = {
+  const nasty: InventoryChange = {
     kind: 'everything',
     subject: 'program hooks/`</details><img src=x> @everyone',
     text: 'is new',

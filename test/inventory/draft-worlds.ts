@@ -1,6 +1,6 @@
 /** Random clusters of every kind for fast-check, with hostile words in every place. */
 import fc from 'fast-check';
-import type { Surveyed, SurveyedGuest } from '../../lib/inventory/draft/draft.ts';
+import type { SurveyedCluster, SurveyedGuest } from '../../lib/inventory/draft/draft.ts';
 
 const HOSTILE = [
   '',
@@ -91,11 +91,11 @@ const storages = fc.record({
   total: fc.option(fc.nat()),
   used: fc.option(fc.nat()),
 });
-export const worlds: fc.Arbitrary<Surveyed> = fc.record({
+export const worlds: fc.Arbitrary<SurveyedCluster> = fc.record({
   cluster: fc.option(word),
   nodes: fc.array(fc.record({ name, ip: fc.option(address), online: fc.boolean() }), { maxLength: 4 }),
   storages: fc.array(storages, { maxLength: 5 }),
-  guests: fc.uniqueArray(guest, { maxLength: 6, selector: (one) => one.vmid }),
+  guests: fc.uniqueArray(guest, { maxLength: 6, selector: (surveyedGuest) => surveyedGuest.vmid }),
   vmids: fc.array(vmid, { maxLength: 3 }),
   canaries: fc.array(
     fc.record({

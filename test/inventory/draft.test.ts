@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { buildDraft, chooseStorage, clusterNameOf } from '../../lib/inventory/draft/build.ts';
-import { namesFor, ownPools } from '../../lib/inventory/draft/names.ts';
+import { chooseGuestNames, explicitVmidPools } from '../../lib/inventory/draft/names.ts';
 import { draftText } from '../../lib/inventory/draft/text.ts';
-import { withMoved } from '../../lib/inventory/draft/copies.ts';
-import type { Draft, Surveyed, SurveyedGuest } from '../../lib/inventory/draft/draft.ts';
+import { withMovedGuests } from '../../lib/inventory/draft/copies.ts';
+import type { Draft, SurveyedCluster, SurveyedGuest } from '../../lib/inventory/draft/draft.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
-import { RETIRED_TAG, TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
 import { word, worlds } from './draft-worlds.ts';
 import { fc } from '../seeded.ts';
 
@@ -36,7 +36,7 @@ const GUEST: SurveyedGuest = {
   checks: [{ check: { tcp: '10.0.0.53:53' } }],
 };
 
-const SURVEYED: Surveyed = {
+const SURVEYED: SurveyedCluster = {
   cluster: 'home',
   nodes: ['pve1', 'pve2'].map((name, index) => ({ name, ip: `10.0.0.1${index}`, online: true })),
   storages: [],
@@ -48,7 +48,7 @@ const SURVEYED: Surveyed = {
 
 const PIN = (digit: string): string => Array.from({ length: 32 }, () => digit.repeat(2)).join(':');
 
-function draftOf(surveyed: Surveyed, taken: readonly string[] = []): Draft {
+function draftOf(surveyed: SurveyedCluster, taken: readonly string[] = []): Draft {
   const pins = [PIN('0'), PIN('A')];
   return buildDraft(surveyed, {
     cluster: clusterNameOf(surveyed),
@@ -66,7 +66,7 @@ function draftOf(surveyed: Surveyed, taken: readonly string[] = []): Draft {
   });
 }
 
-function textOf(surveyed: Surveyed, taken: readonly string[] = []): string {
+function textOf(surveyed: SurveyedCluster, taken: readonly string[] = []): string {
   return draftText(draftOf(surveyed, taken));
 }
 
@@ -86,16 +86,16 @@ test('any cluster gives a file that loads, with every container in it or named a
         'something that a terminal obeys',
       );
       const inventory = load(text);
-      const containers = Object.values(inventory.containers);
-      const vmids = containers.map((one) => one.vmid).toSorted((a, b) => a - b);
+      const guests = Object.values(inventory.guests);
+      const vmids = guests.map((guest) => guest.vmid).toSorted((a, b) => a - b);
       const left = [...text.matchAll(/^# {3}(\d{3,9}) /gm)].map(([, digits]) => Number(digits));
       assert.deepEqual(
         [...vmids, ...left].toSorted((a, b) => a - b),
-        world.guests.map((one) => one.vmid).toSorted((a, b) => a - b),
+        world.guests.map((guest) => guest.vmid).toSorted((a, b) => a - b),
       );
-      for (const one of containers) {
-        assert.equal(one.failover.auto, false);
-        assert.ok(!taken.includes(one.name), one.name);
+      for (const guest of guests) {
+        assert.equal(guest.failover.auto, false);
+        assert.ok(!taken.includes(guest.name), guest.name);
       }
       assert.equal(textOf(world, taken), text, 'the same cluster, the same file');
     }),
@@ -114,14 +114,14 @@ test('names come from the first label; what is taken gets more of the hostname, 
     { vmid: 107, hostname: 'web' },
   ];
   assert.deepEqual(
-    [...namesFor(guests, ['web']).values()],
+    [...chooseGuestNames(guests, ['web']).values()],
     ['dns', 'dns-example-net', 'dns-103', 'buro-pc', 'ct-105', 'constructor-106', 'web-107'],
   );
 });
 
 test('vmids for copies are written only where the derived ones are taken', () => {
-  assert.deepEqual([...ownPools([101, 102], [101, 102])], []);
-  const pools = ownPools([101, 102, 3_000_102, 990_000_000], [2_000_101]);
+  assert.deepEqual([...explicitVmidPools([101, 102], [101, 102])], []);
+  const pools = explicitVmidPools([101, 102, 3_000_102, 990_000_000], [2_000_101]);
   assert.deepEqual([...pools.keys()], [101, 102, 3_000_102, 990_000_000]);
   const all = [...pools.values()].flat();
   assert.equal(new Set(all).size, 36);
@@ -161,7 +161,7 @@ test('storages: a shared one for backups, for disks one that all nodes have; dou
 
 test('a stand-alone node is only observed; what was stopped or has no address is off', () => {
   const alone = load(textOf({ ...SURVEYED, cluster: null, nodes: SURVEYED.nodes.slice(0, 1) }));
-  assert.equal(alone.containers['dns']?.mode, 'observe');
+  assert.equal(alone.guests['dns']?.mode, 'observe');
   assert.deepEqual(Object.keys(alone.clusters), ['pve1']);
   const off = load(
     textOf({
@@ -173,7 +173,7 @@ test('a stand-alone node is only observed; what was stopped or has no address is
     }),
   );
   assert.deepEqual(
-    Object.values(off.containers).map((one) => one.mode),
+    Object.values(off.guests).map((guest) => guest.mode),
     ['off', 'off'],
   );
 });
@@ -186,7 +186,7 @@ test('a container that has been moved is written as its original, with what its 
   const retired = { ...GUEST, running: false, checks: [], tags: [RETIRED_TAG] };
   const copy = (one: Lineage, running = true): SurveyedGuest => {
     const { node, vmid } = one;
-    return { ...GUEST, node, vmid, running, tags: [TAG], lineage: one };
+    return { ...GUEST, node, vmid, running, tags: [PROXWARDEN_TAG], lineage: one };
   };
   const first = copy(lineage(1, 'pve2', 1_000_101, 'pve1/101@0'), false);
   const second = copy(lineage(2, 'pve3', 2_000_101, 'pve2/1000101@1'));
@@ -198,14 +198,14 @@ test('a container that has been moved is written as its original, with what its 
     'back home': [first, second, home],
   })) {
     const nodes = ['pve1', 'pve2', 'pve3'].map((node) => ({ name: node, ip: null, online: true }));
-    const draft = draftOf({ ...SURVEYED, nodes, guests: withMoved(guests) });
+    const draft = draftOf({ ...SURVEYED, nodes, guests: withMovedGuests(guests) });
     const written = draft.containers.map(({ vmid, mode, checks }) => [vmid, mode, checks.length]);
     assert.deepEqual(written, [[101, null, 1]], name);
     assert.equal(draft.containers[0]?.name, 'dns', name);
   }
   // The copy was not started yet, so the original wins.
   const waiting = copy({ ...lineage(1, 'pve2', 1_000_101, 'pve1/101@0'), phase: 'restored' });
-  assert.deepEqual(withMoved([GUEST, waiting]), [GUEST, waiting]);
+  assert.deepEqual(withMovedGuests([GUEST, waiting]), [GUEST, waiting]);
 });
 
 test('the whole text of a small cluster', () => {

@@ -7,9 +7,9 @@ const NIGHTLY = HEAD.replace('defaults:\n', 'defaults:\n  drill: { every: 7d, be
 
 function settingsOf(t: TestContext, head: string, own: string): unknown {
   const text = `${head}containers:\n${container('dns', 101, `    ${own}\n`)}`;
-  const { drill, needsNetwork } = loadInventory(folder(t, { 'a.yaml': text }), { env: {} }).containers[
-    'dns'
-  ] ?? { drill: 'none' };
+  const { drill, needsNetwork } = loadInventory(folder(t, { 'a.yaml': text }), { env: {} }).guests['dns'] ?? {
+    drill: 'none',
+  };
   return { drill, needsNetwork };
 }
 

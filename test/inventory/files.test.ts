@@ -38,7 +38,7 @@ test('not UTF-8 and not text', (t) => {
 test('as editors save it: with a mark at the beginning, as UTF-16, with any line ends', (t) => {
   const text = `${HEAD}containers:\n${container('dns', 101)}`;
   const load = (written: string | Uint8Array) =>
-    loadInventory(folder(t, { 'a.yaml': written })).containers['dns'];
+    loadInventory(folder(t, { 'a.yaml': written })).guests['dns'];
   const plain = load(text);
   assert.equal(plain?.vmid, 101);
   const unicode = Buffer.from(`\ufeff${text}`, 'utf16le');
@@ -81,7 +81,7 @@ test('what is not seen, or copied along, is named where it is', (t) => {
 
 test('such a space within a text is part of it', (t) => {
   const text = `${HEAD}containers:\n  dns:\n    vmid: 101\n    checks: [{ http: { url: "http://a/", body: 10\u202f000\u00a0files } }]\n`;
-  const [probe] = loadInventory(folder(t, { 'a.yaml': text })).containers['dns']?.checks ?? [];
+  const [probe] = loadInventory(folder(t, { 'a.yaml': text })).guests['dns']?.checks ?? [];
   assert.equal(probe?.kind === 'http' ? probe.body : null, '10\u202f000\u00a0files');
 });
 
@@ -150,7 +150,7 @@ test('programs must be executable files inside the folder, links followed', (t) 
   const fine = HEAD.concat('hooks: { before: [hooks/inner] }\n');
   const inner = folder(t, { 'a.yaml': fine, 'hooks/real': '#!/bin/sh\n' });
   symlinkSync('real', join(inner, 'hooks/inner'));
-  assert.deepEqual(loadInventory(inner).containers, {});
+  assert.deepEqual(loadInventory(inner).guests, {});
 });
 
 test('too many and too large files', (t) => {
@@ -158,7 +158,7 @@ test('too many and too large files', (t) => {
   assert.match(linesIn(folder(t, many)).join(), /holds 201 inventory files {2}at most 200/);
   const filler = (bytes: number): string => `${HEAD}#${'x'.repeat(bytes - HEAD.length - 2)}\n`;
   assert.match(linesOf(t, filler(1024 ** 2 + 1)).join(), /is larger than 1 MiB/);
-  assert.deepEqual(loadInventory(folder(t, { 'a.yaml': filler(1024 ** 2) })).containers, {});
+  assert.deepEqual(loadInventory(folder(t, { 'a.yaml': filler(1024 ** 2) })).guests, {});
 });
 
 const BOMBS: readonly [string, () => string, RegExp][] = [

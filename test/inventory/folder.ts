@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { InventoryError, loadInventory, type Problem } from '../../lib/inventory/load.ts';
+import { InventoryError, loadInventory, type InventoryProblem } from '../../lib/inventory/load.ts';
 
 /** A folder with these files that is gone after the test. Names under `hooks/` become executable. */
 export function folder(t: TestContext, files: Readonly<Record<string, string | Uint8Array>>): string {
@@ -19,7 +19,7 @@ export function folder(t: TestContext, files: Readonly<Record<string, string | U
 }
 
 /** The problems that loading a folder reports; fails when it loads or throws anything else. */
-export function problemsIn(dir: string, env: Record<string, string> = {}): readonly Problem[] {
+export function problemsIn(dir: string, env: Record<string, string> = {}): readonly InventoryProblem[] {
   try {
     loadInventory(dir, { env });
   } catch (error) {

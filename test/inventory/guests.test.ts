@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { withHome } from '../../lib/inventory/record-home.ts';
+import { withHomeNode } from '../../lib/inventory/record-home.ts';
 import { container, folder, HEAD, linesOf } from './folder.ts';
 
 test('guests and containers mean the same, also both in one file', (t) => {
   const entries = container('dns', 101) + container('web', 102, '    needs: [dns]\n');
   const load = (text: string) => loadInventory(folder(t, { 'a.yaml': HEAD + text }));
   const old = load(`containers:\n${entries}`);
-  assert.deepEqual(load(`guests:\n${entries}`).containers['web']?.needs, ['dns']);
+  assert.deepEqual(load(`guests:\n${entries}`).guests['web']?.needs, ['dns']);
   assert.equal(load(`guests:\n${entries}`).digest, old.digest);
   const both = load(
     `guests:\n${container('web', 102, '    needs: [dns]\n')}containers:\n${container('dns', 101)}`,
   );
   assert.equal(both.digest, old.digest);
-  assert.equal(both.containers['web']?.line, 10);
+  assert.equal(both.guests['web']?.line, 10);
 });
 
 test('a name in both names both places, and a problem is shown where the entry is', (t) => {
@@ -30,7 +30,7 @@ test('a name in both names both places, and a problem is shown where the entry i
 
 test('a home is written into an entry of guests, too', () => {
   assert.equal(
-    withHome('guests: { ha: { vmid: 201 } }', 'ha', 'pve2'),
+    withHomeNode('guests: { ha: { vmid: 201 } }', 'ha', 'pve2'),
     'guests: { ha: { vmid: 201, home: pve2 } }',
   );
 });

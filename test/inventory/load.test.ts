@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nodeSlips } from '../../lib/inventory/slips.ts';
+import { nodeTypoWarnings } from '../../lib/inventory/slips.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { container, folder, HEAD, linesIn, linesOf } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
@@ -23,7 +23,7 @@ test('a full inventory is resolved', (t) => {
   const dir = folder(t, { 'home.yaml': FULL, 'lab.yml': LAB, ...HOOKS });
   const inventory = loadInventory(dir);
   const home = inventory.clusters['home'];
-  const dns = inventory.containers['dns'];
+  const dns = inventory.guests['dns'];
   assert.ok(home !== undefined && dns !== undefined);
   assert.deepEqual(home.endpoints, [
     'https://10.0.0.11:8006',
@@ -199,8 +199,8 @@ test('built-in < cluster defaults < file defaults < container', (t) => {
     'more.yaml': `cluster: home\ndefaults: { interval: 30s, backup: { maxAge: 1h } }\ncontainers:\n${container('b', 102)}${container('c', 103, '    interval: 40s\n    hooks: { before: [] }\n')}`,
     ...HOOKS,
   });
-  const { containers } = loadInventory(dir);
-  const seen = Object.values(containers).map((c) => [
+  const { guests } = loadInventory(dir);
+  const seen = Object.values(guests).map((c) => [
     c.name,
     c.intervalMs,
     c.failureThreshold,
@@ -218,7 +218,7 @@ test('built-in < cluster defaults < file defaults < container', (t) => {
 
 test('no containers at all is a valid inventory', (t) => {
   const inventory = loadInventory(folder(t, { 'home.yaml': HEAD }));
-  assert.deepEqual(inventory.containers, {});
+  assert.deepEqual(inventory.guests, {});
   assert.deepEqual(inventory.limits, {
     failoversPerRun: 3,
     failoversPerHour: 6,
@@ -230,9 +230,9 @@ test('no containers at all is a valid inventory', (t) => {
 test('observe needs no targets, off needs nothing but a vmid', (t) => {
   const head = 'cluster: home\napi: { endpoints: ["https://10.0.0.11"], token: env:T }\n';
   const off = loadInventory(folder(t, { 'a.yaml': `${head}containers: { a: { vmid: 101, mode: off } }\n` }));
-  assert.equal(off.containers['a']?.mode, 'off');
+  assert.equal(off.guests['a']?.mode, 'off');
   const observe = `${head}containers: { a: { vmid: 5000101, mode: observe, backup: { storage: nas }, checks: [{ ping: a }] } }\n`;
-  assert.deepEqual(loadInventory(folder(t, { 'a.yaml': observe })).containers['a']?.failover.vmids, []);
+  assert.deepEqual(loadInventory(folder(t, { 'a.yaml': observe })).guests['a']?.failover.vmids, []);
 });
 
 test('a later derived vmid that a file gives to somebody is theirs', (t) => {
@@ -240,18 +240,18 @@ test('a later derived vmid that a file gives to somebody is theirs', (t) => {
   a: { vmid: 101, checks: [{ ping: a }] }
   b: { vmid: 102, checks: [{ ping: b }], failover: { vmids: [901, 11000101] } }
 `;
-  const { containers } = loadInventory(folder(t, { 'a.yaml': two }));
-  assert.deepEqual(containers['a']?.failover.othersVmids, [11_000_101]);
-  assert.deepEqual(containers['b']?.failover.vmids, [901, 11_000_101]);
+  const { guests } = loadInventory(folder(t, { 'a.yaml': two }));
+  assert.deepEqual(guests['a']?.failover.othersVmids, [11_000_101]);
+  assert.deepEqual(guests['b']?.failover.vmids, [901, 11_000_101]);
 });
 
 test('CRLF, a byte order mark, aliases and numeric names are fine', (t) => {
   const text = `${HEAD}containers:\n  "7":\n    vmid: 101\n    checks: &c [{ ping: 10.0.0.53 }]\n  8:\n    vmid: 102\n    checks: *c\n`;
   const plain = loadInventory(folder(t, { 'a.yaml': text }));
   const windows = loadInventory(folder(t, { 'a.yaml': `\uFEFF${text.replaceAll('\n', '\r\n')}` }));
-  assert.deepEqual(Object.keys(plain.containers), ['7', '8']);
+  assert.deepEqual(Object.keys(plain.guests), ['7', '8']);
   assert.equal(windows.digest, plain.digest);
-  assert.equal(windows.containers['8']?.line, plain.containers['8']?.line);
+  assert.equal(windows.guests['8']?.line, plain.guests['8']?.line);
   const broken = `\uFEFF${HEAD}oops: 1\n`.replaceAll('\n', '\r\n');
   assert.deepEqual(
     linesOf(t, broken).map((line) => line.split('  ')[0]),
@@ -295,7 +295,7 @@ test('a node that looks like a slip is a warning; one that several name is not',
   const to = (name: string, ...nodes: string[]) => ({
     [name]: { name, file: 'a.yaml', line: 7, nodes: nodes.map((node) => ({ cluster: 'home', node })) },
   });
-  const slips = nodeSlips(clusters, {
+  const slips = nodeTypoWarnings(clusters, {
     ...to('dns', 'pve2', 'pve5', 'pve33', 'attic'),
     ...to('db', 'pve4'),
     ...to('web', 'pve4'),
@@ -323,7 +323,7 @@ test('programs outside of the folder run only with the consent of the runner', (
     /^9:19 {2}hooks\.before\[0\] {2}is outside of the inventory folder {2}.*PROXWARDEN_ALLOWED_HOOKS/,
   );
   const env = { PROXWARDEN_ALLOWED_HOOKS: '/nowhere:/bin/sh' };
-  assert.equal(loadInventory(dir, { env }).containers['a']?.hooks.before[0]?.path, '/bin/sh');
+  assert.equal(loadInventory(dir, { env }).guests['a']?.hooks.before[0]?.path, '/bin/sh');
   const gone = folder(t, { 'a.yaml': text.replace('/bin/sh', '/nowhere') });
   assert.match(linesIn(gone, env).join('\n'), /can't be reached \(ENOENT\)/);
 });
@@ -367,24 +367,24 @@ test('a check is written on one line like a canary, and means the same as the ma
     'a.yaml': `${HEAD}canaries:\n${list(0)}containers:\n  short:\n    vmid: 101\n    checks:\n${list(0)}  long:\n    vmid: 102\n    checks:\n${list(1)}`,
     ...HOOKS,
   };
-  const { clusters, containers } = loadInventory(folder(t, files));
-  assert.equal(containers['long']?.checks.length, pairs.length);
-  assert.deepEqual(containers['short']?.checks, containers['long']?.checks);
-  assert.deepEqual(clusters['home']?.canaries, containers['long']?.checks);
+  const { clusters, guests } = loadInventory(folder(t, files));
+  assert.equal(guests['long']?.checks.length, pairs.length);
+  assert.deepEqual(guests['short']?.checks, guests['long']?.checks);
+  assert.deepEqual(clusters['home']?.canaries, guests['long']?.checks);
 });
 
 test('a CT 101 on each of three stand-alone nodes, each a target of the others: all find vmids there', (t) => {
   const names = ['a', 'b', 'c'];
   const files = names.map((name, index) => {
-    const others = names.filter((one) => one !== name).map((one) => `${one}/n${one}`);
+    const others = names.filter((candidate) => candidate !== name).map((one) => `${one}/n${one}`);
     const text = HEAD.replace('cluster: home', `cluster: ${name}`)
       .replace('10.0.0.11', `10.0.0.1${index}`)
       .replace('[pve2]', `[${others.join(', ')}]`);
     return [`${name}.yaml`, `${text}containers:\n${container(`web-${name}`, 101)}`] as const;
   });
-  const { containers } = loadInventory(folder(t, Object.fromEntries(files)));
+  const { guests } = loadInventory(folder(t, Object.fromEntries(files)));
   for (const cluster of names) {
-    const pools = Object.values(containers).flatMap(({ elsewhere }) => {
+    const pools = Object.values(guests).flatMap(({ elsewhere }) => {
       const pool = elsewhere[cluster]?.vmids;
       return pool === undefined ? [] : [pool];
     });

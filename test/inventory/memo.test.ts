@@ -14,7 +14,7 @@ import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { openRemembered, type MemoOptions } from '../../lib/inventory/memo.ts';
+import { openCachedInventory, type InventoryCacheOptions } from '../../lib/inventory/memo.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import { folder } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
@@ -24,7 +24,7 @@ interface Kept {
   readonly file: string;
   /** Adds a warning to the remembered inventory. */
   readonly mark: () => void;
-  readonly open: (more?: Partial<MemoOptions> & { readonly keep?: boolean }) => Promise<Inventory>;
+  readonly open: (more?: Partial<InventoryCacheOptions> & { readonly keep?: boolean }) => Promise<Inventory>;
 }
 
 const MARK = 'kept by the last run';
@@ -36,8 +36,8 @@ async function kept(t: TestContext): Promise<Kept> {
   chmodSync(state, 0o700);
   const file = join(state, 'inventory.json');
   const open: Kept['open'] = async ({ keep = true, ...more } = {}) => {
-    const opened = await openRemembered(dir, { env: {}, file, build: 'one', ...more });
-    if (keep) opened.keep();
+    const opened = await openCachedInventory(dir, { env: {}, file, build: 'one', ...more });
+    if (keep) opened.saveCache();
     return opened.inventory;
   };
   assert.deepEqual(await open(), loadInventory(dir));
@@ -86,7 +86,7 @@ test('root leaves nothing in the state of another user', { skip: process.getuid?
   assert.equal(existsSync(file), false);
 });
 
-const CHANGES: Readonly<Record<string, (kept: Kept) => Partial<MemoOptions> | void>> = {
+const CHANGES: Readonly<Record<string, (kept: Kept) => Partial<InventoryCacheOptions> | void>> = {
   'a file': ({ dir }) => writeFileSync(join(dir, 'home.yaml'), FULL.replace('vmid: 101', 'vmid: 102')),
   'one letter of a comment': ({ dir }) => writeFileSync(join(dir, 'lab.yml'), `${LAB}#\n`),
   'a new file': ({ dir }) =>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secretPlaces } from '../../lib/install/secrets.ts';
+import { secretLocations } from '../../lib/install/secrets.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { folder, linesIn, linesOf } from './folder.ts';
 
@@ -45,7 +45,7 @@ test('one way to name the certificate of every server; a file is one of the fold
     [own, own, own, own, own],
   );
   assert.deepEqual(heartbeat, { kind: 'url', url: 'https://h/', tls: own });
-  assert.deepEqual(secretPlaces({ ...loadInventory(dir) }).files, [`${dir}/own.pem`]);
+  assert.deepEqual(secretLocations({ ...loadInventory(dir) }).files, [`${dir}/own.pem`]);
   const said = linesOf(
     t,
     `${to(

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { ResolvedContainer } from '../../lib/model/resolved-container.ts';
-import type { Container } from '../../lib/model/inventory.ts';
+import { StoredGuest } from '../../lib/model/resolved-container.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory.ts';
 import { folder } from './folder.ts';
 import { fc } from '../seeded.ts';
 
@@ -216,7 +216,7 @@ const probe = fc.oneof(
     { requiredKeys: ['label', 'timeoutMs', 'attempts', 'kind', 'url', 'method', 'status', 'insecure'] },
   ),
 );
-const resolved: fc.Arbitrary<Container> = fc.record({
+const resolved: fc.Arbitrary<ProtectedGuest> = fc.record({
   name,
   file: fc.string(),
   line: int,
@@ -278,10 +278,10 @@ const resolved: fc.Arbitrary<Container> = fc.record({
 
 test('a resolved container comes back from a journal as it went in', () => {
   fc.assert(
-    fc.property(resolved, (container) => {
+    fc.property(resolved, (guest) => {
       assert.deepEqual(
-        ResolvedContainer.parse(JSON.parse(JSON.stringify(container))),
-        JSON.parse(JSON.stringify(container)),
+        StoredGuest.parse(JSON.parse(JSON.stringify(guest))),
+        JSON.parse(JSON.stringify(guest)),
       );
     }),
   );
@@ -289,7 +289,7 @@ test('a resolved container comes back from a journal as it went in', () => {
 
 test('so does every container that the loader makes', (t) => {
   const dir = folder(t, { 'hooks/a': PROGRAM, 'a.yaml': stringify(VALID) });
-  for (const container of Object.values(loadInventory(dir).containers)) {
-    assert.deepEqual(ResolvedContainer.parse(JSON.parse(JSON.stringify(container))), container);
+  for (const guest of Object.values(loadInventory(dir).guests)) {
+    assert.deepEqual(StoredGuest.parse(JSON.parse(JSON.stringify(guest))), guest);
   }
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withHome } from '../../lib/inventory/record-home.ts';
+import { withHomeNode } from '../../lib/inventory/record-home.ts';
 
 test('a home is written beside the vmid, or in place of the old one, and nothing else changes', () => {
   const around = (entry: string): string =>
@@ -14,14 +14,14 @@ test('a home is written beside the vmid, or in place of the old one, and nothing
     ["  web:\n    vmid: 101\n    home: 'pve1' # old", '  web:\n    vmid: 101\n    home: pve2 # old'],
     ['  web: { home: pve1, vmid: 101 }', '  web: { home: pve2, vmid: 101 }'],
   ] as const)
-    assert.equal(withHome(around(before), 'web', 'pve2'), around(after));
+    assert.equal(withHomeNode(around(before), 'web', 'pve2'), around(after));
   // Windows' line ends stay, a name that looks like a number is quoted, and the last line may have no end.
   assert.equal(
-    withHome('containers:\r\n  web:\r\n    vmid: 1\r\n', 'web', 'a'),
+    withHomeNode('containers:\r\n  web:\r\n    vmid: 1\r\n', 'web', 'a'),
     'containers:\r\n  web:\r\n    vmid: 1\r\n    home: a\r\n',
   );
   assert.equal(
-    withHome('containers:\n  web:\n    vmid: 1', 'web', '12'),
+    withHomeNode('containers:\n  web:\n    vmid: 1', 'web', '12'),
     'containers:\n  web:\n    vmid: 1\n    home: "12"',
   );
 });
@@ -34,5 +34,5 @@ test('what can not be changed in its own lines is left to a person', () => {
     'containers: 3',
     ': [',
   ])
-    assert.equal(withHome(text, 'web', 'pve2'), null, text);
+    assert.equal(withHomeNode(text, 'web', 'pve2'), null, text);
 });

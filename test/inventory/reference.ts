@@ -157,7 +157,7 @@ function valueOf(node: Node): string {
     maximum,
   } = node;
   if (anyOf !== undefined) return [...new Set(anyOf.map(valueOf))].join(' or ');
-  if (values !== undefined) return values.map((one) => `\`${String(one)}\``).join(', ');
+  if (values !== undefined) return values.map((value) => `\`${String(value)}\``).join(', ');
   if (items !== undefined) return `list of ${plural(valueOf(items))}`;
   if (properties !== undefined) return 'mapping';
   if (typeof additionalProperties === 'object') return 'mapping by name';

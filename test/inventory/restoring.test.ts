@@ -14,8 +14,8 @@ test('where disks go, over which way, and what may be lost', (t) => {
     'restoreStorage: { rootfs: local-lvm, mp0: big }, restoreVia: shell, acceptLoss: [mp1, mp1, lxc.mount.entry]',
     SHELL,
   );
-  const { containers, clusters } = loadInventory(folder(t, { 'a.yaml': text }), { env: {} });
-  const { restoreStorage, mountStorage, restoreVia, acceptLoss } = containers['dns']?.failover ?? {};
+  const { guests, clusters } = loadInventory(folder(t, { 'a.yaml': text }), { env: {} });
+  const { restoreStorage, mountStorage, restoreVia, acceptLoss } = guests['dns']?.failover ?? {};
   assert.deepEqual(
     { restoreStorage, mountStorage, restoreVia, acceptLoss },
     {
@@ -39,10 +39,10 @@ test('the runner’s own shell; a container’s own storage replaces the whole o
     'restoreStorage: local-lvm',
     'restoreStorage: { rootfs: local-lvm, mp0: big }',
   );
-  const { containers, clusters } = loadInventory(folder(t, { 'a.yaml': text }), { env: {} });
+  const { guests, clusters } = loadInventory(folder(t, { 'a.yaml': text }), { env: {} });
   assert.deepEqual(clusters['home']?.shell, { kind: 'local' });
-  assert.equal(containers['dns']?.failover.restoreStorage, 'fast');
-  assert.deepEqual(containers['dns']?.failover.mountStorage, {});
+  assert.equal(guests['dns']?.failover.restoreStorage, 'fast');
+  assert.deepEqual(guests['dns']?.failover.mountStorage, {});
 });
 
 const WRONG: readonly (readonly [string, string, RegExp])[] = [

@@ -6,10 +6,10 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { readFolder } from '../../lib/inventory/files.ts';
+import { readInventoryDirectory } from '../../lib/inventory/files.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { rememberedOf, standIn } from '../../lib/inventory/stand-in.ts';
-import { keepInventory, keptInventory } from '../../lib/state/last-valid.ts';
+import { lastValidSnapshot, buildFallbackInventory } from '../../lib/inventory/stand-in.ts';
+import { storeInventory, readStoredInventory } from '../../lib/state/last-valid.ts';
 import type { Inventory } from '../../lib/model/inventory.ts';
 import { container, folder, HEAD } from './folder.ts';
 
@@ -26,9 +26,9 @@ type Files = Readonly<Record<string, string | null>>;
 /** The inventory after a valid one was changed; null removes a file. All copies are on pve1. */
 function after(t: TestContext, changes: Files, before: Record<string, string> = FILES): Inventory {
   const dir = folder(t, before);
-  const remembered = rememberedOf(readFolder(dir), loadInventory(dir));
+  const remembered = lastValidSnapshot(readInventoryDirectory(dir), loadInventory(dir));
   const state = folder(t, {});
-  keepInventory(state, {
+  storeInventory(state, {
     stamp: '',
     dir,
     files: [...remembered.files],
@@ -41,16 +41,16 @@ function after(t: TestContext, changes: Files, before: Record<string, string> = 
   }
   assert.throws(() => loadInventory(dir), 'it should be broken');
   const placesOf = (): { cluster: string; node: string }[] => [{ cluster: 'home', node: 'pve1' }];
-  assert.equal(keptInventory(state, state), null, 'that of another folder');
-  const kept = keptInventory(state, dir);
+  assert.equal(readStoredInventory(state, state), null, 'that of another folder');
+  const kept = readStoredInventory(state, dir);
   assert.ok(kept);
-  return standIn({ folder: readFolder(dir), before: kept, env: {}, placesOf });
+  return buildFallbackInventory({ folder: readInventoryDirectory(dir), before: kept, env: {}, placesOf });
 }
 
 /** Sums an inventory up: `web, db; only watched: wiki`. */
-function summary({ containers, standIn: broken }: Inventory): string {
+function summary({ guests, standIn: broken }: Inventory): string {
   const held = Object.keys(broken?.held ?? {});
-  const names = Object.keys(containers).filter((name) => !held.includes(name));
+  const names = Object.keys(guests).filter((name) => !held.includes(name));
   return `${names.join(' ')} | ${held.join(' ')}`;
 }
 
@@ -126,21 +126,24 @@ test('nothing is tidied up, no vote is lowered, and people are told as before', 
   const votes = HOME.replace('nodes:\n', 'shell: local\nlowerVotes: after-fence\nnodes:\n');
   const notify = 'notify: { to: [ntfy: "https://ntfy.example.org/home"] }\n';
   const before = { ...FILES, 'home.yaml': votes, 'notify.yaml': notify };
-  const { clusters, containers, notify: told } = after(t, { 'notify.yaml': '{' }, before);
+  const { clusters, guests, notify: told } = after(t, { 'notify.yaml': '{' }, before);
   assert.equal(clusters['home']?.lowerVotes, undefined);
-  assert.equal(containers['web']?.cleanupMs, null);
+  assert.equal(guests['web']?.cleanupMs, null);
   assert.equal(told.to.length, 1);
 });
 
 test('what has changed is watched as it is written now, if that is well', (t) => {
   const moved = HOME.replace(container('db', 102), container('db', 102).replace('10.0.0.53', '10.0.0.54'));
-  const { containers, standIn: broken } = after(t, { 'home.yaml': moved, 'new.yaml': TYPO });
+  const { guests, standIn: broken } = after(t, { 'home.yaml': moved, 'new.yaml': TYPO });
   assert.deepEqual(Object.keys(broken?.held ?? {}), ['db']);
-  assert.equal(containers['db']?.checks[0]?.label, 'ping 10.0.0.54');
+  assert.equal(guests['db']?.checks[0]?.label, 'ping 10.0.0.54');
   assert.match(broken?.why ?? '', /new\.yaml:3:3: containers\.new\.checks: is missing → /);
 });
 
 test('what is remembered holds no comment', (t) => {
   const dir = folder(t, { ...FILES, 'more.yaml': `# the password is hunter2\n${MORE}` });
-  assert.doesNotMatch(JSON.stringify(rememberedOf(readFolder(dir), loadInventory(dir))), /hunter2/);
+  assert.doesNotMatch(
+    JSON.stringify(lastValidSnapshot(readInventoryDirectory(dir), loadInventory(dir))),
+    /hunter2/,
+  );
 });

@@ -7,7 +7,7 @@ const SHELL = 'shell: local\n';
 const INHERITED = HEAD.replace('defaults:\n', 'defaults:\n  standby: { node: pve2 }\n');
 
 function standbyOf(t: TestContext, text: string): unknown {
-  return loadInventory(folder(t, { 'a.yaml': text }), { env: {} }).containers['dns']?.standby;
+  return loadInventory(folder(t, { 'a.yaml': text }), { env: {} }).guests['dns']?.standby;
 }
 
 test('a standby is kept where the inventory says, or where its defaults do', (t) => {
@@ -50,7 +50,7 @@ test('a node that is silent is taken for dead sooner where a standby waits, unle
         'a.yaml': `${INHERITED}${SHELL}containers:\n${container('dns', 101, `    interval: 10s\n${own}`)}`,
       }),
       { env: {} },
-    ).containers['dns']?.nodeGraceMs;
+    ).guests['dns']?.nodeGraceMs;
   assert.deepEqual([graceOf(''), graceOf('    nodeGrace: 3m\n')], [20_000, 180_000]);
   for (const none of ['standby: off', 'nodes: [pve3]', 'failover: { identity: same-vmid }'])
     assert.equal(graceOf(`    ${none}\n`), 120_000, none);

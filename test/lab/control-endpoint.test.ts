@@ -4,7 +4,7 @@ import { FailedError, InputError } from '../../lib/errors.ts';
 import { connectLab } from '../../lib/lab/control/client.ts';
 import { startControl, type Control } from '../../lib/lab/control/endpoint.ts';
 import { LAB_VERBS } from '../../lib/lab/control/protocol.ts';
-import { claimRunFile, makeLabFolder, releaseRunFile } from '../../lib/lab/control/runfile.ts';
+import { claimRunFile, createLabDirectory, releaseRunFile } from '../../lib/lab/control/runfile.ts';
 import { FakeLab } from './fake-lab.ts';
 import { tcp, temporaryFolder } from './sockets.ts';
 
@@ -24,7 +24,7 @@ interface Started {
 /** Starts a fake lab behind the real endpoint, with a run file. */
 async function start(t: TestContext): Promise<Started> {
   const dir = await temporaryFolder(t);
-  await makeLabFolder(dir);
+  await createLabDirectory(dir);
   const lab = new FakeLab('pve1', 'pve2');
   const copy = { type: 'lxc', state: 'running', onboot: true, tags: ['proxwarden'] } as const;
   lab.containers = [

@@ -63,7 +63,7 @@ test('a node that missed a failover and waits for quorum starts the original bef
   await boot(bench, 3 * MINUTE_MS, ['pve1'], ['pve2', 'pve3']);
   assert.deepEqual(copiesOf(bench), ['pve1/101', 'pve2/201']);
   assert.deepEqual(
-    bench.lab.violations.map((one) => one.outdatedBoot),
+    bench.lab.violations.map((violation) => violation.outdatedBoot),
     [true],
   );
   assert.deepEqual(bench.lab.missingConfigs(), []);
@@ -82,7 +82,8 @@ test('the boot hold keeps the original stopped, and other guests start after 15 
   for (const node of ['pve1', 'pve2']) bench.lab.setBootHold(node, true);
   await boot(bench, 3 * MINUTE_MS, ['pve1'], ['pve2', 'pve3']);
   assert.deepEqual(copiesOf(bench), ['pve2/201']);
-  const at = (text: string): number => bench.lab.events.findLast((one) => one.text.includes(text))?.at ?? NaN;
+  const at = (text: string): number =>
+    bench.lab.events.findLast((event) => event.text.includes(text))?.at ?? NaN;
   assert.ok(at('CT 102 (web) started') - at('quorum regained') >= 15_000);
 });
 
@@ -92,7 +93,7 @@ test('a start by hand beside the outdated original is not the known risk', async
   await bench.clock.run(bench.lab.stopByHand(201));
   await bench.clock.run(bench.lab.startByHand(201));
   assert.deepEqual(
-    bench.lab.violations.map((one) => one.outdatedBoot),
+    bench.lab.violations.map((violation) => violation.outdatedBoot),
     [true, false],
   );
 });

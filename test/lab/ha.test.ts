@@ -4,7 +4,7 @@ import { Bench, list, record, WORLD } from './world.ts';
 
 async function configNode(bench: Bench, vmid: number): Promise<unknown> {
   const guests = list(await bench.data('pve2', 'GET', '/cluster/resources', { type: 'vm' }));
-  return guests.find((one) => one['vmid'] === vmid)?.['node'];
+  return guests.find((guest) => guest['vmid'] === vmid)?.['node'];
 }
 
 test('the inert guard: the config stays, the node returns and does not start it; without the entry it stays stopped', async () => {

@@ -6,7 +6,7 @@ import { Bench, list, record } from './world.ts';
 
 async function statusInList(bench: Bench, viewer: string, vmid: number): Promise<unknown> {
   const entries = list(await bench.data(viewer, 'GET', '/cluster/resources', { type: 'vm' }));
-  return entries.find((one) => one['vmid'] === vmid)?.['status'];
+  return entries.find((entry) => entry['vmid'] === vmid)?.['status'];
 }
 
 async function current(bench: Bench, node: string, vmid: number): Promise<unknown> {
@@ -27,7 +27,7 @@ test('a hung node: 596 after thirty seconds from the others, silence from itself
     [596, 'Connection timed out', '', 30_000],
   );
   const nodes = list(await bench.data('pve2', 'GET', '/cluster/status'));
-  assert.equal(nodes.find((one) => one['name'] === 'pve1')?.['online'], 1);
+  assert.equal(nodes.find((node) => node['name'] === 'pve1')?.['online'], 1);
   assert.equal(await statusInList(bench, 'pve2', 101), 'running');
   bench.lab.unhang('pve1');
   assert.equal((await bench.call('pve2', 'GET', '/nodes/pve1/status')).status, 200);

@@ -15,8 +15,8 @@ async function volidOf(bench: Bench, vmid: number): Promise<string> {
 async function seenFrom(bench: Bench, viewer: string): Promise<string[]> {
   const entries = list(await bench.data(viewer, 'GET', '/cluster/status'));
   return entries
-    .filter((one) => one['type'] === 'node' && one['online'] === 1)
-    .map((one) => String(one['name']));
+    .filter((entry) => entry['type'] === 'node' && entry['online'] === 1)
+    .map((entry) => String(entry['name']));
 }
 
 test('the usual life of a container: stop, start, config, both refused when they make no sense', async () => {
@@ -165,8 +165,8 @@ test('a config change is refused for a lock, then for its digest, then for a rig
   const world = {
     ...WORLD,
     tokens: [admin, { id: 'pw@pve!x', secret: 's', privileges: bridges }],
-    containers: WORLD.containers.map((one) =>
-      one.vmid === 102 ? { ...one, config: { lock: 'backup' } } : one,
+    containers: WORLD.containers.map((guest) =>
+      guest.vmid === 102 ? { ...guest, config: { lock: 'backup' } } : guest,
     ),
   };
   const bench = new Bench({ world, token: 'PVEAPIToken=pw@pve!x=s' });
@@ -280,7 +280,7 @@ test('fate and people: broken services, full storages, plugs, starts and stops b
   assert.ok(bench.runs().includes('pve1/101'));
   bench.lab.setPlug('pve1', 'off');
   assert.equal(bench.lab.plug('pve1'), 'off');
-  assert.equal(bench.lab.status().containers.find((one) => one.vmid === 101)?.state, 'off-with-node');
+  assert.equal(bench.lab.status().containers.find((guest) => guest.vmid === 101)?.state, 'off-with-node');
 });
 
 test('a call whose node dies while it answers gets no answer, and the blocked write is not carried out', async () => {
@@ -295,5 +295,5 @@ test('a call whose node dies while it answers gets no answer, and the blocked wr
     pending,
     (error: unknown) => error instanceof LabUnreachable && error.how === 'timeout',
   );
-  assert.equal(bench.lab.status().containers.find((one) => one.vmid === 101)?.onboot, true);
+  assert.equal(bench.lab.status().containers.find((guest) => guest.vmid === 101)?.onboot, true);
 });

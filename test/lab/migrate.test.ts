@@ -18,7 +18,7 @@ test('a container is migrated with a restart: its config and its disk move, and 
   assert.equal(record(await bench.data('pve1', 'GET', '/nodes/pve3/lxc/101/config'))['lock'], undefined);
   const tasks = list(await bench.data('pve1', 'GET', '/nodes/pve3/tasks', { vmid: 101 }));
   assert.deepEqual(
-    tasks.map((one) => one['type']),
+    tasks.map((task) => task['type']),
     ['vzstart'],
   );
 });

@@ -4,7 +4,7 @@ import { Bench, list, record, WORLD } from './world.ts';
 
 async function tasksOf(bench: Bench, node: string): Promise<string[]> {
   const entries = list(await bench.data('pve2', 'GET', `/nodes/${node}/tasks`, { source: 'all' }));
-  return entries.map((one) => `${String(one['type'])} ${String(one['id'])} ${String(one['user'])}`);
+  return entries.map((entry) => `${String(entry['type'])} ${String(entry['id'])} ${String(entry['user'])}`);
 }
 
 function told(bench: Bench): string[] {
@@ -67,7 +67,7 @@ test('a change of membership does not bring back the API of a node on its way do
 });
 
 test('a container that shuts down has its config locked: it can be neither stopped nor changed, unless the stop overrules', async () => {
-  const containers = WORLD.containers.map((one) => ({ ...one, shutdownSeconds: 600 }));
+  const containers = WORLD.containers.map((guest) => ({ ...guest, shutdownSeconds: 600 }));
   const bench = new Bench({ world: { ...WORLD, containers } });
   const CT = '/nodes/pve1/lxc/101';
   const upid = String(

@@ -59,11 +59,11 @@ test('9: who may not make a privileged container may replace one that was privil
       '/sdn/zones/localnetwork': ['SDN.Use'],
     },
   };
-  const containers = WORLD.containers.map((one) => ({
-    ...one,
+  const containers = WORLD.containers.map((guest) => ({
+    ...guest,
     node: 'pve1',
     running: false,
-    ...(one.vmid === 101 ? { config: { unprivileged: '0' } } : {}),
+    ...(guest.vmid === 101 ? { config: { unprivileged: '0' } } : {}),
   }));
   const world = { ...WORLD, pve: 9, tokens: [admin, person], containers } as const;
   const bench = new Bench({ world, token: 'PVEAPIToken=pw@pve!x=s' });

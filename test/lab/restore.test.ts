@@ -123,7 +123,7 @@ test('start=1 is a task of its own: the restore is OK even when that start fails
 async function withConfig(
   config: Readonly<Record<string, string>>,
 ): Promise<{ bench: Bench; volid: string }> {
-  const containers = WORLD.containers.map((one) => (one.vmid === 101 ? { ...one, config } : one));
+  const containers = WORLD.containers.map((guest) => (guest.vmid === 101 ? { ...guest, config } : guest));
   const bench = new Bench({ world: { ...WORLD, containers } });
   return { bench, volid: await archiveOf(bench, 101) };
 }

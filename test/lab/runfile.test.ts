@@ -8,7 +8,7 @@ import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import {
   claimRunFile,
   labToken,
-  makeLabFolder,
+  createLabDirectory,
   readRunFile,
   refuseSecondLab,
   releaseRunFile,
@@ -37,9 +37,9 @@ async function mode(path: string): Promise<string> {
 
 test('the folder and all that is in it are for their owner only, whatever was there before', async (t) => {
   const dir = await temporaryFolder(t);
-  const folder = await makeLabFolder(dir);
+  const folder = await createLabDirectory(dir);
   await chmod(folder, 0o755);
-  await makeLabFolder(dir);
+  await createLabDirectory(dir);
   assert.equal(await mode(folder), '700');
   await labToken(folder, 'a@pve!b');
   await labCertificate(folder, Date.now());
@@ -51,17 +51,17 @@ test('the folder and all that is in it are for their owner only, whatever was th
 
 test('an inventory folder that does not exist is an input error', async (t) => {
   const dir = await temporaryFolder(t);
-  await assert.rejects(makeLabFolder(join(dir, 'nothing')), {
+  await assert.rejects(createLabDirectory(join(dir, 'nothing')), {
     name: 'InputError',
     message: `the inventory folder ${join(dir, 'nothing')} does not exist`,
   });
   await writeFile(join(dir, 'file'), '');
-  await assert.rejects(makeLabFolder(join(dir, 'file')), InputError);
+  await assert.rejects(createLabDirectory(join(dir, 'file')), InputError);
 });
 
 test('a second lab is refused while the first one runs', async (t) => {
   const dir = await temporaryFolder(t);
-  await makeLabFolder(dir);
+  await createLabDirectory(dir);
   const first = run(await occupy(t));
   assert.equal(await readRunFile(dir), null);
   await claimRunFile(dir, first);
@@ -77,7 +77,7 @@ test('a second lab is refused while the first one runs', async (t) => {
 
 test('the run file of a process that is gone is replaced', async (t) => {
   const dir = await temporaryFolder(t);
-  await makeLabFolder(dir);
+  await createLabDirectory(dir);
   const port = await occupy(t);
   await claimRunFile(dir, run(port, { pid: NOBODY }));
   assert.equal(await readRunFile(dir), null);
@@ -88,7 +88,7 @@ test('the run file of a process that is gone is replaced', async (t) => {
 
 test("so is one whose pid is somebody else's by now: nobody listens where it says", async (t) => {
   const dir = await temporaryFolder(t);
-  await makeLabFolder(dir);
+  await createLabDirectory(dir);
   await claimRunFile(dir, run(await freePort()));
   assert.equal(await readRunFile(dir), null);
   await refuseSecondLab(dir);
@@ -96,7 +96,7 @@ test("so is one whose pid is somebody else's by now: nobody listens where it say
 
 test('only the lab that made the run file removes it', async (t) => {
   const dir = await temporaryFolder(t);
-  await makeLabFolder(dir);
+  await createLabDirectory(dir);
   const port = await occupy(t);
   await claimRunFile(dir, run(port));
   await releaseRunFile(dir, 'another');
@@ -109,7 +109,7 @@ test('only the lab that made the run file removes it', async (t) => {
 
 test('a file that is no run file is never taken for one, nor overwritten', async (t) => {
   const dir = await temporaryFolder(t);
-  const path = join(await makeLabFolder(dir), 'run.json');
+  const path = join(await createLabDirectory(dir), 'run.json');
   for (const text of ['', '{"pid":1}', 'null']) {
     await writeFile(path, text);
     await assert.rejects(readRunFile(dir), /is not the run file of a lab/);
@@ -119,7 +119,7 @@ test('a file that is no run file is never taken for one, nor overwritten', async
 });
 
 test('the API token is made once, and again when it is for another id', async (t) => {
-  const folder = await makeLabFolder(await temporaryFolder(t));
+  const folder = await createLabDirectory(await temporaryFolder(t));
   const secret = await labToken(folder, 'lab@pve!proxwarden');
   assert.match(secret, /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
   assert.equal(await readFile(join(folder, 'token'), 'utf8'), `lab@pve!proxwarden=${secret}\n`);
@@ -128,7 +128,7 @@ test('the API token is made once, and again when it is for another id', async (t
 });
 
 test('the certificate is kept, and made anew when it runs out or does not fit its key', async (t) => {
-  const folder = await makeLabFolder(await temporaryFolder(t));
+  const folder = await createLabDirectory(await temporaryFolder(t));
   const now = Date.now();
   const first = await labCertificate(folder, now);
   const certificate = new X509Certificate(first.cert);

@@ -8,17 +8,30 @@ import { InputError } from '../../lib/errors.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { guestsOf } from '../../lib/lab/spec.ts';
 import { exampleWorlds } from '../../lib/lab/control/example.ts';
-import { groundFor, layExample } from '../../lib/lab/control/inventory.ts';
-import { flagsOf, inWords, shapeIn, shapeOf, USUAL, type Shape } from '../../lib/lab/control/shape.ts';
+import { labSettingsFor, writeExample } from '../../lib/lab/control/inventory.ts';
+import {
+  topologyFlags,
+  describeTopology,
+  topologyIn,
+  topologyFromFlags,
+  DEFAULT_TOPOLOGY,
+  type Topology,
+} from '../../lib/lab/control/shape.ts';
 import { openLabs } from '../../lib/lab/neighbours.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { temporaryFolder } from './sockets.ts';
 import { countingHex } from './world.ts';
 
-const typed = (given: Partial<Shape>): Shape | null =>
-  shapeOf({ nodes: undefined, standalone: undefined, qdevice: undefined, pbs: undefined, ...given });
+const typed = (given: Partial<Topology>): Topology | null =>
+  topologyFromFlags({
+    nodes: undefined,
+    standalone: undefined,
+    qdevice: undefined,
+    pbs: undefined,
+    ...given,
+  });
 
-const SHAPES: readonly Shape[] = [2, 3, 4, 8].flatMap((nodes) =>
+const SHAPES: readonly Topology[] = [2, 3, 4, 8].flatMap((nodes) =>
   [false, true].flatMap((pbs) => [
     { nodes, pbs, standalone: false, qdevice: false },
     { nodes, pbs, standalone: true, qdevice: false },
@@ -28,9 +41,9 @@ const SHAPES: readonly Shape[] = [2, 3, 4, 8].flatMap((nodes) =>
 
 test('flags say what there is to be; a third vote and single nodes go by twos', () => {
   assert.equal(typed({}), null);
-  assert.deepEqual(typed({ qdevice: true }), { ...USUAL, nodes: 2, qdevice: true });
-  assert.deepEqual(typed({ standalone: true, nodes: 3 }), { ...USUAL, standalone: true });
-  assert.equal(inWords({ ...USUAL, nodes: 2, qdevice: true }), 'two nodes and a QDevice');
+  assert.deepEqual(typed({ qdevice: true }), { ...DEFAULT_TOPOLOGY, nodes: 2, qdevice: true });
+  assert.deepEqual(typed({ standalone: true, nodes: 3 }), { ...DEFAULT_TOPOLOGY, standalone: true });
+  assert.equal(describeTopology({ ...DEFAULT_TOPOLOGY, nodes: 2, qdevice: true }), 'two nodes and a QDevice');
   for (const wrong of [{ nodes: 1 }, { nodes: 9 }, { nodes: 2.5 }, { nodes: 3, qdevice: true }])
     assert.throws(() => typed(wrong), InputError);
   assert.throws(() => typed({ standalone: true, qdevice: true }), /stand-alone nodes have none/);
@@ -39,9 +52,9 @@ test('flags say what there is to be; a third vote and single nodes go by twos', 
 test('each has an inventory that is valid, says what is in its worlds, and remembers its flags', async (t) => {
   const folder = await temporaryFolder(t);
   for (const shape of SHAPES) {
-    const name = `example${flagsOf(shape)}`;
+    const name = `example${topologyFlags(shape)}`;
     const dir = join(folder, name);
-    layExample({ dir, portBase: 18_000, shape }, '.');
+    writeExample({ dir, portBase: 18_000, shape }, '.');
     const inventory = loadInventory(dir, { env: {} });
     assert.deepEqual(inventory.warnings, [], name);
     const worlds = exampleWorlds({ portBase: 18_000, secret: '0', shape });
@@ -50,15 +63,15 @@ test('each has an inventory that is valid, says what is in its worlds, and remem
       worlds.map(({ cluster, nodes }) => cluster ?? nodes[0]?.name ?? '').toSorted(),
     );
     assert.deepEqual(
-      Object.values(inventory.containers)
-        .map((one) => `${one.vmid} ${one.name}`)
+      Object.values(inventory.guests)
+        .map((guest) => `${guest.vmid} ${guest.name}`)
         .toSorted(),
-      worlds.flatMap((world) => guestsOf(world).map((one) => `${one.vmid} ${one.hostname}`)).toSorted(),
+      worlds.flatMap((world) => guestsOf(world).map((guest) => `${guest.vmid} ${guest.hostname}`)).toSorted(),
     );
     assert.equal(worlds.flatMap(({ nodes }) => nodes).length, shape.nodes);
-    for (const { name: container, nodes } of Object.values(inventory.containers))
+    for (const { name: container, nodes } of Object.values(inventory.guests))
       assert.ok(nodes.length > 0, `${name}: ${container} may go nowhere`);
-    assert.deepEqual(groundFor(dir, { portBase: undefined, shape: null, fixed: true }, '.'), {
+    assert.deepEqual(labSettingsFor(dir, { portBase: undefined, shape: null, fixed: true }, '.'), {
       dir,
       portBase: 18_000,
       shape,
@@ -68,10 +81,10 @@ test('each has an inventory that is valid, says what is in its worlds, and remem
 
 test('a lab of another kind gets an inventory beside the one that is there, unless a folder was named', async (t) => {
   const dir = join(await temporaryFolder(t), 'example');
-  const ground = (shape: Shape | null, fixed = false) =>
-    groundFor(dir, { portBase: undefined, shape, fixed }, '.');
-  const two = { ...USUAL, nodes: 2 };
-  assert.deepEqual(ground(null).shape, USUAL);
+  const ground = (shape: Topology | null, fixed = false) =>
+    labSettingsFor(dir, { portBase: undefined, shape, fixed }, '.');
+  const two = { ...DEFAULT_TOPOLOGY, nodes: 2 };
+  assert.deepEqual(ground(null).shape, DEFAULT_TOPOLOGY);
   assert.throws(() => ground(two, true), /was made by `proxwarden lab up`$/);
   const beside = ground(two);
   assert.deepEqual([beside.dir, beside.shape], [`${dir}-nodes-2`, two]);
@@ -80,7 +93,7 @@ test('a lab of another kind gets an inventory beside the one that is there, unle
   assert.deepEqual(readdirSync(dir).toSorted(), ['home.yaml', 'hooks']);
   // This is a person's own inventory, made from the example. It no longer has the line that names the command.
   await writeFile(join(dir, 'home.yaml'), 'token: file:.lab/token\n');
-  assert.deepEqual([ground(null).shape, shapeIn('')], [USUAL, USUAL]);
+  assert.deepEqual([ground(null).shape, topologyIn('')], [DEFAULT_TOPOLOGY, DEFAULT_TOPOLOGY]);
 });
 
 test('stand-alone nodes: each its own lab, one storage, and two copies are seen wherever they run', async (t) => {
@@ -88,7 +101,7 @@ test('stand-alone nodes: each its own lab, one storage, and two copies are seen 
   const worlds = exampleWorlds({
     portBase: 18_000,
     secret: '0',
-    shape: { ...USUAL, nodes: 2, standalone: true },
+    shape: { ...DEFAULT_TOPOLOGY, nodes: 2, standalone: true },
   });
   const lab = openLabs(worlds, { clock, randomHex: countingHex(), speed: 1 });
   t.after(() => lab.close());

@@ -7,12 +7,12 @@ import { connectLab } from '../../lib/lab/control/client.ts';
 import { labUp } from '../../lib/lab/control/control.ts';
 import { sshPort } from '../../lib/lab/control/example.ts';
 import { readOrder } from '../../lib/lab/control/root-shell.ts';
-import type { ShellOrder } from '../../lib/model/runtime.ts';
+import type { ShellCommand } from '../../lib/model/runtime.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { rootShell } from '../../lib/shell/ssh.ts';
 import { freeBase, temporaryFolder } from './sockets.ts';
 
-const ORDERS: { readonly [Kind in ShellOrder['kind']]: Extract<ShellOrder, { kind: Kind }> } = {
+const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, { kind: Kind }> } = {
   pct: { kind: 'pct', paths: ['/mnt/a b'], args: ['restore', '1101', "it's", '', '--description', 'a\nb'] },
   'read-config': { kind: 'read-config', path: 'nodes/pve1/lxc/101.conf' },
   'move-config': { kind: 'move-config', from: 'nodes/pve1/lxc/101.conf', to: 'away/101', sha1: 'abc' },
@@ -69,7 +69,7 @@ test('it is root on the nodes; other hosts are left to the ssh of the machine', 
   t.after(() => lab.close());
   const bin = join(lab.dir, '.lab', 'bin');
   const shell = { kind: 'ssh', user: 'root', port: sshPort(portBase), key: null, knownHosts: null } as const;
-  const ask = (node: string, order: ShellOrder) =>
+  const ask = (node: string, order: ShellCommand) =>
     rootShell({ shell, node, host: '127.0.0.1', order }, { path: `${bin}:${process.env['PATH'] ?? ''}` });
   assert.deepEqual(await ask('pve1', ORDERS.greet), { kind: 'ended', exitCode: 0, output: '' });
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import type { ShellOrder } from '../../lib/model/runtime.ts';
+import type { ShellCommand } from '../../lib/model/runtime.ts';
 import { backupOf, VM, vmWorld } from './vm-world.ts';
 import { Bench, record } from './world.ts';
 
 const CONFIG = 'nodes/pve1/qemu-server/201.conf';
-type Quick = Exclude<ShellOrder, { kind: 'pct' }>;
+type Quick = Exclude<ShellCommand, { kind: 'pct' }>;
 
 async function ordered(bench: Bench, node: string, order: Quick): Promise<string> {
   const result = await bench.clock.run(bench.lab.shell(node, order));

@@ -86,7 +86,7 @@ test('a backup, and a copy of it on another node', async () => {
       log.join('\n'),
     )?.[1] ?? '';
   const entries = list(await bench.data('pve1', 'GET', '/nodes/pve1/storage/nas/content', { vmid: 201 }));
-  const made = entries.find((one) => one['volid'] === `nas:backup/${volid}`);
+  const made = entries.find((entry) => entry['volid'] === `nas:backup/${volid}`);
   assert.deepEqual([made?.['subtype'], made?.['format'], made?.['notes']], ['qemu', 'vma.zst', 'by home']);
   const restored = await bench.task('pve2', 'POST', '/nodes/pve2/qemu', {
     vmid: 1201,

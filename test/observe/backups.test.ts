@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { ClusterView } from '../../lib/model/observation.ts';
 import type { BackupView, StorageDefinition } from '../../lib/model/storage.ts';
 import { PveError } from '../../lib/errors.ts';
-import { readStore, type StoreInput } from '../../lib/observe/backups.ts';
+import { readBackupStorage, type BackupStorageInput } from '../../lib/observe/backups.ts';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
 import { archivedOf, backupOf, detailOf, guestOf, MAC, MINUTE, NOW } from '../decide/parts.ts';
 import { world } from '../decide/world.ts';
@@ -38,8 +38,8 @@ class Store {
     this.view = { ...view, guests: [guestOf('pve1', 101)], details: [] };
   }
 
-  read(patch: Partial<StoreInput> = {}) {
-    const api: StoreInput['api'] = {
+  read(patch: Partial<BackupStorageInput> = {}) {
+    const api: BackupStorageInput['api'] = {
       backups: async (node) => {
         this.asked.push(node);
         const why = this.broken.get(node);
@@ -56,11 +56,11 @@ class Store {
       runningTasks: async () => this.tasks,
       inspect: {
         storages: async () => [PBS],
-        leftOut: async () => [],
+        excludedPaths: async () => [],
         nodeTime: async (node) => NOW + (this.ahead.get(node) ?? 0),
       },
     };
-    return readStore({
+    return readBackupStorage({
       api,
       view: this.view,
       storage: 'nas',

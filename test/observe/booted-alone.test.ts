@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bootedAlone } from '../../lib/observe/booted-alone.ts';
-import type { ShellOrder } from '../../lib/model/runtime.ts';
+import { viewOfLoneBootedNode } from '../../lib/observe/booted-alone.ts';
+import type { ShellCommand } from '../../lib/model/runtime.ts';
 import type { ClusterView } from '../../lib/model/observation.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { emptyState } from '../../lib/model/state.ts';
@@ -35,14 +35,14 @@ async function seen(
   };
   const { home } = inventory.clusters;
   assert.ok(home !== undefined);
-  const said = ({ kind }: ShellOrder): string =>
+  const said = ({ kind }: ShellCommand): string =>
     kind === 'ask-boot' ? `booted ${bootedAt}\nup 60\nvotes ${votes}` : starts;
   const runtime = {
     ...systemRuntime({}),
-    shell: ({ order }: { order: ShellOrder }) =>
+    shell: ({ order }: { order: ShellCommand }) =>
       Promise.resolve({ kind: 'ended', exitCode: 0, output: said(order) } as const),
   };
-  return bootedAlone({ ...view, via: null }, { cluster: home, runtime }, state);
+  return viewOfLoneBootedNode({ ...view, via: null }, { cluster: home, runtime }, state);
 }
 
 test('a node that has booted alone is asked by root when, and who votes', async () => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { ProbeSpec } from '../../lib/model/probe.ts';
-import { allAnswer } from '../../lib/observe/glance.ts';
+import { allChecksPassQuickly } from '../../lib/observe/glance.ts';
 import { containerOf, probeOf } from '../decide/parts.ts';
 
 const CHECKS: ProbeSpec[] = [
@@ -20,8 +20,8 @@ async function look(fails: string, require: 'all' | 'any' = 'all') {
       return probeOf(spec.label === fails ? 'silent' : 'ok', spec.label);
     },
   };
-  const containers = [containerOf({ checks: CHECKS, require })];
-  const well = await allAnswer(containers, runtime, undefined);
+  const guests = [containerOf({ checks: CHECKS, require })];
+  const well = await allChecksPassQuickly(guests, runtime, undefined);
   return { well, asked };
 }
 

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { apart } from '../../lib/observe/left-alone.ts';
+import { partitionProblems } from '../../lib/observe/left-alone.ts';
 import { World } from '../decide/world.ts';
 
 test('nodes that all answer and each have only themselves: the network between them is to be looked at', () => {
   const { view } = new World(['pve1', 'pve2']);
   const problems = ['no endpoint of cluster home has quorum'];
-  assert.deepEqual(apart({ ...view, problems }), problems, 'they hear each other');
+  assert.deepEqual(partitionProblems({ ...view, problems }), problems, 'they hear each other');
   for (const endpoint of view.endpoints) endpoint.online = [endpoint.node ?? ''];
-  assert.deepEqual(apart({ ...view, problems }), [
+  assert.deepEqual(partitionProblems({ ...view, problems }), [
     "pve1 and pve2 don't hear each other, so none of them has quorum: look at the cable between them",
   ]);
 });

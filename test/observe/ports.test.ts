@@ -89,7 +89,7 @@ test('a name server is asked what it can know by itself, before what it has to a
 test('ssh alone, a ping alone, and nothing: a check, and a word on how poor it is', async () => {
   const ssh = await proposed({ open: [22] });
   assert.deepEqual(
-    ssh.checks.map((one) => one.check),
+    ssh.checks.map((check) => check.check),
     [{ tcp: `${HOST}:22` }],
   );
   assert.match(ssh.checks[0]?.review ?? '', /not that its service does/);
@@ -107,7 +107,7 @@ test('at most four checks; ports that a person names come first', async () => {
   const open = [80, 443, 3000, 8080, 8123, 5432, 9999];
   const { checks, asked } = await proposed({ open, http: { 9999: 204 } }, [9999, 5432]);
   assert.deepEqual(
-    checks.map((one) => one.check),
+    checks.map((check) => check.check),
     [
       { http: `http://${HOST}:9999/` },
       { tcp: `${HOST}:5432` },

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemClock } from '../../lib/clock.ts';
 import { probeAll } from '../../lib/observe/prober.ts';
-import { fpingOn } from '../../lib/observe/probes/fping.ts';
+import { findFping } from '../../lib/observe/probes/fping.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { eventually, lives, probe, script, tempFolder } from './probe-helpers.ts';
 
@@ -157,7 +157,7 @@ test('a runtime has more slots for pings where there is fping', async (t) => {
   assert.deepEqual(await systemRuntime({ PATH: `${tempFolder(t)}::/nonexistent` }).slots?.(), {});
 });
 
-const real = fpingOn('/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin');
+const real = findFping('/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin');
 test(
   'the real fping, on loopback addresses',
   { skip: real === undefined ? 'fping is not installed' : false },

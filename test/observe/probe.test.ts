@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { Clock } from '../../lib/clock.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
-import { inHosts } from '../../lib/observe/probes/lookup.ts';
+import { findInHostsFile } from '../../lib/observe/probes/lookup.ts';
 import { isLoopback } from '../../lib/address.ts';
-import { codeOf, connectionFailure } from '../../lib/observe/probes/reasons.ts';
+import { networkErrorCode, connectionFailure } from '../../lib/observe/probes/reasons.ts';
 import { plainText, roughSpanText } from '../../lib/text.ts';
 import { closedPort, listen, outerAddress, probe, rawServer, silentPort } from './probe-helpers.ts';
 
@@ -158,7 +158,7 @@ test('of several addresses of a name, a refusal outweighs a timeout', () => {
   const refused = Object.assign(new Error('r'), { code: 'ECONNREFUSED', address: '10.0.0.1' });
   const silent = Object.assign(new Error('t'), { code: 'ETIMEDOUT', address: 'fd00::1' });
   const both = Object.assign(new AggregateError([silent, refused]), { code: 'ETIMEDOUT' });
-  assert.equal(codeOf(both), 'ECONNREFUSED');
+  assert.equal(networkErrorCode(both), 'ECONNREFUSED');
   assert.equal(connectionFailure(both, 'pihole.lan').alive, true);
   const own = Object.assign(new Error('r'), { code: 'ECONNREFUSED', address: '::1' });
   assert.equal(connectionFailure(new AggregateError([own]), 'pihole.lan').alive, false);
@@ -190,12 +190,12 @@ test('loopback in all its spellings', () => {
 test('hosts files', () => {
   const text =
     '127.0.0.1\tlocalhost\n10.0.0.53 pihole.lan Pihole # dns\n# 10.0.0.9 old\nfd00::53 pihole\njunk pihole\n';
-  assert.deepEqual(inHosts(text, 'pihole'), [
+  assert.deepEqual(findInHostsFile(text, 'pihole'), [
     { address: '10.0.0.53', family: 4 },
     { address: 'fd00::53', family: 6 },
   ]);
-  assert.deepEqual(inHosts(text, 'PIHOLE.lan.'), [{ address: '10.0.0.53', family: 4 }]);
-  assert.deepEqual(inHosts(text, 'old'), []);
+  assert.deepEqual(findInHostsFile(text, 'PIHOLE.lan.'), [{ address: '10.0.0.53', family: 4 }]);
+  assert.deepEqual(findInHostsFile(text, 'old'), []);
 });
 
 test('text from outside is made harmless', () => {

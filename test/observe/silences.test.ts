@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
-import { createSilences } from '../../lib/observe/silences.ts';
+import { createTimeoutCache } from '../../lib/observe/silences.ts';
 
 /** An API that answers within 5 ms, or is silent for three seconds. */
 function open() {
   const clock = new VirtualClock();
-  const silences = createSilences(clock, undefined);
+  const silences = createTimeoutCache(clock, undefined);
   const node = { dead: true, asked: 0 };
   const ask = async (signal: AbortSignal): Promise<boolean> => {
     node.asked += 1;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { explainAnswer } from '../../lib/pve/messages.ts';
+import { explainResponse } from '../../lib/pve/messages.ts';
 
 /** The answers in recording 23 and in Proxmox's source to a token that may not make test copies. */
 function said(raw: string): string {
-  const { message, hint } = explainAnswer({
+  const { message, hint } = explainResponse({
     cluster: 'home',
     endpoint: 'https://pve1:8006',
     who: 'proxwarden@pve!cli',

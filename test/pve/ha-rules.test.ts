@@ -16,7 +16,7 @@ test('a rule that keeps a guest off a node does not bind it there', async () => 
   });
   const rules = await haRules();
   assert.deepEqual(
-    rules.filter((one) => isStrictRule(one, { node: 'pve1', vmid: 101 })).map((one) => one.rule),
+    rules.filter((candidate) => isStrictRule(candidate, { node: 'pve1', vmid: 101 })).map((one) => one.rule),
     ['older', 'on'],
   );
 });

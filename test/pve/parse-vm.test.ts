@@ -1,7 +1,7 @@
 /** Tests configs of virtual machines as people have them: every form that Proxmox VE's schema allows must be read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { archivedFrom } from '../../lib/pve/guest.ts';
+import { parseArchivedConfig } from '../../lib/pve/guest.ts';
 import { configFacts, configFromReply, configFromText } from '../../lib/pve/parse.ts';
 
 function factsOf(config: Readonly<Record<string, unknown>>) {
@@ -11,7 +11,7 @@ function factsOf(config: Readonly<Record<string, unknown>>) {
 test('the map of its drives that an archive has behind the config is no part of its notes', () => {
   const text = '#my notes\n#second line\nname: home\nscsi0: local:201/vm-201-disk-0.raw,size=8G\n';
   const map = '#qmdump#map:scsi0:drive-scsi0:local:raw:\n';
-  assert.equal(archivedFrom(`${text}${map}`, 'qemu').description, 'my notes\nsecond line');
+  assert.equal(parseArchivedConfig(`${text}${map}`, 'qemu').description, 'my notes\nsecond line');
   assert.equal(configFromText(map).values['description'], undefined);
 });
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { volumeBytes } from '../../lib/model/guest-config.ts';
 import { configFacts, configFromReply, configFromText } from '../../lib/pve/parse.ts';
-import { archivedFrom, backupViews, lastPowerTask, taskEntries } from '../../lib/pve/guest.ts';
+import { parseArchivedConfig, backupViews, lastPowerTask, taskEntries } from '../../lib/pve/guest.ts';
 import { formatLineage } from '../../lib/model/lineage.ts';
 import { ContentReply, TasksReply } from '../../lib/pve/schemas.ts';
 
@@ -162,7 +162,7 @@ test('the config in an archive: percent-encoded description with a lineage line,
   };
   const encoded = formatLineage(lineage).replaceAll('%', '%25').replaceAll(':', '%3A');
   const text = `#caf%C3%A9 100%\n#${encoded}\narch: amd64\nhostname: ct101\nmemory: 256\nnet0: ${NET}\nonboot: 1\nrootfs: local:101/d.raw,size=1G\ntags: a;b\nunprivileged: 1\n\n[before]\nhostname: old\nonboot: 0\nnet0: name=eth0,hwaddr=AA:AA:AA:AA:AA:AA\n`;
-  const archived = archivedFrom(text);
+  const archived = parseArchivedConfig(text);
   assert.equal(archived.description.split('\n')[0], 'café 100%');
   assert.deepEqual(archived.lineage, lineage);
   assert.deepEqual(archived.macs, ['BC:24:11:27:3A:83']);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
 import { standbyFrom } from '../../lib/pve/guest.ts';
 import { configFacts, configFromReply } from '../../lib/pve/parse.ts';
-import { formatStandby, withTest, type Standby, type StandbySeen } from '../../lib/model/standby.ts';
+import { formatStandby, withTestStart, type Standby, type ObservedStandby } from '../../lib/model/standby.ts';
 
 const LINE: Standby = {
   container: 'dns',
@@ -41,7 +41,7 @@ function seen(
     net0 = 'name=eth0,bridge=vmbr0,hwaddr=BC:24:11:99:99:99,link_down=1',
     line = formatStandby(LINE),
   } = {},
-): StandbySeen | undefined {
+): ObservedStandby | undefined {
   const config = configFromReply({ description: `notes\n${line}\n`, net0, digest: 'd1' });
   const at = { cluster: 'home', node, vmid: LINE.vmid, readAt: 9_000 };
   return standbyFrom(at, config, configFacts(config), { status: 'stopped', tasks });
@@ -81,7 +81,7 @@ test('a start that was a test does not count, and any later one does', () => {
     task('vzstart', 7_000),
     task('vzstart', 8_000),
   ];
-  const line = withTest(formatStandby(LINE), LINE, tested.upid);
+  const line = withTestStart(formatStandby(LINE), LINE, tested.upid);
   const started = (...tasks: TaskListEntry[]) => seen(tasks, { line })?.startedSinceRestore;
   assert.equal(started(restored, first, tested), false);
   assert.equal(started(tested), false, 'its node remembers the test, and no longer the restore');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PveError } from '../../lib/errors.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
-import { decisiveLine } from '../../lib/pve/task-log.ts';
+import { failureLine } from '../../lib/pve/task-log.ts';
 import { createdArchive, waitForTask } from '../../lib/pve/task.ts';
 import { jumpingClock, UPID } from './harness.ts';
 
@@ -199,13 +199,13 @@ test('the archive that a vzdump made', () => {
 });
 
 test('the decisive line is the last ERROR', () => {
-  assert.equal(decisiveLine(['ERROR: one', 'ERROR: two', 'TASK ERROR: job errors']), 'two');
+  assert.equal(failureLine(['ERROR: one', 'ERROR: two', 'TASK ERROR: job errors']), 'two');
   assert.equal(
-    decisiveLine(['ERROR: one', 'TASK ERROR: unable to restore CT 1 - x']),
+    failureLine(['ERROR: one', 'TASK ERROR: unable to restore CT 1 - x']),
     'unable to restore CT 1 - x',
   );
-  assert.equal(decisiveLine(['TASK ERROR: job errors']), 'job errors');
-  assert.equal(decisiveLine(['TASK OK']), null);
+  assert.equal(failureLine(['TASK ERROR: job errors']), 'job errors');
+  assert.equal(failureLine(['TASK OK']), null);
 });
 
 /** Logs as people have posted them: the cause stands above the line that says that it failed. */

@@ -215,7 +215,7 @@ export function fitted(step: string, { nodes, containers }: RandomWorld): string
     })
     .replaceAll(
       /\bhome-of-(\w+)/g,
-      (_, which: string) => containers.find((one) => one.name === which)?.node ?? '',
+      (_, which: string) => containers.find((container) => container.name === which)?.node ?? '',
     );
 }
 

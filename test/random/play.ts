@@ -1,6 +1,6 @@
 /** Plays a random story to its end, then repairs everything and checks the state of the containers. */
 import assert from 'node:assert/strict';
-import { ctOrVm } from '../../lib/model/guest-kind.ts';
+import { guestLabel } from '../../lib/model/guest-kind.ts';
 import { assertReadable } from '../fuzz/clear.ts';
 import { assertRecovers } from '../scenarios/harness/recovery.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
@@ -103,7 +103,7 @@ function theEnd(world: RandomWorld, stage: Stage, truth: Truth): void {
     assert.ok(running.length <= 1, `1: ${running.length} copies of ${name} run`);
     if (running.length === 1)
       for (const other of copies.filter((c) => c.state === 'stopped'))
-        assert.ok(!other.onboot, `1: ${ctOrVm(other)} of ${name} would start when ${other.node} boots`);
+        assert.ok(!other.onboot, `1: ${guestLabel(other)} of ${name} would start when ${other.node} boots`);
   }
   const cut = [...truth.journals().values()].filter((op) => op.status === 'running');
   assert.deepEqual(

@@ -106,9 +106,9 @@ export function tellStories(stories: Stories): void {
     const done = await Promise.allSettled(tasks(stories).map((task) => workers.run(JSON.stringify(task))));
     const failures = done.flatMap((d) => (d.status === 'rejected' ? [String(d.reason)] : []));
     const sums = { ...NONE };
-    for (const one of done)
-      if (one.status === 'fulfilled') {
-        const told = Sums.parse(JSON.parse(one.value));
+    for (const promiseSettledResult of done)
+      if (promiseSettledResult.status === 'fulfilled') {
+        const told = Sums.parse(JSON.parse(promiseSettledResult.value));
         for (const key of KEYS) sums[key] += told[key];
       }
     count(t, `${stories.told(sums)}, violations: ${failures.length}`);

@@ -123,7 +123,7 @@ export class Truth {
     );
     for (const one of this.#ups) if (one.to === null && !up.has(one.place)) one.to = now;
     for (const place of up)
-      if (!this.#ups.some((one) => one.place === place && one.to === null))
+      if (!this.#ups.some((candidate) => candidate.place === place && candidate.to === null))
         this.#ups.push({ place, from: now, to: null });
   }
 

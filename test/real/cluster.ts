@@ -138,9 +138,12 @@ export class Cluster {
       const resources = await this.get('/cluster/resources', z.array(Resource), via);
       const tasks = await this.get(`/nodes/${via}/tasks?source=active`, z.array(Task));
       const sees = (node: string): boolean =>
-        resources.some((one) => one.node === node && one.type === 'node' && one.status === 'online') &&
         resources.some(
-          (one) => one.node === node && one.storage === storage.backup && one.status === 'available',
+          (resource) => resource.node === node && resource.type === 'node' && resource.status === 'online',
+        ) &&
+        resources.some(
+          (resource) =>
+            resource.node === node && resource.storage === storage.backup && resource.status === 'available',
         );
       if (!members.some(({ quorate }) => quorate === 1) || !names.every(sees)) return false;
       await this.#driver.root(via, 'systemctl is-active pve-guests', () => undefined);

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Asker } from '../../lib/cli/ask.ts';
+import type { Prompter } from '../../lib/cli/ask.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
@@ -217,7 +217,7 @@ export class LabDriver implements Driver {
   }
 }
 
-function askerOf(answers: Answers, print: (text: string) => void): Asker {
+function askerOf(answers: Answers, print: (text: string) => void): Prompter {
   const ask = async (question: string, fallback = ''): Promise<string> => {
     print(question);
     const reply = answers.find(([pattern]) => pattern.test(question))?.[1];

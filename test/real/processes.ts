@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
-import { quoted } from '../../lib/system/sh.ts';
+import { shellQuote } from '../../lib/system/sh.ts';
 import type { Answers, Process } from './driver.ts';
 
 const LIMIT_MS = 20 * 60_000;
@@ -19,7 +19,7 @@ interface Options {
 }
 
 export function startProcess(command: readonly string[], { directory, answers, log }: Options): Process {
-  const atTerminal = `stty cols 1000 rows 50; exec ${command.map(quoted).join(' ')}`;
+  const atTerminal = `stty cols 1000 rows 50; exec ${command.map(shellQuote).join(' ')}`;
   const [file = '', ...args] = answers === undefined ? command : ['script', '-qec', atTerminal, '/dev/null'];
   const env = { PATH: process.env['PATH'], HOME: directory, TERM: 'xterm', LANG: 'C.UTF-8', NO_COLOR: '1' };
   const child = spawn(file, args, { cwd: directory, env });

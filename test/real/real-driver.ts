@@ -7,7 +7,7 @@ import { text as readText } from 'node:stream/consumers';
 import { Agent } from 'undici';
 import { systemClock } from '../../lib/clock.ts';
 import { messageOf } from '../../lib/errors.ts';
-import { quoted, sh } from '../../lib/system/sh.ts';
+import { shellQuote, sh } from '../../lib/system/sh.ts';
 import type { Config } from './config.ts';
 import { Devices } from './devices.ts';
 import type { Answers, Driver, Process } from './driver.ts';
@@ -87,7 +87,7 @@ export class RealDriver implements Driver {
     const $ = sh({ env: { PATH: process.env['PATH'] ?? '' }, timeoutMs: COMMAND_MS });
     const { failure } = await $`test -e ${key} || ssh-keygen -q -t ed25519 -N '' -C ${MARK} -f ${key}`;
     if (failure !== null) throw new Error(`ssh-keygen: ${failure}`);
-    const line = quoted(readFileSync(`${key}.pub`, 'utf8').trim());
+    const line = shellQuote(readFileSync(`${key}.pub`, 'utf8').trim());
     // The nodes of a cluster share this file.
     await this.root(this.site.nodes[0]?.name ?? '', `echo ${line} >>/etc/pve/priv/authorized_keys`);
     return { ssh: { key: `file:${key}`, knownHosts: this.#ssh.knownHosts } };
@@ -99,10 +99,10 @@ export class RealDriver implements Driver {
   }
 
   async writePage({ node, vmid }: Copy, _address: string, text: string): Promise<void> {
-    const file = quoted(`${this.site.webRoot}/marker.txt`);
-    const script = `printf %s ${quoted(text)} >${file} && chmod 644 ${file} && sync ${file}`;
+    const file = shellQuote(`${this.site.webRoot}/marker.txt`);
+    const script = `printf %s ${shellQuote(text)} >${file} && chmod 644 ${file} && sync ${file}`;
     // Unlike `pct exec`, this also reaches a copy whose config is lost.
-    await this.root(node, `lxc-attach -n ${vmid} -- /bin/sh -c ${quoted(script)}`);
+    await this.root(node, `lxc-attach -n ${vmid} -- /bin/sh -c ${shellQuote(script)}`);
   }
 
   readPage(address: string): Promise<string | null> {
@@ -138,7 +138,8 @@ export class RealDriver implements Driver {
 
   async #command(name: keyof Config['commands'], node: string): Promise<void> {
     const { commands, home, nodes } = this.site;
-    if (!nodes.some((one) => one.name === node)) throw new Error(`the config has no node ${node}`);
+    if (!nodes.some((candidate) => candidate.name === node))
+      throw new Error(`the config has no node ${node}`);
     this.log(`${node}: ${name}`);
     const env = Object.fromEntries(Object.entries(process.env).map(([key, value]) => [key, value ?? '']));
     const $ = sh({ env: { ...env, NODE: node }, timeoutMs: COMMAND_MS });

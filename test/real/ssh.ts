@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { quoted, sh } from '../../lib/system/sh.ts';
+import { shellQuote, sh } from '../../lib/system/sh.ts';
 import type { Config } from './config.ts';
 
 const COMMAND_MS = 300_000;
@@ -17,7 +17,7 @@ export class Ssh {
 
   constructor({ nodes, passwordFile }: Config, directory: string) {
     const askPass = join(directory, 'ask-pass');
-    writeFileSync(askPass, `#!/bin/sh\nexec cat ${quoted(passwordFile)}\n`, { mode: 0o700 });
+    writeFileSync(askPass, `#!/bin/sh\nexec cat ${shellQuote(passwordFile)}\n`, { mode: 0o700 });
     this.knownHosts = join(directory, 'known_hosts');
     this.#nodes = nodes;
     this.#env = { PATH: process.env['PATH'] ?? '', SSH_ASKPASS: askPass, SSH_ASKPASS_REQUIRE: 'force' };

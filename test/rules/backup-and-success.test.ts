@@ -1,7 +1,7 @@
 /** The rules that never break (lib/README.md, “The rules that never break”), 7 and 8: each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { begin, carryOut } from '../../lib/act/failover/operate.ts';
+import { beginOperation, executeOperation } from '../../lib/act/failover/operate.ts';
 import { LabUnreachable } from '../../lib/lab/types.ts';
 import { ActBench } from '../act/bench.ts';
 import { refusal } from '../act/cluster.ts';
@@ -126,7 +126,7 @@ async function interruptedAt(t: TestContext, write: string) {
   });
   await bench.look();
   const decision = await bench.decide(PLANNED);
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision }));
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   const stop = new AbortController();
   bench.pve.onWrite = (one) => {
     if (one !== write) return;
@@ -134,8 +134,11 @@ async function interruptedAt(t: TestContext, write: string) {
     stop.abort();
     throw new LabUnreachable('pve2', 'timeout');
   };
-  await assert.rejects(bench.run(carryOut({ ...bench.context, signal: stop.signal }, op)), /interrupted/);
-  return { bench, goOn: () => bench.run(carryOut(bench.context, bench.journal(op.id))) };
+  await assert.rejects(
+    bench.run(executeOperation({ ...bench.context, signal: stop.signal }, op)),
+    /interrupted/,
+  );
+  return { bench, goOn: () => bench.run(executeOperation(bench.context, bench.journal(op.id))) };
 }
 
 test('rule 8, success is the service answering: however late an operation that has come so far is gone on with', async (t) => {

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { foldObservation } from '../../lib/act/run/update-state.ts';
+import { applyObservation } from '../../lib/act/run/update-state.ts';
 import * as operate from '../../lib/act/failover/operate.ts';
-import { NotYet, StateError } from '../../lib/errors.ts';
-import { fenceable } from '../../lib/decide/nodes/may-fence.ts';
+import { DeferredError, StateError } from '../../lib/errors.ts';
+import { whyNotFence } from '../../lib/decide/nodes/may-fence.ts';
 import { ActBench, SPEC } from '../act/bench.ts';
 import { Plug, PLUG_CONFIG } from '../act/plug.ts';
 import { MINUTE, NOW, probeOf } from '../decide/parts.ts';
@@ -24,7 +24,7 @@ async function threeRuns(
   Object.assign(bench.context, { inventory: w.inventory });
   for (let run = 0; run < 3; run += 1) {
     await bench.clock.advance(MINUTE);
-    Object.assign(w.state, await bench.run(foldObservation(bench.context, w.observation, { count: true })));
+    Object.assign(w.state, await bench.run(applyObservation(bench.context, w.observation, { count: true })));
   }
   return { bench, w };
 }
@@ -49,7 +49,7 @@ for (const [what, change] of troubles)
     assert.equal(warnings(), 0);
     for (let run = 0; run < 12; run += 1) {
       await bench.clock.advance(MINUTE);
-      await bench.run(foldObservation(bench.context, w.observation, { count: true }));
+      await bench.run(applyObservation(bench.context, w.observation, { count: true }));
     }
     assert.equal(warnings(), 1, 'ten minutes of it are told, once');
   });
@@ -64,7 +64,7 @@ const SLOW_TO_STOP = { shutdownSeconds: 15 };
 
 /** dns runs on pve2, and may go to pve3: what happens to pve1 concerns neither. */
 function besidePve1(t: TestContext): ActBench {
-  const containers = SPEC.containers.map((one) => ({ ...one, ...SLOW_TO_STOP, node: 'pve2' }));
+  const containers = SPEC.containers.map((guest) => ({ ...guest, ...SLOW_TO_STOP, node: 'pve2' }));
   return new ActBench(t, { nodes: [{ cluster: 'home', node: 'pve3' }] }, undefined, { containers });
 }
 
@@ -87,9 +87,9 @@ test('rule 4, no quorum, no act: when no view is quorate nothing is written', as
   const refused = await bench.decide(PLANNED);
   assert.equal(refused.kind, 'blocked');
   assert.equal(refused.gates.find((g) => g.gate === 'quorum')?.ok, false);
-  const { begin, carryOut } = await import('../../lib/act/failover/operate.ts');
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision }));
-  await bench.run(carryOut(bench.context, op));
+  const { beginOperation, executeOperation } = await import('../../lib/act/failover/operate.ts');
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
+  await bench.run(executeOperation(bench.context, op));
   assert.deepEqual([bench.pve.writes, bench.pve.astray], [[], []]);
 });
 
@@ -107,13 +107,13 @@ test('rule 4, no quorum, no act: an endpoint that loses quorum in the middle is 
 });
 
 test('rule 4, no quorum, no act: quorum lost in the middle stops the next write', async (t) => {
-  const containers = SPEC.containers.map((one) => ({ ...one, ...SLOW_TO_STOP }));
+  const containers = SPEC.containers.map((guest) => ({ ...guest, ...SLOW_TO_STOP }));
   const bench = new ActBench(t, {}, undefined, { containers });
   await bench.look();
   bench.pve.onWrite = (call) => {
     if (call.startsWith('vzshutdown')) for (const node of ['pve2', 'pve3']) bench.pve.link(node, false);
   };
-  await assert.rejects(bench.act(PLANNED), NotYet);
+  await assert.rejects(bench.act(PLANNED), DeferredError);
   assert.deepEqual([bench.pve.writes, bench.pve.astray], [['vzshutdown pve1/101'], []]);
 });
 
@@ -177,9 +177,9 @@ for (const confirmed of [true, false])
         if (confirmed) s.fenceConfirmed['home/pve1'] = { at, by: 'somebody' };
       }),
     );
-    const { container, context } = bench;
-    const op = await bench.run(operate.begin(context, { container, decision }));
-    const { status, text } = await bench.run(operate.carryOut(context, op));
+    const { guest, context } = bench;
+    const op = await bench.run(operate.beginOperation(context, { guest, decision }));
+    const { status, text } = await bench.run(operate.executeOperation(context, op));
     assert.equal(status === 'done', confirmed, text);
   });
 
@@ -190,9 +190,9 @@ test('rule 5, limited blast: killed right after it was counted, a failover is no
   await bench.look();
   bench.pve.kill('pve1');
   await bench.fail();
-  const { container, context } = bench;
+  const { guest, context } = bench;
   const decision = await bench.decide();
-  const op = await bench.run(operate.begin(context, { container, decision }));
+  const op = await bench.run(operate.beginOperation(context, { guest, decision }));
   const state: typeof context.state = {
     ...context.state,
     async update(mutate) {
@@ -201,8 +201,8 @@ test('rule 5, limited blast: killed right after it was counted, a failover is no
       return after;
     },
   };
-  await assert.rejects(bench.run(operate.carryOut({ ...context, state }, op)), /killed/);
-  const outcome = await bench.run(operate.carryOut(context, bench.journal(op.id)));
+  await assert.rejects(bench.run(operate.executeOperation({ ...context, state }, op)), /killed/);
+  const outcome = await bench.run(operate.executeOperation(context, bench.journal(op.id)));
   assert.equal(outcome.status, 'done', outcome.text);
   const { failovers, containers } = context.state.read();
   assert.deepEqual([failovers.length, containers['dns']?.autoFailovers.length], [1, 1]);
@@ -242,17 +242,15 @@ for (const [what, change] of living)
     change(bench);
     await bench.clock.advance(MINUTE);
     const { fenceNode } = await import('../../lib/act/fence/fence.ts');
-    await assert.rejects(
-      bench.run(fenceNode(bench.context, bench.container, { cluster: 'home', node: 'pve1' })),
-    );
+    await assert.rejects(bench.run(fenceNode(bench.context, bench.guest, { cluster: 'home', node: 'pve1' })));
     assert.deepEqual(plug.orders, []);
   });
 
 test('rule 5, limited blast: a silent node that a quorate view calls online is not powered off', () => {
   const w = world().dies('pve1').plug('pve1');
-  assert.equal(fenceable(w, w.view, 'pve1'), null);
+  assert.equal(whyNotFence(w, w.view, 'pve1'), null);
   w.node('pve1').online = true;
-  assert.match(fenceable(w, w.view, 'pve1') ?? '', /no node with quorum calls/);
+  assert.match(whyNotFence(w, w.view, 'pve1') ?? '', /no node with quorum calls/);
 });
 
 for (const [what, isDead] of [

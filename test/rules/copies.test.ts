@@ -1,10 +1,10 @@
 /** The rules that never break (lib/README.md, “The rules that never break”), 1 and 2: each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { removeRemains } from '../../lib/act/copy/remove.ts';
+import { removePartialVm } from '../../lib/act/copy/remove.ts';
 import { restoreCopy } from '../../lib/act/copy/restore.ts';
 import type { Step } from '../../lib/act/operation/steps.ts';
-import { formatLineage, TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
 import { PveError } from '../../lib/errors.ts';
 import type { Runtime } from '../../lib/model/runtime.ts';
 import { openOperations } from '../../lib/state/operations.ts';
@@ -28,7 +28,7 @@ const forbidden: readonly (readonly [string, (bench: ActBench) => unknown])[] = 
     'a failed attempt of an earlier operation still runs',
     async (b) => {
       const description = formatLineage(lineOf({ node: 'pve3', vmid: 2_000_101, epoch: 2, phase: 'live' }));
-      await b.run(b.pve.restore('pve3', 2_000_101, { unique: true, tags: TAG, description }));
+      await b.run(b.pve.restore('pve3', 2_000_101, { unique: true, tags: PROXWARDEN_TAG, description }));
       await b.run(b.pve.startByHand(2_000_101));
     },
   ],
@@ -181,8 +181,8 @@ test('rule 1, never two: an operation older than two hours is not gone on with',
   op.action = actionOf();
   bench.context.operations.save(op);
   await bench.clock.advance(121 * MINUTE);
-  const { carryOut } = await import('../../lib/act/failover/operate.ts');
-  assert.equal((await bench.run(carryOut(bench.context, op))).status, 'error');
+  const { executeOperation } = await import('../../lib/act/failover/operate.ts');
+  assert.equal((await bench.run(executeOperation(bench.context, op))).status, 'error');
   assert.deepEqual(bench.pve.writes, []);
 });
 
@@ -226,7 +226,7 @@ for (const [what, line] of theirs)
 
 test('rule 2, never less than one copy: a whole guest is no remains of a restore', async (t) => {
   const bench = stoppedOriginal(t);
-  await step(bench, await restored(bench), (c, record) => removeRemains(c, record, COPY));
+  await step(bench, await restored(bench), (c, record) => removePartialVm(c, record, COPY));
   assert.ok(bench.pve.vmids().includes(1_000_101));
 });
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { begin, carryOut, takeOver } from '../../lib/act/failover/operate.ts';
+import { beginOperation, executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
 import { PveError } from '../../lib/errors.ts';
 import { LabUnreachable } from '../../lib/lab/types.ts';
 import type { Event } from '../../lib/model/events.ts';
@@ -60,7 +60,7 @@ async function killedAt(t: TestContext, call: string, when: 'before' | 'after'):
   const bench = new ActBench(t);
   await bench.look();
   const decision = await bench.decide(PLANNED);
-  const op = await bench.run(begin(bench.context, { container: bench.container, decision }));
+  const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   const controller = new AbortController();
   let left: Map<string, string> | null = null;
   bench.pve.onWrite = (write) => {
@@ -72,7 +72,7 @@ async function killedAt(t: TestContext, call: string, when: 'before' | 'after'):
     if (when === 'before') throw new LabUnreachable('it', 'refused');
   };
   const dying = { ...bench.context, signal: controller.signal };
-  await assert.rejects(bench.run(carryOut(dying, op)));
+  await assert.rejects(bench.run(executeOperation(dying, op)));
   assert.ok(left !== null, `${call} was asked for`);
   for (const [path, text] of left as Map<string, string>) writeFileSync(path, text);
   bench.pve.onWrite = () => undefined;
@@ -95,8 +95,8 @@ for (const call of calls)
       const bench = await killedAt(t, call, when);
       const [op] = bench.context.operations.list().operations;
       assert.ok(op !== undefined);
-      await bench.run(takeOver(bench.context, op));
-      const outcome = await bench.run(carryOut(bench.context, op));
+      await bench.run(takeOverOperation(bench.context, op));
+      const outcome = await bench.run(executeOperation(bench.context, op));
       assert.equal(outcome.status, 'done', outcome.text);
       assert.deepEqual(bench.pve.copies(), ['pve2/1000101']);
       assert.deepEqual(bench.pve.violations, []);
@@ -170,7 +170,7 @@ test('rule 6, journal first: what is told of a step is in the journal by then', 
     assert.equal(step?.status, event.kind.slice('step-'.length), event.step);
     told.push(event.kind);
   };
-  Object.assign(bench.context, { teller: { tell, end: () => Promise.resolve() } });
+  Object.assign(bench.context, { reporter: { tell, end: () => Promise.resolve() } });
   await bench.act(PLANNED);
   assert.ok(told.includes('step-failed') && told.includes('step-done'));
 });
@@ -194,7 +194,7 @@ test('rule 6, journal first: a run that is killed while it undoes is gone on wit
   const bench = new ActBench(t);
   await bench.look();
   const op = await bench.run(
-    begin(bench.context, { container: bench.container, decision: await bench.decide(PLANNED) }),
+    beginOperation(bench.context, { guest: bench.guest, decision: await bench.decide(PLANNED) }),
   );
   const killed = new AbortController();
   bench.pve.onWrite = (call) => {
@@ -203,9 +203,9 @@ test('rule 6, journal first: a run that is killed while it undoes is gone on wit
     killed.abort(new Error('killed'));
     throw new LabUnreachable('pve1', 'refused');
   };
-  await assert.rejects(bench.run(carryOut({ ...bench.context, signal: killed.signal }, op)));
+  await assert.rejects(bench.run(executeOperation({ ...bench.context, signal: killed.signal }, op)));
   bench.pve.onWrite = () => undefined;
-  const outcome = await bench.run(carryOut(bench.context, bench.journal(op.id)));
+  const outcome = await bench.run(executeOperation(bench.context, bench.journal(op.id)));
   assert.notEqual(outcome.status, 'done');
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
   assert.ok(!bench.pve.writes.some((write) => write.startsWith('vzrestore')));
@@ -218,7 +218,7 @@ test('rule 6, journal first: one that had changed nothing when it was cut asks a
   bench.pve.kill('pve1');
   await bench.fail();
   const op = await bench.run(
-    begin(bench.context, { container: bench.container, decision: await bench.decide() }),
+    beginOperation(bench.context, { guest: bench.guest, decision: await bench.decide() }),
   );
   const killed = new AbortController();
   const exec = (): Promise<never> => {
@@ -226,11 +226,11 @@ test('rule 6, journal first: one that had changed nothing when it was cut asks a
     return Promise.reject(new Error('killed'));
   };
   const runtime = { ...bench.context.runtime, exec };
-  await assert.rejects(bench.run(carryOut({ ...bench.context, runtime, signal: killed.signal }, op)));
+  await assert.rejects(bench.run(executeOperation({ ...bench.context, runtime, signal: killed.signal }, op)));
   assert.equal(bench.journal(op.id).steps[0]?.status, 'done');
   bench.pve.revive('pve1');
   await bench.clock.advance(60_000);
-  const outcome = await bench.run(carryOut(bench.context, bench.journal(op.id)));
+  const outcome = await bench.run(executeOperation(bench.context, bench.journal(op.id)));
   assert.equal(outcome.status, 'cancelled', outcome.text);
   // The operation did not even prepare anything more.
   assert.deepEqual([bench.execs, bench.pve.copies()], [[], ['pve1/101']]);

@@ -1,18 +1,18 @@
 /** Operations that stand right before a step, for the tests of the rules. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import type { Copy } from '../../lib/act/copy/copy.ts';
+import type { AttemptCopy } from '../../lib/act/copy/copy.ts';
 import { removeUnstarted } from '../../lib/act/copy/remove.ts';
 import { startCopy } from '../../lib/act/copy/start.ts';
 import { runStep, type OperationContext, type Step } from '../../lib/act/operation/steps.ts';
-import { formatLineage, TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import { ActBench } from '../act/bench.ts';
 import { BACKUP } from '../act/cluster.ts';
 import { lineOf } from '../decide/parts.ts';
 import { dueWorld } from '../decide/world.ts';
 
-export const COPY: Copy = { cluster: 'home', node: 'pve2', vmid: 1_000_101, epoch: 1 };
+export const COPY: AttemptCopy = { cluster: 'home', node: 'pve2', vmid: 1_000_101, epoch: 1 };
 export const PLANNED = { mode: 'planned' } as const;
 
 export function actionOf(): FailoverAction {
@@ -25,7 +25,9 @@ export function actionOf(): FailoverAction {
 export async function restored(bench: ActBench, line: Partial<Lineage> = {}): Promise<OperationContext> {
   const context = bench.operation({ volid: BACKUP, restored: true });
   const full = lineOf({ phase: 'restored', operation: context.op.id, ...line });
-  await bench.run(bench.pve.restore('pve2', 1_000_101, { tags: TAG, description: formatLineage(full) }));
+  await bench.run(
+    bench.pve.restore('pve2', 1_000_101, { tags: PROXWARDEN_TAG, description: formatLineage(full) }),
+  );
   return context;
 }
 

@@ -14,7 +14,7 @@ import { explainDecision } from '../../lib/tell/format.ts';
 import { createAgentFence } from '../../lib/fence/agent.ts';
 import { html } from '../../lib/tell/report/html.ts';
 import { reportMetrics } from '../../lib/tell/report/prometheus.ts';
-import { createTeller } from '../../lib/tell/teller.ts';
+import { createReporter } from '../../lib/tell/teller.ts';
 import { ActBench } from '../act/bench.ts';
 import { refusal } from '../act/cluster.ts';
 import { PLUG_CONFIG } from '../act/plug.ts';
@@ -185,8 +185,13 @@ test('rule 10, no secret leaves: what is told is redacted, as text and as JSON',
     const lines: string[] = [];
     const io = { err: (text: string) => void lines.push(text), tty: false, columns: 80 };
     const clock = { now: () => NOW, sleep: () => Promise.resolve() };
-    const teller = createTeller({ io, clock, level: 'debug', json, steps: false });
-    teller.tell({ kind: 'note', level: 'info', container: null, text: 'token 4f1c-very-secret is wrong' });
+    const reporter = createReporter({ io, clock, level: 'debug', json, steps: false });
+    reporter.report({
+      kind: 'note',
+      level: 'info',
+      container: null,
+      text: 'token 4f1c-very-secret is wrong',
+    });
     assert.equal(lines.length, 1);
     assert.ok(!lines.join().includes('very-secret'), lines.join());
   }

@@ -157,7 +157,7 @@ async function play(stage: Stage, ...steps: readonly string[]): Promise<void> {
 }
 
 function isThere({ lab }: Stage, { vmid, node }: Purpose): boolean {
-  return lab.status().containers.some((one) => one.vmid === vmid && one.node === node);
+  return lab.status().containers.some((guest) => guest.vmid === vmid && guest.node === node);
 }
 
 for (const [what, [trouble, ...names]] of Object.entries(TROUBLES))

@@ -99,7 +99,7 @@ async function typed({ scenario, text }: Advice): Promise<string> {
   const arrived = new Error('arrived');
   stage.program = async (start) => {
     const hear = (say: (line: string) => void) => (line: string) => {
-      real ??= advicesIn(line).find((one) => kindOf(one) === kindOf(text));
+      real ??= advicesIn(line).find((advice) => kindOf(advice) === kindOf(text));
       say(line);
     };
     const code = await here({

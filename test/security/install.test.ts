@@ -18,14 +18,14 @@ import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { InputError } from '../../lib/errors.ts';
-import { letRead, letWrite } from '../../lib/install/access.ts';
-import { marked } from '../../lib/install/marked.ts';
-import { hiddenPath, textsOf, type Job } from '../../lib/install/texts.ts';
+import { ensureReadAccess, ensureWriteAccess } from '../../lib/install/access.ts';
+import { withManagedHeader } from '../../lib/install/marked.ts';
+import { pathHiddenByPrivateTmp, serviceFiles, type ServiceConfig } from '../../lib/install/texts.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { told, until } from '../e2e/stage.ts';
 import { script, tempFolder } from '../observe/probe-helpers.ts';
 
-const JOB: Job = {
+const JOB: ServiceConfig = {
   user: 'proxwarden',
   node: '/bin/true',
   program: '/opt/prox warden/dist/proxwarden.js',
@@ -49,7 +49,8 @@ const CRON =
 
 test('the units are ones that systemd takes without a word, and calls well hardened', ANALYZE, (t) => {
   const dir = tempFolder(t);
-  for (const { name, text } of textsOf('systemd', JOB)) writeFileSync(join(dir, name), marked(text));
+  for (const { name, text } of serviceFiles('systemd', JOB))
+    writeFileSync(join(dir, name), withManagedHeader(text));
   const units = ['proxwarden.service', 'proxwarden.timer'].map((name) => join(dir, name));
   const verified = spawnSync('systemd-analyze', ['verify', ...units], { encoding: 'utf8' });
   assert.deepEqual([verified.status, verified.stdout + verified.stderr], [0, '']);
@@ -62,7 +63,7 @@ test('the units are ones that systemd takes without a word, and calls well harde
 });
 
 test('an operation that outlives its run is neither killed with it nor left without a /tmp', () => {
-  const [service] = textsOf('systemd', JOB);
+  const [service] = serviceFiles('systemd', JOB);
   for (const line of [
     'KillMode=process',
     'TemporaryFileSystem=/tmp:mode=1777,size=64M /var/tmp:mode=1777,size=64M',
@@ -71,7 +72,7 @@ test('an operation that outlives its run is neither killed with it nor left with
   assert.doesNotMatch(service?.text ?? '', /^PrivateTmp/m);
   // pct and lvm need this, as root on a node.
   assert.doesNotMatch(
-    textsOf('systemd', { ...JOB, confined: false })[0]?.text ?? '',
+    serviceFiles('systemd', { ...JOB, confined: false })[0]?.text ?? '',
     /Protect|Private|Capabilit|SystemCall/,
   );
 });
@@ -98,11 +99,12 @@ test(
       inventory,
       state: join(folder, `state${n}`),
     }));
-    const found = jobs.find((job) => textsOf('cron', job)[0]?.text.includes(' sleep 0;'));
+    const found = jobs.find((job) => serviceFiles('cron', job)[0]?.text.includes(' sleep 0;'));
     assert.ok(found !== undefined);
     mkdirSync(found.state);
     chmodSync(found.state, 0o777);
-    for (const { name, text } of textsOf('cron', found)) writeFileSync(join(dir, name), marked(text));
+    for (const { name, text } of serviceFiles('cron', found))
+      writeFileSync(join(dir, name), withManagedHeader(text));
     // cron waits for the end of a minute by its own clock, which is set to two seconds before one.
     const ahead = (118 - new Date().getSeconds()) % 60;
     const hidden =
@@ -133,16 +135,16 @@ test(
 );
 
 test('blanks, % and $ in paths reach the command as they are; other characters are refused', () => {
-  const [service] = textsOf('systemd', JOB);
+  const [service] = serviceFiles('systemd', JOB);
   assert.match(
     service?.text ?? '',
     /^ExecStart=\/bin\/true "\/opt\/prox warden\/dist\/proxwarden\.js" check-and-failover --detach --inventory \/etc\/proxwarden\/100%% --state \/var\/lib\/proxwarden\/\$\$HOME$/m,
   );
   // Variables are known in commands only: anywhere else a second $ would be part of the path.
   assert.match(service?.text ?? '', /^ReadWritePaths=\/var\/lib\/proxwarden\/\$HOME$/m);
-  const [hooks] = textsOf('systemd', { ...JOB, allowedHooks: '/opt/my hooks/100%$a' });
+  const [hooks] = serviceFiles('systemd', { ...JOB, allowedHooks: '/opt/my hooks/100%$a' });
   assert.match(hooks?.text ?? '', /^Environment="PROXWARDEN_ALLOWED_HOOKS=\/opt\/my hooks\/100%%\$a"$/m);
-  const [cron] = textsOf('cron', JOB);
+  const [cron] = serviceFiles('cron', JOB);
   const line = cron?.text.split('\n').find((each) => each.startsWith('* * * * * proxwarden ')) ?? '';
   assert.match(line, /'\/etc\/proxwarden\/100\\%'/);
   // Takes the line as cron passes it to the shell. The command only prints its arguments.
@@ -157,19 +159,19 @@ test('blanks, % and $ in paths reach the command as they are; other characters a
     '/opt/prox warden/dist/proxwarden.js|check-and-failover|--inventory|/etc/proxwarden/100%|--state|/var/lib/proxwarden/$HOME|',
   );
   assert.match(
-    textsOf('cron', { ...JOB, every: '10s' })[0]?.text ?? '',
+    serviceFiles('cron', { ...JOB, every: '10s' })[0]?.text ?? '',
     / 'check-and-failover' '--for' '55s' '--every' '10s' '--inventory' /,
   );
   for (const inventory of ['/a\nb', '/a"b', "/a'b", '/a\\b'])
-    assert.throws(() => textsOf('cron', { ...JOB, inventory }), /holds characters that neither/);
+    assert.throws(() => serviceFiles('cron', { ...JOB, inventory }), /holds characters that neither/);
   const token = '/tmp/home.token';
-  assert.equal(hiddenPath('systemd', { ...JOB, reads: [token] }), token);
-  assert.equal(hiddenPath('cron', { ...JOB, reads: [token] }), null);
-  assert.equal(hiddenPath('systemd', JOB), null);
-  const inHome = textsOf('systemd', { ...JOB, reads: ['/home/anna/home.token'] });
+  assert.equal(pathHiddenByPrivateTmp('systemd', { ...JOB, reads: [token] }), token);
+  assert.equal(pathHiddenByPrivateTmp('cron', { ...JOB, reads: [token] }), null);
+  assert.equal(pathHiddenByPrivateTmp('systemd', JOB), null);
+  const inHome = serviceFiles('systemd', { ...JOB, reads: ['/home/anna/home.token'] });
   assert.match(inHome[0]?.text ?? '', /^ProtectHome=read-only$/m);
-  assert.match(textsOf('systemd', JOB)[0]?.text ?? '', /^ProtectHome=true$/m);
-  assert.equal(hiddenPath('systemd', { ...JOB, state: '/tmp/s', writes: ['/tmp/s'] }), '/tmp/s');
+  assert.match(serviceFiles('systemd', JOB)[0]?.text ?? '', /^ProtectHome=true$/m);
+  assert.equal(pathHiddenByPrivateTmp('systemd', { ...JOB, state: '/tmp/s', writes: ['/tmp/s'] }), '/tmp/s');
 });
 
 test('--print shows the units also where they could not be installed, and says why', async (t) => {
@@ -198,14 +200,14 @@ test('what only root can read of ours is given to the user; the rest is refused,
   writeFileSync(join(dir, 'chown'), given, { mode: 0o755 });
   const unreadable = (path: string): void => writeFileSync(join(dir, 'unreadable'), `${path}\n`);
   const runtime = { env: { PATH: `${dir}:${process.env['PATH'] ?? ''}` } };
-  if (process.getuid?.() !== 0) return letRead(runtime, JOB);
+  if (process.getuid?.() !== 0) return ensureReadAccess(runtime, JOB);
   unreadable('/etc/proxwarden/home.token');
-  await letRead(runtime, JOB);
+  await ensureReadAccess(runtime, JOB);
   const asked = 'proxwarden: /etc/proxwarden /etc/proxwarden/home.token\n';
   assert.equal(readFileSync(join(dir, 'asked'), 'utf8'), asked);
   unreadable('/root/proxwarden/dist/proxwarden.js');
   await assert.rejects(
-    letRead(runtime, JOB),
+    ensureReadAccess(runtime, JOB),
     (error) => error instanceof InputError && /--user root/.test(error.hint ?? ''),
   );
   assert.equal(readFileSync(join(dir, 'asked'), 'utf8'), asked);
@@ -218,12 +220,12 @@ test('the state of root is handed over, that of another user is not', async (t) 
   const uid = 65_534;
   mkdirSync(state, { mode: 0o700 });
   writeFileSync(join(state, 'state.json'), '{}');
-  const named = letWrite(systemRuntime(), job, { uid, isUsual: false });
+  const named = ensureWriteAccess(systemRuntime(), job, { uid, isUsual: false });
   await assert.rejects(named, /belongs to user 0, not to nobody/);
-  await letWrite(systemRuntime(), job, { uid, isUsual: true });
+  await ensureWriteAccess(systemRuntime(), job, { uid, isUsual: true });
   assert.equal(statSync(join(state, 'state.json')).uid, uid);
   chownSync(state, 12_345, 12_345);
-  const theirs = letWrite(systemRuntime(), job, { uid, isUsual: true });
+  const theirs = ensureWriteAccess(systemRuntime(), job, { uid, isUsual: true });
   await assert.rejects(theirs, /belongs to user 12345, not to nobody/);
 });
 
@@ -282,13 +284,13 @@ test('typed once more without its flags, it keeps the user and the state', async
 
 test('a file that is not ours, or that somebody has edited, is neither written over nor removed', async (t) => {
   const { file, install, uninstall } = place(t);
-  for (const text of ['* * * * * root mine\n', marked('a\n').replace('\na\n', '\nb\n')]) {
+  for (const text of ['* * * * * root mine\n', withManagedHeader('a\n').replace('\na\n', '\nb\n')]) {
     writeFileSync(file, text);
     assert.deepEqual([(await install()).code, (await uninstall()).code], [4, 4]);
     assert.equal(readFileSync(file, 'utf8'), text);
   }
   // A file of an older version is updated.
-  writeFileSync(file, marked('older\n'));
+  writeFileSync(file, withManagedHeader('older\n'));
   assert.equal((await install()).code, 0);
   assert.doesNotMatch(readFileSync(file, 'utf8'), /older/);
 });

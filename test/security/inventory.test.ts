@@ -4,8 +4,8 @@ import { chmodSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { openToAll } from '../../lib/inventory/files.ts';
-import { hindrance } from '../../lib/inventory/programs.ts';
+import { findWorldWritable } from '../../lib/inventory/files.ts';
+import { whyUnsafeToRun } from '../../lib/inventory/programs.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';
 import { folder, HEAD, linesIn, linesOf } from '../inventory/folder.ts';
 
@@ -24,24 +24,24 @@ test('a program that was exchanged for a link since the inventory was read is no
   const dir = realpathSync(folder(t, { 'hooks/a': '#!/bin/sh\n' }));
   const path = join(dir, 'hooks', 'a');
   chmodSync(path, 0o755);
-  assert.equal(hindrance(path, {}), null);
+  assert.equal(whyUnsafeToRun(path, {}), null);
   renameSync(path, join(dir, 'b'));
   symlinkSync('/bin/sh', path);
-  assert.match(hindrance(path, {}) ?? '', /has become a link to/);
-  assert.equal(hindrance(path, { PROXWARDEN_ALLOWED_HOOKS: path }), null, 'the runner’s own word');
+  assert.match(whyUnsafeToRun(path, {}) ?? '', /has become a link to/);
+  assert.equal(whyUnsafeToRun(path, { PROXWARDEN_ALLOWED_HOOKS: path }), null, 'the runner’s own word');
 });
 
 test('what every user of the machine can write is neither run nor read', (t) => {
   const dir = realpathSync(folder(t, { 'hooks/a': '#!/bin/sh\n', 'a.yaml': HEAD }));
   const path = join(dir, 'hooks', 'a');
   chmodSync(path, 0o777);
-  assert.match(hindrance(path, {}) ?? '', /every user of this machine can change it; chmod o-w/);
+  assert.match(whyUnsafeToRun(path, {}) ?? '', /every user of this machine can change it; chmod o-w/);
   chmodSync(path, 0o755);
   chmodSync(join(dir, 'hooks'), 0o777);
-  assert.match(hindrance(path, {}) ?? '', /can change the files of/);
-  assert.equal(openToAll(dir), null);
+  assert.match(whyUnsafeToRun(path, {}) ?? '', /can change the files of/);
+  assert.equal(findWorldWritable(dir), null);
   chmodSync(join(dir, 'a.yaml'), 0o666);
-  assert.equal(openToAll(dir)?.fix, `chmod o-w ${join(dir, 'a.yaml')}`);
+  assert.equal(findWorldWritable(dir)?.fix, `chmod o-w ${join(dir, 'a.yaml')}`);
 });
 
 test('a file that is no secret is not taken for one: several lines are refused and never repeated', (t) => {

@@ -6,7 +6,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { HOLD_FILE, HOLD_INSTALLED } from '../../lib/model/boot-hold.ts';
-import type { ShellOrder } from '../../lib/model/runtime.ts';
+import type { ShellCommand } from '../../lib/model/runtime.ts';
 import { rootShell } from '../../lib/shell/ssh.ts';
 import { scratchFolder } from '../scratch.ts';
 
@@ -31,7 +31,7 @@ function clusterNode(t: TestContext) {
   writeFileSync(join(dir, 'pmxcfs'), '812 /usr/bin/pmxcfs\n');
   writeFileSync(join(dir, 'seconds'), '0');
   const path = `${join(dir, 'bin')}:/usr/bin:/bin`;
-  const order = (kind: Extract<ShellOrder['kind'], 'greet' | `${string}-hold`>) =>
+  const order = (kind: Extract<ShellCommand['kind'], 'greet' | `${string}-hold`>) =>
     rootShell(
       { shell: { kind: 'local' }, node: hostname().split('.')[0] ?? '', host: 'localhost', order: { kind } },
       { path, pmxcfs: join(dir, 'etc/pve') },

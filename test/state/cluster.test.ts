@@ -19,7 +19,7 @@ import { LockedError, StandbyError } from '../../lib/errors.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { lockAt } from '../../lib/state/lock/cluster-lock.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { openOperations, type OperationStore } from '../../lib/state/operations.ts';
 import { openState, type StateStore } from '../../lib/state/store.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Membership } from '../scenarios/harness/cluster-fs.ts';
@@ -209,7 +209,7 @@ describe('a state folder on pmxcfs', () => {
       const state = cluster.state();
       await state.update((s) => {
         for (let n = 0; n < 1_000; n += 1) {
-          s.containers[`container-${n}`] = { ...emptyContainerState(), countedAt: 1_795_380_888_123 + n };
+          s.containers[`container-${n}`] = { ...emptyGuestState(), countedAt: 1_795_380_888_123 + n };
           s.followed[`container-${n}`] = {
             vmid: n,
             checks: [`http://10.0.${n % 250}.1/`],
@@ -311,7 +311,7 @@ describe('the lock on pmxcfs', () => {
   test('whoever wakes up late changes nothing, and does not release what is another’s by now', () => {
     const path = join(mkdtempSync(join(root, 'late-')), 'lock');
     const clock = { at: 1_000_000, now: () => clock.at };
-    const late = lockAt(path, clock, () => undefined).tryTake();
+    const late = lockAt(path, clock, () => undefined).tryAcquire();
     assert.ok(late.mine);
     late.assertHeld();
     clock.at += 59_000;
@@ -320,7 +320,7 @@ describe('the lock on pmxcfs', () => {
     assert.throws(() => late.assertHeld(), { name: 'LockedError', message: /held for too long \(61 s\)/ });
     // pmxcfs gives the lock away, and another runner takes it.
     rmdirSync(path);
-    const other = lockAt(path, clock, () => undefined).tryTake();
+    const other = lockAt(path, clock, () => undefined).tryAcquire();
     assert.ok(other.mine);
     late.release();
     assert.ok(existsSync(path));
@@ -332,7 +332,7 @@ describe('the lock on pmxcfs', () => {
   test('that was given away in less time than it should is noticed all the same', () => {
     const path = join(mkdtempSync(join(root, 'early-')), 'lock');
     const clock = { now: () => 1_000_000 };
-    const first = lockAt(path, clock, () => undefined).tryTake();
+    const first = lockAt(path, clock, () => undefined).tryAcquire();
     assert.ok(first.mine);
     rmdirSync(path);
     assert.throws(() => first.assertHeld(), LockedError);

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { StateError } from '../../lib/errors.ts';
 import {
-  DAYS_KEPT,
-  DAYS_WHOLE,
+  RETENTION_DAYS,
+  DETAILED_DAYS,
   readDays,
   updateDay,
-  type ContainerDay,
+  type GuestDay,
 } from '../../lib/state/availability.ts';
 import { scratchFolder } from '../scratch.ts';
 
 const NOW = Date.UTC(2026, 10, 30, 23, 59);
 const DAY = 86_400_000;
-const RECORD: ContainerDay = {
+const RECORD: GuestDay = {
   runs: 1,
   healthy: 1,
   seenMs: 60_000,
@@ -51,11 +51,11 @@ test('each day (UTC) has a file of its own, and is read back, oldest first', (t)
 
 test('ninety days are kept, of which thirty are read as a whole, and what is not ours is left alone; a run that was killed leaves nothing for ever', (t) => {
   const dir = folder(t);
-  for (let n = 0; n < DAYS_KEPT + 3; n += 1) updateDay(dir, NOW + n * DAY, () => undefined);
-  const last = NOW + (DAYS_KEPT + 2) * DAY;
-  assert.equal(readdirSync(join(dir, 'days')).length, DAYS_KEPT);
+  for (let n = 0; n < RETENTION_DAYS + 3; n += 1) updateDay(dir, NOW + n * DAY, () => undefined);
+  const last = NOW + (RETENTION_DAYS + 2) * DAY;
+  assert.equal(readdirSync(join(dir, 'days')).length, RETENTION_DAYS);
   const { days, older } = readDays(dir, last);
-  assert.deepEqual([days.length, older.length], [DAYS_WHOLE, DAYS_KEPT - DAYS_WHOLE]);
+  assert.deepEqual([days.length, older.length], [DETAILED_DAYS, RETENTION_DAYS - DETAILED_DAYS]);
   assert.ok((older.at(-1)?.date ?? '') < (days[0]?.date ?? ''));
   writeFileSync(join(dir, 'days', 'notes.txt'), 'mine');
   const temp = join(dir, 'days', '.2026-11-30.json.1.abcd.tmp');

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/clock.ts';
 import type { DrillResult } from '../../lib/model/drill.ts';
-import { noteDrilled, readDrilled } from '../../lib/state/drilled.ts';
+import { recordDrillResult, readDrillResults } from '../../lib/state/drilled.ts';
 import { openState } from '../../lib/state/store.ts';
 import { scratchFolder } from '../scratch.ts';
 
@@ -11,7 +11,7 @@ test('the last test is kept beside the last one that was passed', async (t) => {
   const dir = scratchFolder('drilled');
   t.after(() => rmSync(dir, { recursive: true, force: true }));
   await openState(dir, { clock: systemClock }).update(() => undefined);
-  assert.deepEqual(readDrilled(dir), {});
+  assert.deepEqual(readDrillResults(dir), {});
   const result: DrillResult = {
     operation: 'op-1',
     at: 1,
@@ -27,10 +27,10 @@ test('the last test is kept beside the last one that was passed', async (t) => {
     without: [],
     unasked: [],
   };
-  noteDrilled(dir, systemClock, 'web', result);
-  noteDrilled(dir, systemClock, 'web', { ...result, at: 2, failure: 'it stopped' });
-  noteDrilled(dir, systemClock, 'db', { ...result, at: 3, failure: 'it stopped' });
-  const { web, db } = readDrilled(dir);
+  recordDrillResult(dir, systemClock, 'web', result);
+  recordDrillResult(dir, systemClock, 'web', { ...result, at: 2, failure: 'it stopped' });
+  recordDrillResult(dir, systemClock, 'db', { ...result, at: 3, failure: 'it stopped' });
+  const { web, db } = readDrillResults(dir);
   assert.deepEqual([web?.last.at, web?.passed?.at], [2, 1]);
   assert.deepEqual([db?.last.at, db?.passed], [3, null]);
 });

@@ -14,7 +14,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
 import { StandbyError } from '../../lib/errors.ts';
-import { DurableJson, fileFailure, sweepTemps, writeDurable } from '../../lib/state/durable.ts';
+import { DurableJson, fileFailure, removeStaleTempFiles, writeDurable } from '../../lib/state/durable.ts';
 import { describeBadJson } from '../../lib/state/json-position.ts';
 import { scratch } from './children.ts';
 
@@ -72,7 +72,7 @@ describe('writeDurable', () => {
     utimesSync(join(dir, '.counter.json.99.bb.tmp'), 1_000, 1_000);
     utimesSync(join(dir, '.counter.json.99.aa.tmp'), 9_000, 9_000);
     assert.equal(file.read()?.count.now, 5);
-    sweepTemps(dir, 9_500_000);
+    removeStaleTempFiles(dir, 9_500_000);
     assert.deepEqual(readdirSync(dir), ['.counter.json.99.aa.tmp', 'counter.json']);
   });
 });

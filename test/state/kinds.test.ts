@@ -4,9 +4,9 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/clock.ts';
-import { emptyContainerState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state.ts';
 import { openState } from '../../lib/state/store.ts';
-import { incarnationOf } from '../decide/parts.ts';
+import { copyOf } from '../decide/parts.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();
@@ -16,7 +16,7 @@ test('a virtual machine stays one when an earlier version has written the state'
   const [file, kinds] = [join(store.dir, 'state.json'), join(store.dir, 'kinds.json')];
   const remember = (type: 'qemu' | undefined) =>
     store.update((s) => {
-      s.containers['home'] = { ...emptyContainerState(), current: { ...incarnationOf({ vmid: 201 }), type } };
+      s.containers['home'] = { ...emptyGuestState(), current: { ...copyOf({ vmid: 201 }), type } };
     });
   await remember(undefined);
   assert.ok(!existsSync(kinds), 'a fleet of containers has no such file');

@@ -16,7 +16,7 @@ import { systemClock, type Clock } from '../../lib/clock.ts';
 import { LockedError } from '../../lib/errors.ts';
 import { withLock, withLockSync } from '../../lib/state/lock/lock.ts';
 import { thisProcess, type Owner } from '../../lib/state/lock/owner.ts';
-import { highestTicket, makeTicket, ticketPath } from '../../lib/state/lock/tickets.ts';
+import { highestTicket, createTicket, ticketPath } from '../../lib/state/lock/tickets.ts';
 import { bundleWorker, killChild, runTogether, scratch, startChild } from './children.ts';
 import { elsewhere } from './fixtures.ts';
 
@@ -179,9 +179,9 @@ describe('the lock', () => {
   test('a contender that slept through fifty owners withdraws its ticket', () => {
     const dir = lockedBy(elsewhere, 60);
     const folder = join(dir, 'lock');
-    assert.equal(makeTicket(folder, 5, thisProcess()), false);
+    assert.equal(createTicket(folder, 5, thisProcess()), false);
     assert.deepEqual(readdirSync(folder), ['000000060']);
-    assert.equal(makeTicket(folder, 60, thisProcess()), false, 'nor does it get one that is there');
+    assert.equal(createTicket(folder, 60, thisProcess()), false, 'nor does it get one that is there');
     assert.equal(readlinkSync(ticketPath(folder, 60)), JSON.stringify(elsewhere));
   });
 

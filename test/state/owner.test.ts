@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { uptime } from 'node:os';
 import { before, describe, test } from 'node:test';
 import { Lease } from '../../lib/model/operation.ts';
-import { isAlive, sameOwner, thisProcess, type Owner } from '../../lib/state/lock/owner.ts';
+import { livenessOf, sameOwner, thisProcess, type Owner } from '../../lib/state/lock/owner.ts';
 import { bundleWorker, killChild, scratch, startChild } from './children.ts';
 
 const root = scratch();
@@ -21,15 +21,15 @@ describe('isAlive', () => {
     const [ticks, space, , machine] = here.started.split('@');
     for (const id of [machine, '']) {
       const other: Owner = { ...here, started: [ticks, space, 'ffffffff', id].join('@') };
-      assert.equal(isAlive({ ...other, heartbeatAt: Date.now() - (uptime() + 60) * 1000 }), 'dead');
-      assert.equal(isAlive(heard(other)), 'unknown');
+      assert.equal(livenessOf({ ...other, heartbeatAt: Date.now() - (uptime() + 60) * 1000 }), 'dead');
+      assert.equal(livenessOf(heard(other)), 'unknown');
     }
     return undefined;
   });
 
   test('this process is; one that never was, is not', () => {
-    assert.equal(isAlive(heard(thisProcess())), 'alive');
-    assert.equal(isAlive(heard({ ...thisProcess(), pid: 4_194_305 })), 'dead');
+    assert.equal(livenessOf(heard(thisProcess())), 'alive');
+    assert.equal(livenessOf(heard({ ...thisProcess(), pid: 4_194_305 })), 'dead');
   });
 
   test('a child is until it is killed', async () => {
@@ -38,21 +38,21 @@ describe('isAlive', () => {
     const owner = Lease.omit({ heartbeatAt: true }).parse(JSON.parse(child.stdout()));
     assert.equal(owner.pid, child.process.pid);
     assert.ok(!sameOwner(owner, thisProcess()));
-    assert.equal(isAlive(heard(owner)), 'alive');
+    assert.equal(livenessOf(heard(owner)), 'alive');
     child.process.kill('SIGSTOP');
-    assert.equal(isAlive(heard(owner)), 'alive');
+    assert.equal(livenessOf(heard(owner)), 'alive');
     await killChild(child);
-    assert.equal(isAlive(heard(owner)), 'dead');
+    assert.equal(livenessOf(heard(owner)), 'dead');
   });
 
   test('without a start time it goes by the pid', () => {
-    assert.equal(isAlive(heard({ ...thisProcess(), started: null })), 'alive');
-    assert.equal(isAlive(heard({ ...thisProcess(), pid: 4_194_305, started: null })), 'dead');
+    assert.equal(livenessOf(heard({ ...thisProcess(), started: null })), 'alive');
+    assert.equal(livenessOf(heard({ ...thisProcess(), pid: 4_194_305, started: null })), 'dead');
   });
 
   test('what is elsewhere, or no pid at all, is unknown', () => {
-    assert.equal(isAlive(heard({ ...thisProcess(), host: 'elsewhere' })), 'unknown');
-    assert.equal(isAlive(heard({ ...thisProcess(), pid: 0 })), 'unknown');
-    assert.equal(isAlive(heard({ ...thisProcess(), pid: -1 })), 'unknown');
+    assert.equal(livenessOf(heard({ ...thisProcess(), host: 'elsewhere' })), 'unknown');
+    assert.equal(livenessOf(heard({ ...thisProcess(), pid: 0 })), 'unknown');
+    assert.equal(livenessOf(heard({ ...thisProcess(), pid: -1 })), 'unknown');
   });
 });

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { fitnessOf, type Fitness } from '../../lib/state/folder/file-system.ts';
+import { fileSystemSupportOf, type FileSystemSupport } from '../../lib/state/folder/file-system.ts';
 import { mountOf } from '../../lib/state/folder/mounts.ts';
-import { placeOf } from '../../lib/state/folder/place.ts';
+import { stateLocation } from '../../lib/state/folder/place.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();
@@ -33,7 +33,7 @@ test('the mount of a path is the innermost, and of two at one place the later', 
   assert.equal(mountOf('/anywhere', ''), null);
 });
 
-const kinds: Readonly<Record<Fitness['kind'], readonly string[]>> = {
+const kinds: Readonly<Record<FileSystemSupport['kind'], readonly string[]>> = {
   own: ['ext4', 'xfs', 'btrfs', 'zfs'],
   shared: ['nfs', 'nfs4', 'ceph'],
   volatile: ['tmpfs', 'overlay'],
@@ -46,17 +46,17 @@ describe('what a file system is good for', () => {
   for (const [kind, types] of Object.entries(kinds))
     for (const type of types)
       test(`${type}: ${kind}`, () => {
-        const found = fitnessOf({ point: '/', type, options: ['rw'] });
+        const found = fileSystemSupportOf({ point: '/', type, options: ['rw'] });
         assert.equal(found.kind, kind);
         if (found.kind === 'refused') assert.ok(found.why.length > 20);
       });
 
   test('an NFS that does not look whether a file has changed is refused', () => {
-    assert.equal(fitnessOf({ point: '/', type: 'nfs4', options: ['rw', 'nocto'] }).kind, 'refused');
+    assert.equal(fileSystemSupportOf({ point: '/', type: 'nfs4', options: ['rw', 'nocto'] }).kind, 'refused');
   });
 
   test('where it is not known, nothing is refused', () => {
-    assert.equal(fitnessOf(null).kind, 'unknown');
+    assert.equal(fileSystemSupportOf(null).kind, 'unknown');
   });
 });
 
@@ -64,12 +64,12 @@ test('a place is known by what its links lead to, also before it is there', () =
   const dir = mkdtempSync(join(root, 'place-'));
   mkdirSync(join(dir, 'real'));
   symlinkSync(join(dir, 'real'), join(dir, 'link'));
-  const place = placeOf(join(dir, 'link', 'new', 'state'));
+  const place = stateLocation(join(dir, 'link', 'new', 'state'));
   assert.deepEqual(place, {
     dir: join(dir, 'real', 'new', 'state'),
     local: join(dir, 'real', 'new', 'state'),
   });
-  assert.deepEqual(placeOf('/etc/pve/proxwarden/two'), {
+  assert.deepEqual(stateLocation('/etc/pve/proxwarden/two'), {
     dir: '/etc/pve/proxwarden/two',
     local: '/var/lib/proxwarden/two',
   });

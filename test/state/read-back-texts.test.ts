@@ -4,15 +4,15 @@ import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { leftoverDisksNote } from '../../lib/act/copy/remove.ts';
-import { recordOf } from '../../lib/cli/record.ts';
-import { removeCommand } from '../../lib/install/command.ts';
-import { standingOf } from '../../lib/install/marked.ts';
+import { toEventRecord } from '../../lib/cli/record.ts';
+import { removeWrapper } from '../../lib/install/command.ts';
+import { managedFileStatus } from '../../lib/install/marked.ts';
 import { EventRecord, Operation } from '../../lib/model/operation.ts';
 import { State } from '../../lib/model/state.ts';
 import { isWarning, verifiedOnlyRunning, warning } from '../../lib/model/step-note.ts';
 import { readEvents } from '../../lib/state/events.ts';
-import { amongRunners, needsOfInventory } from '../../lib/tell/notify/broken-inventory.ts';
-import { foldNeeds, type Need } from '../../lib/tell/notify/notices.ts';
+import { mergeAcrossHosts, inventoryAlerts } from '../../lib/tell/notify/broken-inventory.ts';
+import { reconcileAlerts, type Alert } from '../../lib/tell/notify/notices.ts';
 import { outagesOf } from '../../lib/tell/report/outages.ts';
 import { scratch } from './children.ts';
 
@@ -59,7 +59,7 @@ test('the cause of an outage is read from its field, or from the text of the rel
     'node pve1 is offline; status: silent, like everything on its node',
     'it is stopped on pve1 (status: it is stopped)',
   ]);
-  const record = recordOf(
+  const record = toEventRecord(
     { kind: 'availability', container: 'desk', down: true, reason: 'timeout', since: null, lastedMs: null },
     1,
   );
@@ -68,20 +68,23 @@ test('the cause of an outage is read from its field, or from the text of the rel
 
 test('files that the release installed are recognized as unedited', () => {
   const text = '[Timer]\nOnCalendar=minutely\n';
-  assert.equal(standingOf(RELEASE, { name: 'proxwarden.timer', text }), 'same');
-  assert.equal(standingOf(RELEASE, { name: 'proxwarden.timer', text: `${text}# newer\n` }), 'older');
+  assert.equal(managedFileStatus(RELEASE, { name: 'proxwarden.timer', text }), 'same');
+  assert.equal(managedFileStatus(RELEASE, { name: 'proxwarden.timer', text: `${text}# newer\n` }), 'older');
   const command = join(scratch(), 'proxwarden');
   copyFileSync(join(RELEASE, 'command.txt'), command);
-  removeCommand(command);
+  removeWrapper(command);
   assert.equal(existsSync(command), false);
 });
 
 test('an inventory error is reported once, whatever its wording', () => {
-  const broken = (why: string, fingerprint: string): Need[] =>
-    needsOfInventory({ standIn: { why, held: {}, fingerprint }, containers: {} }, 'host-a');
-  const fold = (stored: State['needs'], found: readonly Need[]): ReturnType<typeof foldNeeds> => {
-    const { known, needs } = amongRunners({ needs: stored, runners: {} }, found, { host: 'host-a', now: 0 });
-    return foldNeeds(known, needs, FOLD);
+  const broken = (why: string, fingerprint: string): Alert[] =>
+    inventoryAlerts({ standIn: { why, held: {}, fingerprint }, guests: {} }, 'host-a');
+  const fold = (stored: State['needs'], found: readonly Alert[]): ReturnType<typeof reconcileAlerts> => {
+    const { known, needs } = mergeAcrossHosts({ needs: stored, runners: {} }, found, {
+      host: 'host-a',
+      now: 0,
+    });
+    return reconcileAlerts(known, needs, FOLD);
   };
   const stored = State.shape.needs.parse(fold({}, broken('one wording', 'a')).ledger);
   assert.equal(fold(stored, broken('another wording', 'a')).notices.length, 0);
@@ -103,7 +106,7 @@ test('an inventory error is reported once, whatever its wording', () => {
 });
 
 test('an alert that the release sent is resolved under its stored title', () => {
-  const { ledger, notices } = foldNeeds(storedNeeds(), [], FOLD);
+  const { ledger, notices } = reconcileAlerts(storedNeeds(), [], FOLD);
   assert.deepEqual(ledger, {});
   assert.deepEqual(
     notices.map(({ urgency, title }) => [urgency, title.includes('the inventory is broken')]),

@@ -7,10 +7,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { damageIn, withDamage } from '../../lib/decide/backups/damaged.ts';
-import { formatNotes, parseNotes } from '../../lib/decide/backups/notes.ts';
-import { RETIRED_FOLDER } from '../../lib/decide/copies/same-vmid.ts';
-import { guardComment, guardGroup, guardRule, isMarked } from '../../lib/decide/nodes/ha-guard.ts';
+import { parseDamageMark, withDamageMark } from '../../lib/decide/backups/damaged.ts';
+import { formatBackupNotes, parseBackupNotes } from '../../lib/decide/backups/notes.ts';
+import { RETIRED_CONFIG_DIRECTORY } from '../../lib/decide/copies/same-vmid.ts';
+import { guardComment, guardGroup, guardRule, hasGuardComment } from '../../lib/decide/nodes/ha-guard.ts';
 import {
   DRILL_TAG,
   drillDescription,
@@ -20,7 +20,13 @@ import {
   testCopyText,
 } from '../../lib/model/drill.ts';
 import { Plan } from '../../lib/model/decision.ts';
-import { formatLineage, isRetired, parseLineage, RETIRED_TAG, TAG } from '../../lib/model/lineage.ts';
+import {
+  formatLineage,
+  isRetired,
+  parseLineage,
+  RETIRED_TAG,
+  PROXWARDEN_TAG,
+} from '../../lib/model/lineage.ts';
 import { formatOnbootNote, parseOnbootNote } from '../../lib/model/onboot-note.ts';
 import { EventRecord, Operation } from '../../lib/model/operation.ts';
 import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../lib/model/standby.ts';
@@ -80,7 +86,7 @@ test('what no scenario shows is where the list says', () => {
     const text = isFile ? readFileSync(by, 'utf8') : '';
     const words = isFile ? pattern.slice(pattern.indexOf(': ') + 2).split('*') : [];
     assert.ok(
-      words.every((one) => text.includes(one)),
+      words.every((word) => text.includes(word)),
       `${pattern} is not in ${by} any more`,
     );
   }
@@ -135,29 +141,29 @@ test('marks in a cluster are written and read as ever', () => {
 
   const notes = `ProxWarden: web epoch 1, before a failover, ${OP}`;
   assert.equal(
-    formatNotes({ container: 'web', epoch: 1, purpose: 'before a failover', operation: OP }),
+    formatBackupNotes({ container: 'web', epoch: 1, purpose: 'before a failover', operation: OP }),
     notes,
   );
   for (const purpose of ['by hand', 'before a failover', 'of a new copy'])
-    assert.deepEqual(parseNotes(`ProxWarden: web epoch 1, ${purpose}, ${OP}`), {
+    assert.deepEqual(parseBackupNotes(`ProxWarden: web epoch 1, ${purpose}, ${OP}`), {
       container: 'web',
       epoch: 1,
     });
-  assert.equal(damageIn('ProxWarden: damaged, premature end'), 'premature end');
-  assert.equal(damageIn(`${notes}\nProxWarden: damaged, premature end`), 'premature end');
-  assert.ok(withDamage('', 'premature end').includes('ProxWarden: damaged, premature end'));
+  assert.equal(parseDamageMark('ProxWarden: damaged, premature end'), 'premature end');
+  assert.equal(parseDamageMark(`${notes}\nProxWarden: damaged, premature end`), 'premature end');
+  assert.ok(withDamageMark('', 'premature end').includes('ProxWarden: damaged, premature end'));
 
   assert.ok(isRetired({ tags: ['proxwarden-retired'], description: '' }));
   assert.ok(isRetired({ tags: [], description: "mine\nProxWarden: superseded by web's copy" }));
   assert.ok(
-    isMarked({ comment: `ProxWarden guard, ${OP}: keeps the original down while its copy is in use` }),
+    hasGuardComment({ comment: `ProxWarden guard, ${OP}: keeps the original down while its copy is in use` }),
   );
   assert.ok(guardComment(OP).startsWith(`ProxWarden guard, ${OP}`));
 });
 
 test('names in a cluster are what they were', () => {
   assert.deepEqual(
-    [TAG, RETIRED_TAG, STANDBY_TAG, DRILL_TAG, DRILL_POOL, RETIRED_FOLDER],
+    [PROXWARDEN_TAG, RETIRED_TAG, STANDBY_TAG, DRILL_TAG, DRILL_POOL, RETIRED_CONFIG_DIRECTORY],
     [
       'proxwarden',
       'proxwarden-retired',

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { configFile } from '../../lib/pve/config-file.ts';
+import { configFileText } from '../../lib/pve/config-file.ts';
 import { configFromText } from '../../lib/pve/parse.ts';
-import { placeOf } from '../../lib/state/folder/place.ts';
+import { stateLocation } from '../../lib/state/folder/place.ts';
 import { removeConfigs, saveConfig, savedConfig, savedDigest } from '../../lib/state/saved-configs.ts';
 import { scratchFolder } from '../scratch.ts';
 
@@ -23,7 +23,10 @@ test('a saved config reads back with onboot=0, and without what must not return'
     parent: 'before',
     cipassword: '**********',
   };
-  assert.deepEqual(configFromText(configFile({ values, raw })), { values: { ...kept, onboot: '0' }, raw });
+  assert.deepEqual(configFromText(configFileText({ values, raw })), {
+    values: { ...kept, onboot: '0' },
+    raw,
+  });
 });
 
 test('only the owner can read saved configs, and a copy replaces only the earlier ones of its guest', () => {
@@ -50,5 +53,5 @@ test('only the owner can read saved configs, and a copy replaces only the earlie
 });
 
 test('with the state in /etc/pve, saved configs go to the local disk', () => {
-  assert.equal(placeOf('/etc/pve/proxwarden').local, '/var/lib/proxwarden');
+  assert.equal(stateLocation('/etc/pve/proxwarden').local, '/var/lib/proxwarden');
 });

@@ -9,7 +9,7 @@ import { describe, test } from 'node:test';
 import * as z from 'zod';
 import { StateError } from '../../lib/errors.ts';
 import type { Observation } from '../../lib/model/observation.ts';
-import { ResolvedContainer } from '../../lib/model/resolved-container.ts';
+import { StoredGuest } from '../../lib/model/resolved-container.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../lib/state/observation.ts';
 import { openOperations } from '../../lib/state/operations.ts';
@@ -78,9 +78,9 @@ describe('a state folder of an earlier version', () => {
       assert.deepEqual(operations.map((op) => op.status).toSorted(), ['done', 'running']);
       for (const op of operations) {
         assertHolds(op, jsonOf(join(dir, 'operations', `${op.id}.json`)));
-        assert.equal(ResolvedContainer.parse(op.entry).name, op.container);
+        assert.equal(StoredGuest.parse(op.entry).name, op.container);
       }
-      for (const entry of Object.values(state.read().followed)) ResolvedContainer.parse(entry);
+      for (const entry of Object.values(state.read().followed)) StoredGuest.parse(entry);
       await assertObservation(dir);
       const plan = loadPlan(dir, planIn(dir), clock.now());
       assertHolds(plan, jsonOf(join(dir, 'plans', `${plan.id}.json`)));

@@ -43,7 +43,7 @@ function countByMkdir(times: number): void {
   const path = join(dir, 'counter');
   const lock = lockAt(join(dir, 'lock'), systemClock, () => undefined);
   for (let done = 0; done < times;) {
-    const taken = lock.tryTake();
+    const taken = lock.tryAcquire();
     if (taken.mine) {
       const next = Number(readFileSync(path, 'utf8')) + 1;
       writeFileSync(path, '');

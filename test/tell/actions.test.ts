@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { main } from '../../lib/cli/main.ts';
-import { withoutCommands } from '../../lib/tell/actions.ts';
+import { escapeWorkflowCommands } from '../../lib/tell/actions.ts';
 import type { Event } from '../../lib/model/events.ts';
-import { createTeller } from '../../lib/tell/teller.ts';
+import { createReporter } from '../../lib/tell/teller.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { NOW } from '../decide/parts.ts';
@@ -12,7 +12,7 @@ import { EVENTS } from './events.ts';
 /** The lines that a job's log gets, without the times. */
 async function log(events: readonly Event[], json = false): Promise<string[]> {
   const lines: string[] = [];
-  const teller = createTeller({
+  const reporter = createReporter({
     io: {
       err: (text) => void lines.push(json ? text : text.slice(20)),
       workflow: (line) => void lines.push(line),
@@ -24,8 +24,8 @@ async function log(events: readonly Event[], json = false): Promise<string[]> {
     json,
     steps: true,
   });
-  for (const event of events) teller.tell(event);
-  await teller.end();
+  for (const event of events) reporter.report(event);
+  await reporter.end();
   return lines;
 }
 
@@ -83,7 +83,7 @@ test('a stranger’s words are no command: neither in an annotation nor in a lin
   const lines = await log([{ ...EVENTS.note, text: '100 %\r\n::error::done, it: fine' }]);
   assert.equal(lines.at(-1), '::warning title=dns::100 %25%0D%0A::error::done, it: fine');
   assert.equal(
-    withoutCommands('a\n::error::x\n  ::add-mask::y ##[group]z'),
+    escapeWorkflowCommands('a\n::error::x\n  ::add-mask::y ##[group]z'),
     'a\n: :error::x\n  : :add-mask::y ## [group]z',
   );
 });

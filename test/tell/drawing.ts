@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Event } from '../../lib/model/events.ts';
-import { createTeller } from '../../lib/tell/teller.ts';
+import { createReporter } from '../../lib/tell/teller.ts';
 
 interface Story {
   readonly events: readonly Event[];
@@ -22,7 +22,7 @@ for await (const text of createInterface({ input: process.stdin })) {
   Object.assign(process.stdout, { isTTY: true, columns, rows: 24 });
   // Each event comes a second after the one before.
   let now = 0;
-  const teller = createTeller({
+  const reporter = createReporter({
     io: { err: (line) => void process.stderr.write(`${line}\n`), tty: true, columns, ascii },
     clock: { now: () => now, sleep: () => Promise.resolve() },
     level: 'info',
@@ -30,7 +30,7 @@ for await (const text of createInterface({ input: process.stdin })) {
     steps: true,
   });
   for (const event of events) {
-    teller.tell(event);
+    reporter.report(event);
     await new Promise((resolve) => setImmediate(resolve));
     now += 1000;
   }
@@ -40,7 +40,7 @@ for await (const text of createInterface({ input: process.stdin })) {
     const { user, system } = process.cpuUsage(before);
     process.stderr.write(`the processor, in ms${Math.round((user + system) / 1000)}\n`);
   }
-  await teller.end();
+  await reporter.end();
   process.stdout.write('\0');
   process.stderr.write('\0');
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { isTransition } from '../../lib/model/events.ts';
 import { bar, explainDecision, formatEvent } from '../../lib/tell/format.ts';
 import { table } from '../../lib/tell/tables.ts';
-import { fill, wrapLines } from '../../lib/tell/wrap.ts';
+import { wrapText, wrapLines } from '../../lib/tell/wrap.ts';
 import { dueWorld, world } from '../decide/world.ts';
 import { EVENTS, IDLE } from './events.ts';
 import { fc } from '../seeded.ts';
@@ -136,7 +136,7 @@ test('breaking lines loses no word, and respects the width where words allow it'
   fc.assert(
     fc.property(words, fc.integer({ min: 20, max: 60 }), (list, columns) => {
       const text = `  ${list.join(' ')}`;
-      for (const broken of [wrapLines(text, columns), fill(text, columns, '    ').join('\n')]) {
+      for (const broken of [wrapLines(text, columns), wrapText(text, columns, '    ').join('\n')]) {
         assert.deepEqual(
           broken.split(/\s+/).filter((w) => w !== ''),
           list,

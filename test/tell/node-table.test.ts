@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sightProblems, viewProblems } from '../../lib/decide/view-problems.ts';
+import { visibilityProblems, viewProblems } from '../../lib/decide/view-problems.ts';
 import type { FenceConfig } from '../../lib/model/fence.ts';
 import type { State } from '../../lib/model/state.ts';
-import { nodeRows, nodeTable, type Fate, type NodeRow } from '../../lib/tell/node-table.ts';
-import { HOUR, incarnationOf, MINUTE, NOW } from '../decide/parts.ts';
+import { nodeRows, nodeTable, type NodeFailureOutcome, type NodeRow } from '../../lib/tell/node-table.ts';
+import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
 
 /** A controller can always switch on, too. */
@@ -27,7 +27,7 @@ function pve1(w: World): NodeRow {
 }
 
 /** Sets the results of the daily look. */
-function ahead(fates: Readonly<Record<string, Fate>>): (w: { readonly state: State }) => void {
+function ahead(fates: Readonly<Record<string, NodeFailureOutcome>>): (w: { readonly state: State }) => void {
   return ({ state }) => void (state.ahead = { at: NOW - HOUR, found: [], ifNodeDies: { ...fates } });
 }
 
@@ -159,7 +159,11 @@ test('one that answers without quorum is there, and the others are not known', (
   const w = world().but((x) => {
     const nodes = x.view.nodes.map(({ name }) => ({ name, ip: null }));
     x.state.clusters['home'] = { at: NOW - HOUR, standalone: false, nodes };
-    const endpoints = x.view.endpoints.map((one) => ({ ...one, ok: one.node === 'pve1', quorate: false }));
+    const endpoints = x.view.endpoints.map((endpoint) => ({
+      ...endpoint,
+      ok: endpoint.node === 'pve1',
+      quorate: false,
+    }));
     Object.assign(x.view, { via: null, quorate: false, endpoints, nodes: [], guests: [] });
   });
   assert.deepEqual(
@@ -195,7 +199,7 @@ test('without quorum the last of two nodes has a way on, and that of three has n
         { ...up, endpoint: 'https://pve2:8006', ok: false, node: null, failure: 'network', silent: true },
       ];
     });
-    return sightProblems(w, [])
+    return visibilityProblems(w, [])
       .map(({ next }) => next)
       .join();
   };
@@ -206,7 +210,7 @@ test('without quorum the last of two nodes has a way on, and that of three has n
 test('of some containers only their nodes; of all those of a cluster every node', () => {
   const w = world()
     .has({ name: 'web', vmid: 102 }, 'pve2')
-    .record('web', { current: incarnationOf({ node: 'pve2', vmid: 102 }) });
+    .record('web', { current: copyOf({ node: 'pve2', vmid: 102 }) });
   const names = (...only: string[]) => rows(w, new Set(only)).map(({ node }) => node);
   assert.deepEqual([names('web'), names('dns', 'web')], [['pve2'], ['pve1', 'pve2', 'pve3']]);
 });

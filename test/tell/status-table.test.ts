@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { statusRows, statusTable, type StatusRow } from '../../lib/tell/status-table.ts';
 import { draftOperation } from '../state/fixtures.ts';
-import { HOUR, incarnationOf, MINUTE, NOW } from '../decide/parts.ts';
+import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
 
 const healthy = { kind: 'healthy', reason: '1 of 1 probes pass' } as const;
@@ -110,7 +110,7 @@ test('`off` has no row', () => {
 test('the table has a header and a line per container, no wider than it may be', () => {
   const w = world()
     .has({ name: 'web', vmid: 102 }, 'pve2')
-    .record('web', { current: incarnationOf({ node: 'pve2', vmid: 102 }) });
+    .record('web', { current: copyOf({ node: 'pve2', vmid: 102 }) });
   const text = statusTable(statusRows(w.inventory, w.state, w.observation, [], NOW), 60);
   const lines = text.split('\n');
   assert.equal(lines.length, 3);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { frame } from '../../lib/cli/watch.ts';
+import { layoutFrame } from '../../lib/cli/watch.ts';
 import { statusScreen, type Status } from '../../lib/tell/status-text.ts';
 import { HOUR, NOW } from '../decide/parts.ts';
 
@@ -83,8 +83,8 @@ test('many nodes do not push the containers off the screen', () => {
 
 test('a screen has its lines however few there are, and ends at its last one', () => {
   const screen = { head: ['head'], body: ['a', 'b', 'c', 'd', 'e'] };
-  for (const rows of [1, 2, 3, 5, 50]) assert.equal(frame(screen, { rows, top: 0 }).lines.length, rows);
-  const { lines, first } = frame(screen, { rows: 6, top: Infinity });
+  for (const rows of [1, 2, 3, 5, 50]) assert.equal(layoutFrame(screen, { rows, top: 0 }).lines.length, rows);
+  const { lines, first } = layoutFrame(screen, { rows: 6, top: Infinity });
   assert.deepEqual([first, lines.slice(2, 5)], [2, ['c', 'd', 'e']]);
   assert.match(lines[5] ?? '', /lines 3 to 5 of 5/);
 });

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { details } from '../../lib/tell/together.ts';
+import { groupDetails } from '../../lib/tell/together.ts';
 
 /** The common advice for several needs. */
 function nexts(texts: Readonly<Record<string, string>>): string[] {
   const all = Object.entries(texts).map(([container, next]) => ({ container, title: '', text: '', next }));
-  return details({ all });
+  return groupDetails({ all });
 }
 
 test('fifteen containers that wait for a person are one command', () => {

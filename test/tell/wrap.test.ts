@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { registerSecret } from '../../lib/redact.ts';
 import { table } from '../../lib/tell/tables.ts';
-import { fill, wrapLines } from '../../lib/tell/wrap.ts';
+import { wrapText, wrapLines } from '../../lib/tell/wrap.ts';
 
 const SECRET = 'correct horse battery staple';
 
@@ -13,7 +13,7 @@ test('a secret with blanks is masked wherever a terminal breaks its line', () =>
   for (let columns = 20; columns <= 120; columns += 1)
     for (const shown of [
       wrapLines(text, columns),
-      fill(text, columns, '  ').join('\n'),
+      wrapText(text, columns, '  ').join('\n'),
       table(['GUEST', 'DETAIL'], [['dns', text]], columns),
     ]) {
       assert.match(shown, /\*\*\*/);

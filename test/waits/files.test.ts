@@ -8,7 +8,7 @@ import { rootShell } from '../../lib/shell/ssh.ts';
 import { main } from '../../lib/cli/main.ts';
 import { endpointDispatcher } from '../../lib/system/dispatcher.ts';
 import { ProxwardenError } from '../../lib/errors.ts';
-import { standingOf } from '../../lib/install/marked.ts';
+import { managedFileStatus } from '../../lib/install/marked.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';
 import { readRunFile } from '../../lib/lab/control/runfile.ts';
@@ -86,7 +86,7 @@ const FILES: readonly (readonly [name: string, read: (dir: string) => unknown])[
           ),
       ] as const,
   ),
-  ['proxwarden.timer', (dir) => standingOf(dir, { name: 'proxwarden.timer', text: '' })],
+  ['proxwarden.timer', (dir) => managedFileStatus(dir, { name: 'proxwarden.timer', text: '' })],
   ['state.json', (dir) => openState(dir, { clock }).read()],
   ['observation.json', (dir) => lastObservation(dir, clock.now())],
   [`plans/0123456789ab.json`, (dir) => loadPlan(dir, '0123456789ab', clock.now())],

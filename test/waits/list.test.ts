@@ -264,7 +264,7 @@ function sources(): Map<string, string> {
 
 test('every file that waits for somebody is listed, with its limit, its end and its tests', (t) => {
   const waiting = [...sources()]
-    .filter(([, text]) => WAITING.some((one) => one.test(text)))
+    .filter(([, text]) => WAITING.some((regExp) => regExp.test(text)))
     .map(([name]) => name);
   assert.deepEqual(waiting.toSorted(), Object.keys(WAITS).toSorted());
   for (const [file, { tests }] of Object.entries(WAITS))

@@ -24,7 +24,7 @@ import { endpointDispatcher } from '../../lib/system/dispatcher.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import type { HttpCall } from '../../lib/model/fence.ts';
 import { connectLab } from '../../lib/lab/control/client.ts';
-import { makeLabFolder } from '../../lib/lab/control/runfile.ts';
+import { createLabDirectory } from '../../lib/lab/control/runfile.ts';
 import { readCertificate } from '../../lib/observe/certificate.ts';
 import { pingNode } from '../../lib/observe/node-ping.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
@@ -345,7 +345,7 @@ const WAITS: readonly Wait[] = [
     says: /the lab \(process \d+\) doesn't answer: no answer within 15 s/,
     ask: async ({ port, clock, signal }, t) => {
       const dir = await temporaryFolder(t);
-      await makeLabFolder(dir);
+      await createLabDirectory(dir);
       const run = {
         pid: process.pid,
         control: `http://127.0.0.1:${port}`,

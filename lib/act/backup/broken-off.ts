@@ -5,13 +5,13 @@ import { PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { parseUpid } from '../../pve/upid.ts';
-import { drillsOf, standbysOf } from '../operation/journals.ts';
+import { drillJournals, standbyJournals } from '../operation/journals.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** Within this time a node does not try again to restore a backup in which it has broken off. */
 const RECENT_MS = 3_600_000;
 
-export interface BreakOff {
+export interface RestoreReadFailure {
   /** The place where the restore broke off. */
   readonly why: string;
   /** The node that read it. */
@@ -26,12 +26,12 @@ export interface BreakOff {
  * Why the restore of `record` has failed, if its archive is the reason; null: it is not. The journal remembers this, so that
  * all later restores of the same archive find it, whatever they are for.
  */
-export async function brokenOff(
+export async function diagnoseReadFailure(
   context: OperationContext,
   record: StepRecord,
   { cluster, volid }: { readonly cluster: string; readonly volid: string },
   error: unknown,
-): Promise<BreakOff | null> {
+): Promise<RestoreReadFailure | null> {
   const { op, operations, signal } = context;
   const { task } = record;
   if (!(error instanceof PveError) || error.outcome !== 'refused') return null;
@@ -39,7 +39,7 @@ export async function brokenOff(
   const api = await quorateApi(context, cluster);
   const found = readErrorIn(await api.taskLog(task.upid, { signal }));
   if (found === null) return null;
-  if (found.gone && !(await isListedWhole(context, cluster, { node: task.node, volid }))) return null;
+  if (found.gone && !(await isConfigReadable(context, cluster, { node: task.node, volid }))) return null;
   const { unreadable } = op.data;
   // After a cut the same task is found again.
   if (unreadable?.upids.includes(task.upid) !== true) {
@@ -47,7 +47,7 @@ export async function brokenOff(
     op.data.unreadable = { volid, upids: [...before, task.upid] };
     operations.save(op);
   }
-  const all = breaksIn(context, volid);
+  const all = readFailuresOf(context, volid);
   const now = Math.max(...all.map(({ at }) => at));
   return {
     why: found.why,
@@ -62,7 +62,7 @@ export async function brokenOff(
  * Whether the backup's config can still be read. A datastore whose disk is away lacks all chunks of all backups, and their
  * manifests, but that is no damage.
  */
-async function isListedWhole(
+async function isConfigReadable(
   context: OperationContext,
   cluster: string,
   { node, volid }: { readonly node: string; readonly volid: string },
@@ -78,8 +78,11 @@ async function isListedWhole(
 }
 
 /** All restores that have broken off in the backup, by the journals of everything that restores. */
-function breaksIn(context: OperationContext, volid: string): { kind: string; node: string; at: number }[] {
-  const journals = [context.operations, drillsOf(context), standbysOf(context)];
+function readFailuresOf(
+  context: OperationContext,
+  volid: string,
+): { kind: string; node: string; at: number }[] {
+  const journals = [context.operations, drillJournals(context), standbyJournals(context)];
   const all: Operation[] = [context.op, ...journals.flatMap((each) => each.list().operations)];
   const breaks = all.flatMap(({ kind, data: { unreadable } }) =>
     unreadable !== undefined && archiveOf(unreadable.volid) === archiveOf(volid)

@@ -3,22 +3,22 @@
  * archive, it is marked as damaged, and the next usable backup is taken. If only one node is left, the next backup is taken,
  * too, but nothing is marked.
  */
-import { acceptance, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
-import { withDamage } from '../../decide/backups/damaged.ts';
+import { acceptLossCommand, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
+import { withDamageMark } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { BackupView } from '../../model/storage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { brokenOff } from './broken-off.ts';
-import { liftProtection, protectBackup } from './protect.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
-import { Cancelled } from '../operation/outcome.ts';
+import { diagnoseReadFailure } from './broken-off.ts';
+import { removeBackupProtection, protectBackup } from './protect.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** How often a node tries the archive if there is no other node. */
-const TIMES = 2;
+const TRIES_PER_NODE = 2;
 /** Older marks are about archives that retention has removed. */
 const MARKS_MAX = 200;
 
@@ -27,13 +27,13 @@ const MARKS_MAX = 200;
  * is then in `op.data.volid` and protected. false: the archive is not the reason. Throws FailedError when another node is to
  * try it, Cancelled when there is no other backup to use, and BlockedError when the backup is that of a living source.
  */
-export async function triesAnotherBackup(
+export async function prepareRestoreRetry(
   context: OperationContext,
   record: StepRecord,
   action: FailoverAction,
   error: unknown,
 ): Promise<boolean> {
-  const { op, teller } = context;
+  const { op, reporter } = context;
   const { volid, unreadable } = op.data;
   if (volid === null) return false;
   if (unreadable?.upids.includes(record.task?.upid ?? '') === true && unreadable.volid !== volid) {
@@ -43,27 +43,27 @@ export async function triesAnotherBackup(
     return true;
   }
   const cluster = op.data.target?.cluster ?? action.target.cluster;
-  const broken = await brokenOff(context, record, { cluster, volid }, error);
-  if (broken === null) return false;
-  const { why, node, damaged, times } = broken;
-  const say = (text: string): void =>
-    teller.tell({ kind: 'note', level: 'warn', container: op.container, text });
+  const readFailure = await diagnoseReadFailure(context, record, { cluster, volid }, error);
+  if (readFailure === null) return false;
+  const { why, node, damaged, times } = readFailure;
+  const warn = (text: string): void =>
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
   if (damaged) {
     await markDamaged(context, volid, why);
-    await replace(
+    await switchToNextBackup(
       context,
       action,
       { volid, is: `${volid} is damaged: restores break off in it (${why})` },
-      say,
+      warn,
     );
-  } else if (times < TIMES && hasAnotherNode(context, action))
+  } else if (times < TRIES_PER_NODE && hasAnotherNode(context, action))
     throw new FailedError(`its restore breaks off inside ${volid} (${why}), which another node may read`);
-  else if (times < TIMES)
-    say(`the restore has broken off inside ${volid} on ${node} (${why}): it is tried once more`);
+  else if (times < TRIES_PER_NODE)
+    warn(`the restore has broken off inside ${volid} on ${node} (${why}): it is tried once more`);
   else {
     const is = `${node} can't read ${volid} (${why}), and no other node is left to try it`;
-    await replace(context, action, { volid, is }, say).catch(async (ended: unknown) => {
-      if (ended instanceof Cancelled) await noteUnreadable(context, volid, `${cluster}/${node}`);
+    await switchToNextBackup(context, action, { volid, is }, warn).catch(async (ended: unknown) => {
+      if (ended instanceof CancelledError) await recordUnreadable(context, volid, `${cluster}/${node}`);
       throw ended;
     });
   }
@@ -72,12 +72,12 @@ export async function triesAnotherBackup(
 }
 
 /** Whether another node can try. Counts attempts as attempts.ts does. */
-function hasAnotherNode({ op, container }: OperationContext, { alternatives }: FailoverAction): boolean {
-  return op.attempt + 1 < Math.min(1 + alternatives.length, container.failover.maxAttempts);
+function hasAnotherNode({ op, guest }: OperationContext, { alternatives }: FailoverAction): boolean {
+  return op.attempt + 1 < Math.min(1 + alternatives.length, guest.failover.maxAttempts);
 }
 
 /** Later failovers leave this node out for the archive, instead of repeating the same restore forever. */
-async function noteUnreadable(
+async function recordUnreadable(
   { state, runtime }: OperationContext,
   volid: string,
   node: string,
@@ -85,21 +85,26 @@ async function noteUnreadable(
   const archive = archiveOf(volid);
   await state.update((s) => {
     const nodes = [...new Set([...(s.unreadableBackups?.[archive]?.nodes ?? []), node])];
-    s.unreadableBackups = newest({ ...s.unreadableBackups, [archive]: { at: runtime.clock.now(), nodes } });
+    s.unreadableBackups = newestMarks({
+      ...s.unreadableBackups,
+      [archive]: { at: runtime.clock.now(), nodes },
+    });
   });
 }
 
-function newest<Mark extends { readonly at: number }>(marks: Record<string, Mark>): Record<string, Mark> {
+function newestMarks<Mark extends { readonly at: number }>(
+  marks: Record<string, Mark>,
+): Record<string, Mark> {
   const all = Object.entries(marks).toSorted(([, a], [, b]) => b.at - a.at);
   return Object.fromEntries(all.slice(0, MARKS_MAX));
 }
 
 /** Marks a backup as damaged, in the state and, if possible, in the backup's own notes. */
 export async function markDamaged(context: OperationContext, volid: string, why: string): Promise<void> {
-  const { state, runtime, teller, op, signal } = context;
+  const { state, runtime, reporter, op, signal } = context;
   const now = runtime.clock.now();
   await state.update((s) => {
-    s.damagedBackups = newest({ ...s.damagedBackups, [archiveOf(volid)]: { at: now, why } });
+    s.damagedBackups = newestMarks({ ...s.damagedBackups, [archiveOf(volid)]: { at: now, why } });
   });
   const target = op.data.target ?? op.action?.target;
   if (target === undefined) return;
@@ -107,11 +112,11 @@ export async function markDamaged(context: OperationContext, volid: string, why:
     const api = await quorateApi(context, target.cluster);
     // Reads all lines, since a list may have shown only the first.
     const notes = await api.inspect.backupNotes(target.node, volid, { signal });
-    const marked = withDamage(notes, why);
+    const marked = withDamageMark(notes, why);
     if (marked !== notes) await api.noteBackup(target.node, volid, marked, { signal });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    teller.tell({
+    reporter.report({
       kind: 'note',
       level: 'warn',
       container: op.container,
@@ -121,50 +126,51 @@ export async function markDamaged(context: OperationContext, volid: string, why:
 }
 
 /** Replaces a backup that can't be read by the next usable one. Throws Cancelled or BlockedError when none may be used. */
-async function replace(
+async function switchToNextBackup(
   context: OperationContext,
   action: FailoverAction,
-  { volid: broken, is }: { readonly volid: string; readonly is: string },
-  say: (text: string) => void,
+  { volid: readFailure, is }: { readonly volid: string; readonly is: string },
+  warn: (text: string) => void,
 ): Promise<void> {
-  const { op, container, runtime, state } = context;
+  const { op, guest, runtime, state } = context;
   // While the source lives, only a person may go back to an older backup.
   if (action.sourceAlive)
     throw new BlockedError(`${op.container}: ${is}`, {
       hint: `\`proxwarden failover ${op.container} --planned\` makes a new one; look after the storage that it is on`,
     });
-  const observation = await observeClosely(context, container);
+  const observation = await observeGuestFresh(context, guest);
   const record = state.read().containers[op.container];
   const now = runtime.clock.now();
-  const macs = knownMacs(container, action.from, observation, record);
-  const rules: BackupRules = { container, current: action.from, macs, now };
+  const macs = knownMacs(guest, action.from, observation, record);
+  const rules: BackupRules = { guest, current: action.from, macs, now };
   const { backups } = observation;
-  const isIt = (b: BackupView | null): boolean => b !== null && archiveOf(b.volid) === archiveOf(broken);
-  const asBefore = backups.map((b): BackupView => (isIt(b) ? { ...b, damaged: null } : b));
+  const isDamagedBackup = (b: BackupView | null): boolean =>
+    b !== null && archiveOf(b.volid) === archiveOf(readFailure);
+  const withoutMark = backups.map((b): BackupView => (isDamagedBackup(b) ? { ...b, damaged: null } : b));
   // The broken backup was chosen automatically, and not by a person.
-  const replaced = action.volid !== null && archiveOf(action.volid) !== archiveOf(broken);
-  const ours = replaced || isIt(chooseBackup(asBefore, rules).chosen);
+  const replaced = action.volid !== null && archiveOf(action.volid) !== archiveOf(readFailure);
+  const ours = replaced || isDamagedBackup(chooseBackup(withoutMark, rules).chosen);
   // Newer backups were skipped, or can't be used.
-  const at = backups.find(isIt)?.at ?? op.data.backupAt ?? now;
+  const at = backups.find(isDamagedBackup)?.at ?? op.data.backupAt ?? now;
   const { chosen, tooOld } = chooseBackup(
     backups.filter((b) => b.at < at),
     rules,
   );
-  if (!ours) throw new Cancelled(`${is}, and it was asked for by name: no other one is taken for it`);
+  if (!ours) throw new CancelledError(`${is}, and it was asked for by name: no other one is taken for it`);
   if (chosen === null) {
     const none = `${is}, and there is no other usable one within backup.maxAge`;
-    throw new Cancelled(
-      tooOld === null ? none : `${none}. This uses an older one: ${acceptance(container, tooOld, rules)}`,
+    throw new CancelledError(
+      tooOld === null ? none : `${none}. This uses an older one: ${acceptLossCommand(guest, tooOld, rules)}`,
     );
   }
   try {
-    await liftProtection(context);
+    await removeBackupProtection(context);
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
-    say(`${broken} stays protected: ${messageOf(error)}`);
+    warn(`${readFailure} stays protected: ${messageOf(error)}`);
     op.data.weProtected = false;
   }
   op.data.volid = chosen.volid;
   await protectBackup(context, action);
-  say(`${is}; ${chosen.volid} is used instead`);
+  warn(`${is}; ${chosen.volid} is used instead`);
 }

@@ -1,20 +1,20 @@
 /** Checks, in the runs that need it, whether a backup job covers containers that were moved to another vmid. Reads only. */
-import { uncovered } from '../../decide/backups/jobs.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import { findUncoveredCopies } from '../../decide/backups/jobs.ts';
+import type { Copy } from '../../model/decision.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { GuestState } from '../../model/state.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** After this time an uncovered copy is checked again, since somebody may have changed the job. */
-const AGAIN_MS = 15 * 60_000;
+const RECHECK_MS = 15 * 60_000;
 
 /**
  * Reads the jobs of each cluster once, if a copy there has not been checked yet or was not covered. People are told once of an
  * uncovered copy, and the state remembers it until it is covered. `seen`: only these clusters; undefined: all.
  */
-export async function checkCoverage(context: ActContext, seen?: ReadonlySet<string>): Promise<void> {
-  const moved = movedIn(context).filter(({ copy }) => seen?.has(copy.cluster) ?? true);
+export async function checkJobCoverage(context: ActContext, seen?: ReadonlySet<string>): Promise<void> {
+  const moved = movedCopiesIn(context).filter(({ copy }) => seen?.has(copy.cluster) ?? true);
   const clusters = new Set(moved.filter(({ isDue }) => isDue).map(({ copy }) => copy.cluster));
   await Promise.all(
     [...clusters].map((name) =>
@@ -28,22 +28,22 @@ export async function checkCoverage(context: ActContext, seen?: ReadonlySet<stri
 }
 
 interface MovedCopy {
-  readonly container: Container;
-  readonly copy: Incarnation;
+  readonly guest: ProtectedGuest;
+  readonly copy: Copy;
   readonly isDue: boolean;
 }
 
-function movedIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
+function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
   const { containers } = state.read();
   const now = runtime.clock.now();
-  return Object.values(inventory.containers).flatMap((container) => {
-    const record = containers[container.name];
+  return Object.values(inventory.guests).flatMap((guest) => {
+    const record = containers[guest.name];
     const current = record?.current ?? null;
-    if (container.mode !== 'protect' || current === null || current.epoch === 0) return [];
+    if (guest.mode !== 'protect' || current === null || current.epoch === 0) return [];
     const { coverage } = record ?? {};
     const known = coverage != null && coverage.vmid === current.vmid;
-    const isDue = !known || (coverage.problem !== null && Math.abs(now - coverage.at) >= AGAIN_MS);
-    return [{ container, copy: current, isDue }];
+    const isDue = !known || (coverage.problem !== null && Math.abs(now - coverage.at) >= RECHECK_MS);
+    return [{ guest, copy: current, isDue }];
   });
 }
 
@@ -52,15 +52,15 @@ async function checkCluster(
   cluster: string,
   moved: readonly MovedCopy[],
 ): Promise<void> {
-  const { apis, runtime, signal, state, teller } = context;
-  const found = new Map<string, NonNullable<ContainerState['coverage']>>();
+  const { apis, runtime, signal, state, reporter } = context;
+  const found = new Map<string, NonNullable<GuestState['coverage']>>();
   try {
     const jobs = (await apis.get(cluster)?.inspect.backupJobs({ signal })) ?? [];
-    const gaps = uncovered(moved, jobs);
-    for (const { container, copy } of moved.filter(({ isDue }) => isDue)) {
-      const gap = gaps.get(container.name);
+    const gaps = findUncoveredCopies(moved, jobs);
+    for (const { guest, copy } of moved.filter(({ isDue }) => isDue)) {
+      const gap = gaps.get(guest.name);
       const at = runtime.clock.now();
-      found.set(container.name, {
+      found.set(guest.name, {
         vmid: copy.vmid,
         at,
         problem: gap === undefined ? null : `${gap.what}: \`${gap.command}\``,
@@ -68,7 +68,7 @@ async function checkCluster(
     }
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    teller.tell({
+    reporter.report({
       kind: 'note',
       level: 'debug',
       container: null,
@@ -79,7 +79,7 @@ async function checkCluster(
   const before = state.read().containers;
   for (const [name, { problem }] of found)
     if (problem !== null && problem !== before[name]?.coverage?.problem)
-      teller.tell({ kind: 'note', level: 'warn', container: name, text: problem });
+      reporter.report({ kind: 'note', level: 'warn', container: name, text: problem });
   await state.update((s) => {
     for (const [name, coverage] of found) {
       const record = s.containers[name];

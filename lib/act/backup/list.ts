@@ -1,21 +1,21 @@
 /** Lists all backups of a container on its backup storage, of any copy, with the configs inside. Reads only. */
 import { lineagesAt } from '../../model/lookup.ts';
 import type { BackupView } from '../../model/storage.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { Lineage } from '../../model/lineage.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/standby.ts';
 import { poolSize, vmidOfEpoch } from '../../model/vmid-pool.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { FailedError } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
-import { readStore } from '../../observe/backups.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { readBackupStorage } from '../../observe/backups.ts';
 import type { ActContext } from '../operation/context.ts';
-import { findCurrent } from '../operation/current.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
+import { findCurrentCopy } from '../operation/current.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
 
-export interface ContainerBackups {
-  readonly current: Incarnation;
+export interface GuestBackups {
+  readonly current: Copy;
   /** Why it is not certain which copy is the current one. */
   readonly problems: readonly string[];
   /** MACs that identify the container's backups; empty: not known. */
@@ -31,31 +31,31 @@ export interface ContainerBackups {
  * Throws InconclusiveError without a quorate view, FailedError when the container isn't in the cluster or no node that
  * answers can list its backup storage.
  */
-export async function containerBackups(context: ActContext, container: Container): Promise<ContainerBackups> {
-  const { name, vmid } = container;
-  const observation = await observeClosely(context, container, { backups: false });
+export async function listGuestBackups(context: ActContext, guest: ProtectedGuest): Promise<GuestBackups> {
+  const { name, vmid } = guest;
+  const observation = await observeGuestFresh(context, guest, { backups: false });
   const record = context.state.read().containers[name];
-  const { current, problems } = findCurrent(context, container, observation);
+  const { current, problems } = findCurrentCopy(context, guest, observation);
   const { cluster } = current;
   const view = observation.clusters[cluster];
   const api = context.apis.get(cluster);
   if (view === undefined || api === undefined)
     throw new FailedError(`${name}: cluster ${cluster} is not in the inventory any more`);
-  const macs = knownMacs(container, current, observation, record);
-  const elsewhere = Object.values(container.elsewhere).flatMap((there) => there.vmids);
+  const macs = knownMacs(guest, current, observation, record);
+  const remoteVmids = Object.values(guest.elsewhere).flatMap((there) => there.vmids);
   // The vmids that copies may have had; earlier versions took the first nine in turn.
-  const pool = Array.from({ length: Math.min(current.epoch, poolSize(container)) }, (_, index) =>
-    vmidOfEpoch(container, index + 1),
+  const pool = Array.from({ length: Math.min(current.epoch, poolSize(guest)) }, (_, index) =>
+    vmidOfEpoch(guest, index + 1),
   );
-  const vmids = new Set([vmid, current.vmid, ...container.failover.vmids, ...pool, ...elsewhere]);
+  const vmids = new Set([vmid, current.vmid, ...guest.failover.vmids, ...pool, ...remoteVmids]);
   const {
     backups: found,
     node,
     problem,
-  } = await readStore({
+  } = await readBackupStorage({
     api,
     view,
-    storage: containerIn(container, cluster).backup.storage,
+    storage: guestForCluster(guest, cluster).backup.storage,
     wanted: new Map([...vmids, ...standbyVmids(vmid)].map((one) => [one, macs])),
     damaged: context.state.read().damagedBackups,
     all: true,

@@ -1,9 +1,9 @@
 /** Protects the backup that a copy was restored from against pruning, until the copy has a backup of its own. */
 import type { FailoverAction } from '../../model/decision.ts';
-import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { listThrough } from '../../observe/backups.ts';
+import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -12,19 +12,19 @@ import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 
 /** Protects the chosen backup against pruning while it is in use, and remembers whether we set the protection. */
 export async function protectBackup(context: OperationContext, action: FailoverAction): Promise<StepNote> {
-  const { op, operations, container, signal } = context;
+  const { op, operations, guest, signal } = context;
   const chosen = op.data.volid ?? action.volid;
   if (chosen === null) throw new FailedError(`${op.container}: no backup has been chosen`);
   const { cluster } = action.target;
   const api = await quorateApi(context, cluster);
-  const { storage } = containerIn(container, cluster).backup;
+  const { storage } = guestForCluster(guest, cluster).backup;
   // Another cluster may have another storage, so the backup is looked for there before the source is retired.
-  const volid = volidIn(container, cluster, chosen);
+  const volid = volidInCluster(guest, cluster, chosen);
   // Any node can protect the backup. If the target has just lost the storage, its restore fails, and the next target is tried.
   const nodes = [action.target, ...action.alternatives]
     .filter((t) => t.cluster === cluster)
     .map((t) => t.node);
-  const { node, listed } = await listThrough(api, nodes, storage, signal, { patient: true });
+  const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true });
   const entry = listed.find((b) => b.volid === volid);
   if (entry === undefined)
     throw new FailedError(
@@ -37,7 +37,7 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   op.data.backupAt = chosen === action.volid ? (action.backupAt ?? entry.at) : entry.at;
   op.data.backupSize = entry.size;
   // We also lift the protection that was left by an operation which ended in error.
-  const left = leftProtected(operations.list().operations);
+  const left = stillProtectedBackups(operations.list().operations);
   const earlier = left.some((one) => archiveOf(one) === archiveOf(volid));
   if (entry.protected && earlier) op.data.weProtected = true;
   if (entry.protected && !op.data.weProtected) return `${volid} is protected already`;
@@ -62,18 +62,18 @@ export async function protectBackup(context: OperationContext, action: FailoverA
  * Backups (volids) that we have protected, and that operations (oldest first) of this container have left so. The newest
  * operation on a backup knows its state.
  */
-export function leftProtected(operations: readonly Operation[], container?: string): string[] {
+export function stillProtectedBackups(operations: readonly Operation[], guest?: string): string[] {
   const newest = new Map<string, Operation>();
   for (const op of operations)
     if (op.status !== 'running' && op.data.volid !== null) newest.set(archiveOf(op.data.volid), op);
   return [...newest.values()].flatMap(({ data, container: whose }) =>
-    data.weProtected && data.volid !== null && (container ?? whose) === whose ? [data.volid] : [],
+    data.weProtected && data.volid !== null && (guest ?? whose) === whose ? [data.volid] : [],
   );
 }
 
 /** Lifts the protection that we have set, and no other; not while the copy lacks a backup of its own. */
-export async function liftProtection(context: OperationContext): Promise<StepNote> {
-  const { op, container } = context;
+export async function removeBackupProtection(context: OperationContext): Promise<StepNote> {
+  const { op, guest } = context;
   // If the operation was undone before its first attempt, it only has the target of the decision.
   const target = op.data.target ?? op.action?.target ?? null;
   if (!op.data.weProtected || op.data.volid === null || target === null) return 'nothing to lift';
@@ -84,15 +84,15 @@ export async function liftProtection(context: OperationContext): Promise<StepNot
   const { cluster, node } =
     op.data.undoing !== null && op.action?.sourceAlive === true ? op.action.from : target;
   const api = await quorateApi(context, cluster);
-  const { storage } = containerIn(container, cluster).backup;
-  const volid = volidIn(container, cluster, op.data.volid);
+  const { storage } = guestForCluster(guest, cluster).backup;
+  const volid = volidInCluster(guest, cluster, op.data.volid);
   try {
     await setProtection(context, api, { node, storage, volid }, false);
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'refused') throw error;
     // The target has died, but any other node with this storage can do it.
-    const other = await livingNode(context, api, { node, storage });
+    const other = await onlineNodeWithStorage(context, api, { node, storage });
     if (other === null) throw error;
     await setProtection(context, api, { node: other, storage, volid }, false);
   }
@@ -101,7 +101,7 @@ export async function liftProtection(context: OperationContext): Promise<StepNot
 }
 
 /** Another node that answers and has the storage; null: there is none. */
-async function livingNode(
+async function onlineNodeWithStorage(
   { signal }: OperationContext,
   api: PveApi,
   { node, storage }: { readonly node: string; readonly storage: string },

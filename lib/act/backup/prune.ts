@@ -1,16 +1,16 @@
 /** Removes backups, each with its own step in the journal. decide/backups/prune.ts decides which ones. */
 import { prunePlan, type PruneEntry } from '../../decide/backups/prune.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf, isSnapshot } from '../../model/volid.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { archiveOf, isPbsSnapshot } from '../../model/volid.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { Container, KeepPolicy } from '../../model/inventory.ts';
+import type { ProtectedGuest, RetentionPolicy } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { waitForTask } from '../../pve/task.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import type { ContainerBackups } from './list.ts';
+import type { GuestBackups } from './list.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { removeOneByOne, type Removed } from '../operation/one-by-one.ts';
+import { removeEach, type RemovalResult } from '../operation/one-by-one.ts';
 
 /** Removing even a large file is quick, and a backup server only forgets a name. */
 const REMOVAL_LIMIT_MS = 10 * 60_000;
@@ -18,15 +18,15 @@ const REMOVAL_LIMIT_MS = 10 * 60_000;
 /** Plans which backups to remove, and why the others stay. Throws BlockedError when it isn't clear which copy is the current one. */
 export function planPrune(
   { operations, runtime }: Pick<ActContext, 'operations' | 'runtime'>,
-  container: Container,
-  found: ContainerBackups,
-  { keep, all }: { keep: KeepPolicy; all: boolean },
+  guest: ProtectedGuest,
+  found: GuestBackups,
+  { keep, all }: { keep: RetentionPolicy; all: boolean },
 ): PruneEntry[] {
   const { current, macs, line, backups, problems } = found;
   if (problems.length > 0)
-    throw new BlockedError(`${container.name}: nothing is pruned, since ${problems.join('; ')}`);
+    throw new BlockedError(`${guest.name}: nothing is pruned, since ${problems.join('; ')}`);
   const inUse = volidsInUse(operations.running());
-  return prunePlan(backups, { container, current, macs, line, keep, all, inUse, now: runtime.clock.now() });
+  return prunePlan(backups, { guest, current, macs, line, keep, all, inUse, now: runtime.clock.now() });
 }
 
 /** Backups that operations under way restore from, or have just made. */
@@ -37,41 +37,41 @@ function volidsInUse(running: readonly Operation[]): Set<string> {
 /** Removes the marked entries, oldest first. Throws an error that keeps the operation from beginning at all. */
 export async function pruneNow(
   context: ActContext,
-  container: Container,
-  found: ContainerBackups,
+  guest: ProtectedGuest,
+  found: GuestBackups,
   entries: readonly PruneEntry[],
-): Promise<Removed> {
+): Promise<RemovalResult> {
   const volids = entries
     .filter((e) => e.remove)
     .map((e) => e.backup.volid)
     .toReversed();
   if (volids.length === 0) return { removed: [], failures: [] };
-  const result = await removeOneByOne(context, container, {
+  const result = await removeEach(context, guest, {
     kind: 'prune',
     reason: 'asked for by hand',
-    what: `remove ${volids.length} of ${entries.length} backups from ${container.backup.storage}`,
+    what: `remove ${volids.length} of ${entries.length} backups from ${guest.backup.storage}`,
     verb: 'remove',
     each: volids.map((volid) => ({
       name: volid,
-      run: (own, record) => removeOne(own, record, found, volid),
+      run: (own, record) => removeBackup(own, record, found, volid),
     })),
   });
-  if (result.removed.some(isSnapshot)) {
-    const text = `${container.backup.storage} has their room back with its first garbage collection a day from now`;
-    context.teller.tell({ kind: 'note', level: 'info', container: container.name, text });
+  if (result.removed.some(isPbsSnapshot)) {
+    const text = `${guest.backup.storage} has their room back with its first garbage collection a day from now`;
+    context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
   }
   return result;
 }
 
-async function removeOne(
+async function removeBackup(
   context: OperationContext,
   record: StepRecord,
-  { node, current }: ContainerBackups,
+  { node, current }: GuestBackups,
   volid: string,
 ): Promise<string> {
   const { op, operations, runtime, signal } = context;
   const api = await quorateApi(context, current.cluster);
-  const entry = await entryOf(context, api, node, volid);
+  const entry = await findListedBackup(context, api, node, volid);
   if (entry === undefined) return `${volid} is gone already`;
   // The decision is some seconds old, and somebody may have begun to use the backup.
   if (entry.protected) throw new FailedError('it has been protected meanwhile');
@@ -98,13 +98,18 @@ async function removeOne(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     // Whatever became of the request, it counts only whether the backup is still there.
-    if ((await entryOf(context, api, node, volid)) !== undefined) throw error;
+    if ((await findListedBackup(context, api, node, volid)) !== undefined) throw error;
   }
   return `${volid} is removed`;
 }
 
-async function entryOf({ container, signal }: OperationContext, api: PveApi, node: string, volid: string) {
-  const { storage } = containerIn(container, api.cluster).backup;
+async function findListedBackup(
+  { guest, signal }: OperationContext,
+  api: PveApi,
+  node: string,
+  volid: string,
+) {
+  const { storage } = guestForCluster(guest, api.cluster).backup;
   const listed = await api.backups(node, storage, { signal });
   return listed.find((b) => b.volid === volid);
 }

@@ -3,23 +3,23 @@
  * only later, or the storage was silent at the end, the backup is still protected when nobody needs it any more.
  */
 import type { BackupChoice } from '../../decide/backups/choose.ts';
-import { isMended } from '../../decide/backups/keep.ts';
-import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { isRecoveredAndBackedUp } from '../../decide/backups/keep.ts';
+import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { BackupView } from '../../model/storage.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { leftProtected, liftProtection } from './protect.ts';
+import { stillProtectedBackups, removeBackupProtection } from './protect.ts';
 import type { ActContext } from '../operation/context.ts';
-import { beginByHand, endByHand } from '../operation/interrupted.ts';
+import { beginManualOperation, endManualOperation } from '../operation/interrupted.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 
 interface ReleaseInput {
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   /** The current copy, if it is in the guest's own cluster. */
-  readonly at: Incarnation | null;
+  readonly at: Copy | null;
   /** The backup that a failover would choose now. */
   readonly choice: BackupChoice | null;
 }
@@ -28,55 +28,61 @@ interface ReleaseInput {
  * Releases backups that are no longer needed. `looks`: the containers as they are now. A backup is needed until a failover
  * would use another one and all is well.
  */
-export async function releaseBackups(context: ActContext, looks: readonly ReleaseInput[]): Promise<void> {
+export async function releaseBackups(context: ActContext, guests: readonly ReleaseInput[]): Promise<void> {
   const { operations } = context.operations.list();
   const { containers, paused } = context.state.read();
   if (paused !== null) return;
-  for (const { container, at, choice } of looks) {
-    const { name } = container;
+  for (const { guest, at, choice } of guests) {
+    const { name } = guest;
     const next = choice?.isEarlier === true ? undefined : choice?.chosen?.volid;
     const busy = operations.some((op) => op.status === 'running' && op.container === name);
     if (at === null || next === undefined || busy || containers[name]?.error != null) continue;
-    if (choice?.chosen != null) await releaseKept(context, name, choice.chosen);
-    for (const volid of leftProtected(operations, name)) {
+    if (choice?.chosen != null) await releasePreOutageBackups(context, name, choice.chosen);
+    for (const volid of stillProtectedBackups(operations, name)) {
       if (archiveOf(volid) === archiveOf(next)) continue;
       const data = { volid, target: { cluster: at.cluster, node: at.node }, weProtected: true };
       const what = `${volid} is not needed any more`;
-      const own = beginByHand(
+      const own = beginManualOperation(
         context,
-        container,
+        guest,
         { kind: 'prune', reason: what, action: null, data },
         { what, steps: ['lift protection'] },
       );
       try {
-        await runStep(own, { name: 'lift protection', run: lift });
-        endByHand(own, 'done', own.op.steps.at(-1)?.note ?? '');
+        await runStep(own, { name: 'lift protection', run: unprotect });
+        endManualOperation(own, 'done', own.op.steps.at(-1)?.note ?? '');
       } catch (error) {
         rethrowUnlessStepFailed(error, context.signal);
-        endByHand(own, 'failed', `${messageOf(error)}; tried again tomorrow`);
+        endManualOperation(own, 'failed', `${messageOf(error)}; tried again tomorrow`);
       }
     }
   }
 }
 
 /** Lets the next run release the backups from before an outage: the outage is over, and a newer backup has all data written since. */
-async function releaseKept({ state, runtime }: ActContext, name: string, next: BackupView): Promise<void> {
+async function releasePreOutageBackups(
+  { state, runtime }: ActContext,
+  name: string,
+  next: BackupView,
+): Promise<void> {
   const now = runtime.clock.now();
-  if (state.read().containers[name]?.kept?.some((one) => isMended(one, next, now)) !== true) return;
+  if (state.read().containers[name]?.kept?.some((one) => isRecoveredAndBackedUp(one, next, now)) !== true)
+    return;
   await state.update((s) => {
-    for (const one of s.containers[name]?.kept ?? []) if (isMended(one, next, now)) one.released = true;
+    for (const one of s.containers[name]?.kept ?? [])
+      if (isRecoveredAndBackedUp(one, next, now)) one.released = true;
   });
 }
 
-async function lift(context: OperationContext): Promise<StepNote> {
-  const { op, container, signal } = context;
+async function unprotect(context: OperationContext): Promise<StepNote> {
+  const { op, guest, signal } = context;
   const { target, volid } = op.data;
   if (target === null || volid === null) return 'nothing to lift';
   const api = await quorateApi(context, target.cluster);
-  const { storage } = containerIn(container, target.cluster).backup;
-  const here = volidIn(container, target.cluster, volid);
+  const { storage } = guestForCluster(guest, target.cluster).backup;
+  const here = volidInCluster(guest, target.cluster, volid);
   const listed = await api.backups(target.node, storage, { signal });
-  if (listed.some((b) => b.volid === here && b.protected)) return liftProtection(context);
+  if (listed.some((b) => b.volid === here && b.protected)) return removeBackupProtection(context);
   op.data.weProtected = false;
   return `${here} is not protected any more`;
 }

@@ -2,9 +2,9 @@
  * Asks a Proxmox Backup Server whether it accepts a backup, before a container is stopped for one. It may refuse backups while
  * its storage looks active: in maintenance, for a user who may only read, for a group of another owner.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import type { Copy } from '../../model/decision.ts';
 import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
@@ -13,14 +13,14 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
  * proves nothing, since the container has no backup there. Throws BlockedError when the server refuses. Other kinds of storage
  * aren't asked.
  */
-export async function serverTakes(
+export async function pbsAcceptsBackups(
   context: OperationContext,
-  { cluster, node, vmid, type }: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>,
+  { cluster, node, vmid, type }: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
 ): Promise<boolean> {
-  const { container, op, operations, signal } = context;
-  const { storage } = containerIn(container, cluster).backup;
+  const { guest, op, operations, signal } = context;
+  const { storage } = guestForCluster(guest, cluster).backup;
   const api = await quorateApi(context, cluster);
-  if (!(await isServer(context, cluster, storage))) return true;
+  if (!(await isPbsStorage(context, cluster, storage))) return true;
   try {
     const listed = await api.backups(node, storage, { vmid, signal });
     const [newest] = listed.filter((b) => b.unfinished === null).toSorted((a, b) => b.at - a.at);
@@ -32,13 +32,17 @@ export async function serverTakes(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(
-      `${ctOrVm({ vmid, type })} on ${node} is not stopped, because ${storage} would not take its backup: ${messageOf(error)}`,
+      `${guestLabel({ vmid, type })} on ${node} is not stopped, because ${storage} would not take its backup: ${messageOf(error)}`,
       { hint: error.hint, cause: error },
     );
   }
 }
 
-async function isServer({ apis, signal }: OperationContext, cluster: string, id: string): Promise<boolean> {
+async function isPbsStorage(
+  { apis, signal }: OperationContext,
+  cluster: string,
+  id: string,
+): Promise<boolean> {
   try {
     const all = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
     return all.some(({ storage, type }) => storage === id && type === 'pbs');

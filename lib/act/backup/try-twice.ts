@@ -3,11 +3,11 @@ import { FailedError } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { storageOf } from '../../model/volid.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { brokenOff, type BreakOff } from './broken-off.ts';
+import { diagnoseReadFailure, type RestoreReadFailure } from './broken-off.ts';
 import { markDamaged } from './damaged.ts';
 
 /** The restore has broken off inside its backup. */
-export class DamagedBackup extends FailedError {
+export class DamagedBackupError extends FailedError {
   /**
    * The backup is marked, so no failover uses it any more. Else only one node has failed to read it, and that node itself may
    * be broken.
@@ -22,9 +22,9 @@ export class DamagedBackup extends FailedError {
 
 /**
  * Lets `restore` ask for the task of `record`. If it breaks off inside the archive, it is tried once more; for a test, another
- * node has to try it. Throws DamagedBackup when the second try has broken off, too.
+ * node has to try it. Throws DamagedBackupError when the second try has broken off, too.
  */
-export async function tryTwice(
+export async function restoreWithRetry(
   context: OperationContext,
   record: StepRecord,
   what: { readonly cluster: string; readonly volid: string },
@@ -35,22 +35,22 @@ export async function tryTwice(
     try {
       return await restore();
     } catch (error) {
-      const broken = await brokenOff(context, record, what, error);
-      if (broken === null) throw error;
-      if (broken.damaged) {
-        await markDamaged(context, what.volid, broken.why);
-        throw new DamagedBackup(
-          `the backup is damaged, restores break off in it (${broken.why}): no failover uses it any more`,
+      const readFailure = await diagnoseReadFailure(context, record, what, error);
+      if (readFailure === null) throw error;
+      if (readFailure.damaged) {
+        await markDamaged(context, what.volid, readFailure.why);
+        throw new DamagedBackupError(
+          `the backup is damaged, restores break off in it (${readFailure.why}): no failover uses it any more`,
           true,
         );
       }
-      if (again) throw new DamagedBackup(ofOneNode(broken, what.volid), false);
+      if (again) throw new DamagedBackupError(singleNodeFailureText(readFailure, what.volid), false);
       record.task = null;
       operations.save(op);
     }
 }
 
 /** Reports that a single node has failed to restore a backup. */
-export function ofOneNode({ node, why }: BreakOff, volid: string): string {
+export function singleNodeFailureText({ node, why }: RestoreReadFailure, volid: string): string {
   return `the restore breaks off inside ${volid} on ${node} (${why}). No other node has tried it, so it is not marked as damaged: the memory of ${node}, or its way to ${storageOf(volid)}, may be what is broken`;
 }

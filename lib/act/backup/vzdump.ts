@@ -1,16 +1,16 @@
 /** Makes a backup of a container with vzdump, and reads it back from its storage. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { GuestKind } from '../../model/guest-kind.ts';
-import { backupMode, type BackupMode, type ModeChoice } from '../../decide/backups/vzdump-mode.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { formatNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
+import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
 import { FailedError, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
-import { listThrough } from '../../observe/backups.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { storageOf } from '../../model/volid.ts';
 import { createdArchive } from '../../pve/task.ts';
-import { serverTakes } from './server-takes.ts';
+import { pbsAcceptsBackups } from './server-takes.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
@@ -29,19 +29,19 @@ export interface BackupRequest {
 }
 
 /** Waits for the vzdump. Throws FailedError when there is no archive after it, PveError when it fails. */
-export async function makeBackup(
+export async function createBackup(
   context: OperationContext,
   record: StepRecord,
   what: BackupRequest,
 ): Promise<{ volid: string; at: number; size: number }> {
-  const { container, op, signal } = context;
+  const { guest, op, signal } = context;
   const { cluster, node, vmid } = what;
-  const { storage } = containerIn(container, cluster).backup;
-  const mode = what.mode ?? (await sayMode(context, what));
+  const { storage } = guestForCluster(guest, cluster).backup;
+  const mode = what.mode ?? (await chooseAndReportMode(context, what));
   // In this case vzdump itself stops the container.
-  if (what.mode === undefined && mode === 'stop') await serverTakes(context, what);
-  const notes = formatNotes({
-    container: container.name,
+  if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what);
+  const notes = formatBackupNotes({
+    container: guest.name,
     epoch: what.epoch,
     purpose: what.purpose,
     operation: op.id,
@@ -59,14 +59,14 @@ export async function makeBackup(
         to.vzdump(node, { vmid, storage, mode, notes, prune, now: what.now === true }, { signal }),
     });
   await dump(false).catch((error: unknown) => {
-    if (!(error instanceof PveError) || !isFull(error)) throw error;
+    if (!(error instanceof PveError) || !isBackupLimitError(error)) throw error;
     // The first vzdump ended before it wrote anything. Only a run that lets PVE prune by its own retention is accepted.
     record.task = null;
-    context.teller.tell({
+    context.reporter.report({
       kind: 'note',
       level: 'warn',
-      container: container.name,
-      text: `${storage} holds as many backups of ${ctOrVm(what)} as its retention keeps: PVE removes the oldest unprotected ones after this one`,
+      container: guest.name,
+      text: `${storage} holds as many backups of ${guestLabel(what)} as its retention keeps: PVE removes the oldest unprotected ones after this one`,
     });
     return dump(true);
   });
@@ -76,8 +76,8 @@ export async function makeBackup(
   // The archive is named near the start of the log, which may be hundreds of lines long.
   const volid = createdArchive(await api.taskLog(upid, { signal }), storage);
   if (volid === null)
-    throw new FailedError(`the vzdump of ${ctOrVm(what)} on ${node} names no archive in its log`);
-  const { listed } = await listThrough(api, [node], storage, signal, { patient: true });
+    throw new FailedError(`the vzdump of ${guestLabel(what)} on ${node} names no archive in its log`);
+  const { listed } = await listBackupsViaNodes(api, [node], storage, signal, { patient: true });
   const entry = listed.find((b) => b.volid === volid);
   if (entry === undefined)
     throw new FailedError(`${volid} is not on ${storage}, although its vzdump ended well`);
@@ -92,32 +92,38 @@ export async function makeBackup(
  * Whether PVE refused `remove=0` because the storage is full: `There is a max backup limit of 3 enforced by the target storage`
  * (its source; unmeasured).
  */
-function isFull(error: PveError): boolean {
+function isBackupLimitError(error: PveError): boolean {
   return /max backup limit of \d+ enforced/.test(error.message);
 }
 
-async function sayMode(context: OperationContext, what: BackupRequest): Promise<BackupMode> {
-  const { container, teller, signal } = context;
+async function chooseAndReportMode(context: OperationContext, what: BackupRequest): Promise<BackupMode> {
+  const { guest, reporter, signal } = context;
   const api = await quorateApi(context, what.cluster);
-  const { mode, said, warn } = await modeOf(api, containerIn(container, what.cluster), what, signal);
+  const { mode, message, warn } = await resolveBackupMode(
+    api,
+    guestForCluster(guest, what.cluster),
+    what,
+    signal,
+  );
   // A person who asks for a backup wants to know what it does to the service. At the end of a failover, only a loss is worth
   // telling.
   const level = warn ? 'warn' : what.purpose === 'by hand' ? 'info' : 'debug';
-  if (said !== null) teller.tell({ kind: 'note', level, container: container.name, text: said });
+  if (message !== null) reporter.report({ kind: 'note', level, container: guest.name, text: message });
   return mode;
 }
 
 /** The mode in which a container would be backed up now. If its storages can't be read, PVE chooses. */
-export async function modeOf(
+export async function resolveBackupMode(
   api: PveApi,
-  container: Container,
+  guest: ProtectedGuest,
   { node, vmid }: { readonly node: string; readonly vmid: number },
   signal: AbortSignal | undefined,
-): Promise<ModeChoice> {
+): Promise<BackupModeChoice> {
   const { config, status } = await api.guestDetail(node, vmid, { signal });
-  const { mode: wish, storage: target } = container.backup;
+  const { mode: requested, storage: target } = guest.backup;
   // QEMU itself copies the disks of a running virtual machine, on any storage.
-  if (config.vm !== undefined) return { mode: wish === 'auto' ? 'snapshot' : wish, said: null, warn: false };
+  if (config.vm !== undefined)
+    return { mode: requested === 'auto' ? 'snapshot' : requested, message: null, warn: false };
   const volumes = config.mounts.flatMap(({ key, kind, source, backup }) =>
     kind === 'volume' && backup ? [{ key, storage: storageOf(source) }] : [],
   );
@@ -127,5 +133,5 @@ export async function modeOf(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
   }
-  return backupMode({ wish, running: status === 'running', volumes, types, target });
+  return backupMode({ requested, running: status === 'running', volumes, types, target });
 }

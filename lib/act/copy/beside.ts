@@ -2,27 +2,27 @@
  * Prepares a copy beside a container that runs on: a test copy, or a standby. A fresh look finds the backup that a failover
  * would use now, and a node with room for it.
  */
-import { kindOnly } from '../../model/guest-kind.ts';
-import { volidIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { storedKind } from '../../model/guest-kind.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import type { RestoreIssue } from '../../decide/target/issue.ts';
-import { place, type PlacementInput } from '../../decide/target/placement.ts';
-import { turnOf } from '../../decide/target/restore-slots.ts';
+import { choosePlacement, type PlacementInput } from '../../decide/target/placement.ts';
+import { whyRestoreWaits } from '../../decide/target/restore-slots.ts';
 import { BlockedError, FailedError, LockedError, withSubject } from '../../errors.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
-import type { Container, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import type { Nets } from '../../model/nets.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
 import type { ActContext } from '../operation/context.ts';
-import { busyContainers, promisedToOthers, refuseBusy } from '../operation/running.ts';
-import type { Copy } from './copy.ts';
-import { findCurrent, refuseOutdated, usableBackup } from '../operation/current.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
+import { busyGuests, reservationsOfOthers, refuseBusy } from '../operation/running.ts';
+import type { AttemptCopy } from './copy.ts';
+import { findCurrentCopy, refuseOutdated, usableBackup } from '../operation/current.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
 
-export interface Original {
+export interface SideCopySource {
   readonly observation: Observation;
-  readonly current: Incarnation;
+  readonly current: Copy;
   readonly backup: BackupView;
   /** The config inside the backup. */
   readonly config: ArchivedConfig;
@@ -32,27 +32,27 @@ export interface Original {
  * `backup`: a volid; undefined: the one that a failover would use. Throws LockedError, InconclusiveError or FailedError with
  * the obstacle.
  */
-export async function lookAtOriginal(
+export async function observeSideCopySource(
   context: ActContext,
-  container: Container,
+  guest: ProtectedGuest,
   named: string | undefined,
-): Promise<Original> {
-  const { name } = container;
-  refuseBusy(context, container);
-  const observation = await observeClosely(context, container, { services: false });
-  const { current } = findCurrent(context, container, observation);
-  refuseOutdated(container, observation, current);
-  const backup = usableBackup(context, { container, current, observation, named });
+): Promise<SideCopySource> {
+  const { name } = guest;
+  refuseBusy(context, guest);
+  const observation = await observeGuestFresh(context, guest, { services: false });
+  const { current } = findCurrentCopy(context, guest, observation);
+  refuseOutdated(guest, observation, current);
+  const backup = usableBackup(context, { guest, current, observation, named });
   if (backup.archived === null)
     throw new FailedError(...withSubject(name, `the config inside ${backup.volid} can't be read`));
   return { observation, current, backup, config: backup.archived.config };
 }
 
-export interface Beside {
+export interface SideCopyRequest {
   /** The beginning of a refusal: `dns can't be tested`, `dns gets no standby`. */
   readonly refusal: string;
   /** The container's entry, as it applies to the copy. */
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   /** Reasons against any copy at all. */
   readonly bars: readonly Pick<RestoreIssue, 'what' | 'fix'>[];
   /** Chooses a free vmid of those that the copy may have; null: none is free. `taken`: the vmids of all guests in the cluster. */
@@ -65,8 +65,8 @@ export interface Beside {
   readonly not?: Target | undefined;
 }
 
-export interface Place {
-  readonly copy: Copy;
+export interface SideCopyPlacement {
+  readonly copy: AttemptCopy;
   /** The backup's volid in the copy's cluster. */
   readonly volid: string;
   /** The network cards in the backup's config. */
@@ -74,11 +74,11 @@ export interface Place {
 }
 
 /** Throws BlockedError with the obstacle, and LockedError when waiting is enough. */
-export async function placeBeside(
+export async function placeSideCopy(
   context: ActContext,
-  { observation, current, backup, config }: Original,
-  { refusal, container, bars, vmidOf, roomProblem, only, not }: Beside,
-): Promise<Place> {
+  { observation, current, backup, config }: SideCopySource,
+  { refusal, guest, bars, vmidOf, roomProblem, only, not }: SideCopyRequest,
+): Promise<SideCopyPlacement> {
   if (bars.length > 0)
     throw new BlockedError(
       ...withSubject(refusal, bars.map((bar) => bar.what).join('; '), {
@@ -88,7 +88,7 @@ export async function placeBeside(
   const vmidIn = (cluster: string): number | null =>
     vmidOf((observation.clusters[cluster]?.guests ?? []).map(({ vmid }) => vmid));
   const input: PlacementInput = {
-    container,
+    guest,
     current,
     observation,
     backup,
@@ -96,13 +96,13 @@ export async function placeBeside(
     config,
     vmidIn,
     state: context.state.read(),
-    ...promisedToOthers(context, { container, observation }),
+    ...reservationsOfOthers(context, { guest, observation }),
     only,
   };
-  const { targets, rejected } = place(input);
+  const { targets, rejected } = choosePlacement(input);
   const others = targets.filter(({ cluster, node }) => cluster !== not?.cluster || node !== not.node);
-  const rooms = others.map((target) => ({ target, problem: roomProblem(input, target) }));
-  const to = rooms.find(({ problem }) => problem === null)?.target;
+  const capacityChecks = others.map((target) => ({ target, problem: roomProblem(input, target) }));
+  const to = capacityChecks.find(({ problem }) => problem === null)?.target;
   const vmid = to === undefined ? null : vmidIn(to.cluster);
   if (to === undefined || vmid === null)
     throw new BlockedError(
@@ -111,18 +111,27 @@ export async function placeBeside(
         [
           ...(others.length < targets.length ? [`${not?.node ?? ''} has tried it`] : []),
           ...rejected.map(({ what, why }) => `${what}: ${why}`),
-          ...rooms.map(({ target, problem }) => `${target.cluster}/${target.node}: ${problem ?? ''}`),
+          ...capacityChecks.map(
+            ({ target, problem }) => `${target.cluster}/${target.node}: ${problem ?? ''}`,
+          ),
         ].join('; '),
         { hint: rejected.find(({ fix }) => fix !== undefined)?.fix },
       ),
     );
-  const { underWay } = busyContainers(context);
-  const turn = turnOf(context.inventory.limits, underWay, to, `${current.cluster}/${backup.storage}`);
-  if (turn !== null)
-    throw new LockedError(...withSubject(`${refusal} now`, turn, { hint: 'try again when that is over' }));
+  const { underWay } = busyGuests(context);
+  const queueReason = whyRestoreWaits(
+    context.inventory.limits,
+    underWay,
+    to,
+    `${current.cluster}/${backup.storage}`,
+  );
+  if (queueReason !== null)
+    throw new LockedError(
+      ...withSubject(`${refusal} now`, queueReason, { hint: 'try again when that is over' }),
+    );
   const api = context.apis.get(to.cluster);
   if (api === undefined) throw new FailedError(`cluster ${to.cluster} is not in the inventory any more`);
-  const volid = volidIn(container, to.cluster, backup.volid);
+  const volid = volidInCluster(guest, to.cluster, backup.volid);
   const nets = await api.nets(to.node, { volid }, { signal: context.signal });
-  return { copy: { ...to, vmid, ...kindOnly(current), epoch: 0 }, volid, nets };
+  return { copy: { ...to, vmid, ...storedKind(current), epoch: 0 }, volid, nets };
 }

@@ -2,34 +2,34 @@
  * Restores a backup by hand. Without `start` the result is a stopped container that is nobody's incarnation (no lineage line);
  * with it, the next incarnation, which starts only if rule 1 holds as things are: nothing is stopped, fenced or retired here.
  */
-import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
+import { guestLabel, storedKind } from '../../model/guest-kind.ts';
 import type { GuestKind } from '../../model/guest-kind.ts';
 import { composeDescription } from '../../model/lineage.ts';
 import type { BackupView } from '../../model/storage.ts';
-import type { FailoverAction, Incarnation } from '../../model/decision.ts';
-import { FailedError, messageOf, staysInHand } from '../../errors.ts';
-import type { Container, Target } from '../../model/inventory.ts';
-import { tryTwice } from '../backup/try-twice.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { FailedError, messageOf, isResumable } from '../../errors.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import { restoreWithRetry } from '../backup/try-twice.ts';
 import { verifyCopy } from './verify.ts';
-import { beginByHand, endByHand, leaveToNextRun } from '../operation/interrupted.ts';
+import { beginManualOperation, endManualOperation, leaveToNextRun } from '../operation/interrupted.ts';
 import type { ActContext } from '../operation/context.ts';
-import type { Copy } from './copy.ts';
+import type { AttemptCopy } from './copy.ts';
 import { setOnboot } from './last-steps.ts';
 import { restoreCopy } from './restore.ts';
 import { removeUnstarted } from './remove.ts';
 import { startCopy } from './start.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { restoring } from './restore-call.ts';
+import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../operation/task.ts';
 
-export interface RestoreRequest {
-  readonly container: Container;
+export interface ManualRestoreRequest {
+  readonly guest: ProtectedGuest;
   readonly backup: BackupView;
   readonly to: Target;
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
   /** The incarnation after which the copy is started; null: it is only restored. */
-  readonly startAfter: Incarnation | null;
+  readonly startAfter: Copy | null;
   /** The epoch of the copy if it is started, above that of `startAfter`; else 0. */
   readonly epoch: number;
   /** The node of `startAfter` responds. If it does not, its return cancels the start. */
@@ -37,15 +37,15 @@ export interface RestoreRequest {
 }
 
 /** Restores, and starts if asked to. Throws the error of the failing step; a copy that was not started is deleted again. */
-export async function restoreByHand(context: ActContext, request: RestoreRequest): Promise<string> {
-  const { container, backup, to, vmid, startAfter, epoch, sourceAlive } = request;
+export async function restoreManually(context: ActContext, request: ManualRestoreRequest): Promise<string> {
+  const { guest, backup, to, vmid, startAfter, epoch, sourceAlive } = request;
   const { runtime, state } = context;
-  const copy: Copy = { ...to, vmid, ...kindOnly(backup), epoch };
+  const copy: AttemptCopy = { ...to, vmid, ...storedKind(backup), epoch };
   const action: FailoverAction | null =
     startAfter === null
       ? null
       : {
-          container: container.name,
+          container: guest.name,
           mode: 'by-hand',
           from: startAfter,
           target: to,
@@ -64,7 +64,9 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
           {
             name: 'restore',
             run: (c, r) =>
-              tryTwice(c, r, { cluster: to.cluster, volid: backup.volid }, () => plainRestore(c, r, request)),
+              restoreWithRetry(c, r, { cluster: to.cluster, volid: backup.volid }, () =>
+                plainRestore(c, r, request),
+              ),
           },
         ]
       : [
@@ -73,9 +75,9 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
           { name: 'verify', run: (c, r) => verifyCopy(c, r, copy) },
           { name: 'onboot', run: (c) => setOnboot(c, copy) },
         ];
-  const own = beginByHand(
+  const own = beginManualOperation(
     context,
-    container,
+    guest,
     {
       kind: 'restore',
       reason: 'a restore by hand',
@@ -83,7 +85,7 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
       data: { target: to, volid: backup.volid, backupAt: backup.at, backupSize: backup.size },
     },
     {
-      what: `restore ${backup.volid} on ${to.node} as ${ctOrVm(request)}`,
+      what: `restore ${backup.volid} on ${to.node} as ${guestLabel(request)}`,
       steps: steps.map((s) => s.name),
     },
   );
@@ -92,18 +94,18 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
   } catch (error) {
     // A restore is not stopped in the middle, since nobody has measured what it would leave.
     if (context.signal?.aborted === true) leaveToNextRun(own);
-    if (staysInHand(error, context)) throw error;
+    if (isResumable(error, context)) throw error;
     if (action !== null && !own.op.data.startAsked)
       await runStep(own, { name: 'undo: copy', run: (c, r) => removeUnstarted(c, r, copy) });
-    endByHand(own, 'failed', messageOf(error));
+    endManualOperation(own, 'failed', messageOf(error));
     throw error;
   }
-  const text = `${backup.volid} restored on ${to.node} as ${ctOrVm(request)}${action === null ? ', stopped' : ', started and verified'}`;
+  const text = `${backup.volid} restored on ${to.node} as ${guestLabel(request)}${action === null ? ', stopped' : ', started and verified'}`;
   if (action !== null)
     await state.update((s) => {
-      const record = s.containers[container.name];
+      const record = s.containers[guest.name];
       if (record !== undefined)
-        s.containers[container.name] = {
+        s.containers[guest.name] = {
           ...record,
           current: {
             ...copy,
@@ -118,14 +120,14 @@ export async function restoreByHand(context: ActContext, request: RestoreRequest
             record.identity === null ? null : { ...record.identity, cluster: copy.cluster, vmid, readAt: 0 },
         };
     });
-  endByHand(own, 'done', text);
+  endManualOperation(own, 'done', text);
   return text;
 }
 
 async function plainRestore(
   context: OperationContext,
   record: Parameters<Step['run']>[1],
-  { backup, to, vmid, type }: RestoreRequest,
+  { backup, to, vmid, type }: ManualRestoreRequest,
 ): Promise<string> {
   const { op, signal } = context;
   const { archived } = backup;
@@ -141,11 +143,16 @@ async function plainRestore(
     type,
     verb: 'restore',
     work: { storage: backup.storage, bytes: backup.size },
-    ...restoring(context, record, to, archived.config, { vmid, volid: backup.volid, description, tags: [] }),
+    ...buildRestoreCall(context, record, to, archived.config, {
+      vmid,
+      volid: backup.volid,
+      description,
+      tags: [],
+    }),
   });
   const api = await quorateApi(context, to.cluster);
   const made = await api.guestDetail(to.node, vmid, { signal });
   if (made.onboot)
-    throw new FailedError(`${ctOrVm({ vmid, type })} on ${to.node} has onboot=1 after its restore`);
-  return `${ctOrVm({ vmid, type })} is on ${to.node}, stopped, onboot=0`;
+    throw new FailedError(`${guestLabel({ vmid, type })} on ${to.node} has onboot=1 after its restore`);
+  return `${guestLabel({ vmid, type })} is on ${to.node}, stopped, onboot=0`;
 }

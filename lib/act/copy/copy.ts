@@ -1,13 +1,13 @@
 /** Restores a copy, and checks that it is ours. For its start see start.ts, for its removal remove.ts. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { GuestKind } from '../../model/guest-kind.ts';
-import { isAtHome, isRetired, parseLineage } from '../../model/lineage.ts';
-import { notInBackup } from '../../decide/leftovers/spare.ts';
+import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/lineage.ts';
+import { dataNotInBackup } from '../../decide/leftovers/spare.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { containerIn, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
 import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { isUnknownNode } from '../../pve/failure.ts';
@@ -15,16 +15,16 @@ import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { markRestored } from '../../model/phase.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { Cancelled } from '../operation/outcome.ts';
-import { replacesOld } from './own-vmid.ts';
-import { ownRestore } from './cut-short.ts';
-import { notesOf, tagsOf } from './notes.ts';
-import { takeOutMedia } from './media.ts';
-import { restoring } from './restore-call.ts';
+import { CancelledError } from '../operation/outcome.ts';
+import { replacesRetiredCopy } from './own-vmid.ts';
+import { ownRestoreStatus } from './cut-short.ts';
+import { copyNotes, copyTags } from './notes.ts';
+import { ejectMedia } from './media.ts';
+import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../operation/task.ts';
 
 /** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
-export interface Copy {
+export interface AttemptCopy {
   readonly cluster: string;
   readonly node: string;
   readonly vmid: number;
@@ -36,31 +36,31 @@ export interface Copy {
 export async function restoreOnce(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
-  const { op, container, operations } = context;
+  const { op, guest, operations } = context;
   if (op.data.volid === null) throw new FailedError(`${op.container}: no backup has been chosen`);
-  const volid = volidIn(container, copy.cluster, op.data.volid);
+  const volid = volidInCluster(guest, copy.cluster, op.data.volid);
   const api = await quorateApi(context, copy.cluster);
   const archived = await api.archivedConfig(copy.node, volid, { signal: context.signal });
-  await noteWhole(context, action, archived.config);
-  const description = notesOf(context, copy, action, { phase: 'restored', previous: archived.description });
+  await recordBackupCompleteness(context, action, archived.config);
+  const description = copyNotes(context, copy, action, { phase: 'restored', previous: archived.description });
   try {
     await runTask(context, record, {
       cluster: copy.cluster,
       node: copy.node,
       type: copy.type,
       verb: 'restore',
-      work: { storage: containerIn(container, copy.cluster).backup.storage, bytes: op.data.backupSize },
+      work: { storage: guestForCluster(guest, copy.cluster).backup.storage, bytes: op.data.backupSize },
       vmid: copy.vmid,
-      ...restoring(
+      ...buildRestoreCall(
         context,
         record,
         copy,
         archived.config,
-        { vmid: copy.vmid, volid, description, tags: tagsOf(archived.tags) },
-        async () => action.ownVmid !== undefined && replacesOld(context, action.ownVmid),
+        { vmid: copy.vmid, volid, description, tags: copyTags(archived.tags) },
+        async () => action.ownVmid !== undefined && replacesRetiredCopy(context, action.ownVmid),
       ),
     });
   } catch (error) {
@@ -69,27 +69,28 @@ export async function restoreOnce(
     // There is no copy, and the retired one that it was to replace is untouched.
     if (there === null || (action.ownVmid !== undefined && isRetired(there) && there.lock === null))
       throw error;
-    if ((await ownRestore(context, copy, there)) !== null) throw error;
-    assertOurs(context, there, copy, error);
+    if ((await ownRestoreStatus(context, copy, there)) !== null) throw error;
+    assertOwnCopy(context, there, copy, error);
     if (there.lock !== null) throw error;
   }
   const made = await readCopy(context, api, copy);
-  if (made !== null) assertOurs(context, made, copy);
+  if (made !== null) assertOwnCopy(context, made, copy);
   if (made?.node !== copy.node)
-    throw new FailedError(`${ctOrVm(copy)} is not on ${copy.node} after its restore`);
-  if (made.onboot) throw new FailedError(`${ctOrVm(copy)} on ${copy.node} has onboot=1 after its restore`);
-  await takeOutMedia(context, api, made);
+    throw new FailedError(`${guestLabel(copy)} is not on ${copy.node} after its restore`);
+  if (made.onboot)
+    throw new FailedError(`${guestLabel(copy)} on ${copy.node} has onboot=1 after its restore`);
+  await ejectMedia(context, api, made);
   markRestored(op);
   op.data.onboot ??= archived.onboot;
   operations.save(op);
   context.turns.over();
   const over = action.ownVmid?.over ?? null;
-  return `${volid} restored on ${copy.node} as ${ctOrVm(copy)}${over === null ? '' : `, in the place of the one before`}`;
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}${over === null ? '' : `, in the place of the one before`}`;
 }
 
 /** Notes whether the backup holds all data of the source that was stopped for it. If so, the source may be removed some day. */
-async function noteWhole(
-  { op, apis, container, signal }: OperationContext,
+async function recordBackupCompleteness(
+  { op, apis, guest, signal }: OperationContext,
   { from }: FailoverAction,
   config: ArchivedConfig,
 ): Promise<void> {
@@ -97,10 +98,10 @@ async function noteWhole(
   if (volid === null || ownBackup == null || whole === volid) return;
   // Another cluster may call its storage otherwise, so only the archives are compared.
   if (archiveOf(volid) !== archiveOf(ownBackup)) return;
-  const { storage } = containerIn(container, from.cluster).backup;
+  const { storage } = guestForCluster(guest, from.cluster).backup;
   try {
-    const leftOut = await apis.get(from.cluster)?.inspect.leftOut(from.node, storage, { signal });
-    if (leftOut !== undefined && notInBackup(config, leftOut).length === 0) op.data.whole = volid;
+    const leftOut = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
+    if (leftOut !== undefined && dataNotInBackup(config, leftOut).length === 0) op.data.whole = volid;
   } catch (error) {
     // If this is not known, only a person may remove the source.
     rethrowUnlessRequestFailed(error, signal);
@@ -111,26 +112,31 @@ async function noteWhole(
  * Throws when the vmid is taken, or when a restore that was adopted after a lost answer turns out to be another runner's:
  * Cancelled when that runner is making the same copy, BlockedError when the container is somebody else's.
  */
-function assertOurs(context: OperationContext, there: GuestDetail, copy: Copy, cause?: unknown): void {
+function assertOwnCopy(
+  context: OperationContext,
+  there: GuestDetail,
+  copy: AttemptCopy,
+  cause?: unknown,
+): void {
   const { op } = context;
   const line = parseLineage(there.description);
   // Another runner may be restoring from this backup, so it stays protected.
-  if (!isOurs(context, there, copy)) op.data.weProtected = false;
+  if (!isCopyOfOperation(context, there, copy)) op.data.weProtected = false;
   if (
     line !== null &&
     line.operation !== op.id &&
     line.container === op.container &&
     line.epoch === copy.epoch
   )
-    throw new Cancelled(
-      `another runner is at it: ${line.operation} has made ${ctOrVm(copy)} on ${there.node}, epoch ${line.epoch}`,
+    throw new CancelledError(
+      `another runner is at it: ${line.operation} has made ${guestLabel(copy)} on ${there.node}, epoch ${line.epoch}`,
     );
   // A restore writes the description at its end. Until then the copy has that of the guest that it replaces.
   if (isHalfRestored(there) && (line === null || isRetired(there)))
-    throw new Cancelled(
-      `${ctOrVm(copy)} is being made on ${there.node} right now: another runner may be at work`,
+    throw new CancelledError(
+      `${guestLabel(copy)} is being made on ${there.node} right now: another runner may be at work`,
     );
-  if (!isOurs(context, there, copy))
+  if (!isCopyOfOperation(context, there, copy))
     throw new BlockedError(
       `${op.container}: vmid ${copy.vmid} is taken by a guest on ${there.node} that this operation did not make: another runner may be at work`,
       { cause },
@@ -141,7 +147,7 @@ function assertOurs(context: OperationContext, there: GuestDetail, copy: Copy, c
 export async function readCopy(
   context: OperationContext,
   api: PveApi,
-  copy: Omit<Copy, 'epoch'>,
+  copy: Omit<AttemptCopy, 'epoch'>,
 ): Promise<GuestDetail | null> {
   const { guests } = await api.resources({ signal: context.signal });
   const listed = guests.find((g) => g.vmid === copy.vmid);
@@ -160,12 +166,17 @@ export async function readCopy(
  * Whether the copy is ours: a journalled operation made it, by default this one (its line says so), and the line names this
  * very cluster, node and vmid.
  */
-export function isOurs({ op }: OperationContext, detail: GuestDetail, copy: Copy, madeBy = op.id): boolean {
+export function isCopyOfOperation(
+  { op }: OperationContext,
+  detail: GuestDetail,
+  copy: AttemptCopy,
+  madeBy = op.id,
+): boolean {
   const line = parseLineage(detail.description);
   return (
     line !== null &&
     line.operation === madeBy &&
     line.container === op.container &&
-    isAtHome(line, { ...copy, node: detail.node })
+    lineageMatchesGuest(line, { ...copy, node: detail.node })
   );
 }

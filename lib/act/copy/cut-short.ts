@@ -6,29 +6,32 @@
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { isTask } from '../../model/guest-kind.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
-type Place = Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>;
+type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 
 /** The step that has requested the restore of that very copy, even if the response was lost; null: there is none. */
-export function restoreRequestOf({ op }: OperationContext, { node, vmid }: Place): StepRecord | null {
-  const isMeant = ({ task }: StepRecord): boolean =>
+export function requestedRestoreStep(
+  { op }: OperationContext,
+  { node, vmid }: CopyLocation,
+): StepRecord | null {
+  const isRestoreOfCopy = ({ task }: StepRecord): boolean =>
     isTask(task, 'restore') && task.node === node && task.vmid === vmid;
-  return op.steps.findLast(isMeant) ?? null;
+  return op.steps.findLast(isRestoreOfCopy) ?? null;
 }
 
 /** The step in which PVE has begun to restore that very copy for us; null: there is none. */
-export function restoreOf(context: OperationContext, copy: Place): StepRecord | null {
-  const made = restoreRequestOf(context, copy);
+export function startedRestoreStep(context: OperationContext, copy: CopyLocation): StepRecord | null {
+  const made = requestedRestoreStep(context, copy);
   return made?.task?.upid == null ? null : made;
 }
 
 /** Whether a task runs by its own status. For some seconds after a boot the task list still shows dead tasks as running. */
-export async function isRunning(
+export async function isTaskRunning(
   { signal }: OperationContext,
   api: PveApi,
   { upid, endedAt }: TaskListEntry,
@@ -41,23 +44,29 @@ export async function isRunning(
  * the newest of that vmid. `unproven`: nobody is restoring it, but the task list does not show that. null: the copy is complete,
  * or another host's.
  */
-export async function ownRestore(
+export async function ownRestoreStatus(
   context: OperationContext,
-  copy: Place,
+  copy: CopyLocation,
   there: GuestDetail | null,
 ): Promise<'running' | 'interrupted' | 'unproven' | null> {
-  const task = restoreRequestOf(context, copy)?.task;
+  const task = requestedRestoreStep(context, copy)?.task;
   if (task == null || there === null || !isHalfRestored(there) || there.node !== copy.node) return null;
   const api = await quorateApi(context, copy.cluster);
   const listed = await api.tasks(copy.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal });
   // A deletion of ours that has failed changes nothing about the remains.
   const tasks = listed
-    .filter((one) => !(one.ours && isTask(one, 'destroy') && one.exitstatus !== 'OK'))
+    .filter(
+      (taskListEntry) =>
+        !(taskListEntry.ours && isTask(taskListEntry, 'destroy') && taskListEntry.exitstatus !== 'OK'),
+    )
     .toSorted((a, b) => b.startedAt - a.startedAt);
-  const isOwn = (one: TaskListEntry): boolean =>
-    task.upid === null ? one.ours && !task.before.includes(one.upid) : one.upid === task.upid;
-  const restores = tasks.filter((one) => isTask(one, 'restore'));
-  for (const one of restores) if (await isRunning(context, api, one)) return isOwn(one) ? 'running' : null;
+  const isOwn = (taskListEntry: TaskListEntry): boolean =>
+    task.upid === null
+      ? taskListEntry.ours && !task.before.includes(taskListEntry.upid)
+      : taskListEntry.upid === task.upid;
+  const restores = tasks.filter((taskListEntry) => isTask(taskListEntry, 'restore'));
+  for (const taskListEntry of restores)
+    if (await isTaskRunning(context, api, taskListEntry)) return isOwn(taskListEntry) ? 'running' : null;
   const [newest] = restores;
   // A reinstalled node inherits the configs of the old one, but not its tasks.
   if (newest === undefined) return 'unproven';
@@ -66,10 +75,10 @@ export async function ownRestore(
 }
 
 /** Whether a copy is proven to be only the remains of the operation's own restore. */
-export async function isCutShort(
+export async function isInterruptedRestore(
   context: OperationContext,
-  copy: Place,
+  copy: CopyLocation,
   there: GuestDetail | null,
 ): Promise<boolean> {
-  return (await ownRestore(context, copy, there)) === 'interrupted';
+  return (await ownRestoreStatus(context, copy, there)) === 'interrupted';
 }

@@ -1,6 +1,6 @@
 /** Deletes or stops copies beside a running original that were cut off in the making, or have served their purpose. */
-import { ctOrVm, type Guest, pctOrQm } from '../../model/guest-kind.ts';
-import { destroyHalfMade } from '../../decide/copies/half-restored.ts';
+import { guestLabel, type GuestRef, guestCommand } from '../../model/guest-kind.ts';
+import { destroyPartialCopyCommand } from '../../decide/copies/half-restored.ts';
 import {
   messageOf,
   PveError,
@@ -12,12 +12,12 @@ import type { ShellConfig, Target } from '../../model/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
-import { orderShell } from '../operation/shell.ts';
-import { NoQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { runShellCommand } from '../operation/shell.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { adoptTask } from '../operation/task.ts';
 
 /** How far an operation has come with its copy when the copy has to be removed. */
-export interface Left {
+export interface LeftoverCopy {
   readonly what: string;
   /** The step that has made the copy: a restore, or the start of a standby. */
   readonly by: 'restore' | 'start';
@@ -28,9 +28,9 @@ export interface Left {
  * Lets `steps` delete or stop a copy. Returns null when nothing is left to do, else why it has to wait; the next run then tries
  * again. Throws errors that the cluster has not caused.
  */
-export async function clearOrLater(
+export async function cleanUpOrDefer(
   context: OperationContext,
-  { what, by, todo }: Left,
+  { what, by, todo }: LeftoverCopy,
   steps: readonly Step[],
 ): Promise<string | null> {
   const { op, operations } = context;
@@ -41,13 +41,13 @@ export async function clearOrLater(
   const { cluster, node } = target;
   const later = `the next run has to ${todo} ${what} on ${node}`;
   try {
-    if (await isBeingMade(context, made, cluster)) return `${later}: its ${by} is still under way`;
+    if (await isBeingCreated(context, made, cluster)) return `${later}: its ${by} is still under way`;
     for (const step of steps) await runStep(context, step);
     return null;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    if (!(error instanceof PveError || error instanceof NoQuorum)) throw error;
-    if (await hasLeft(context, target)) return null;
+    if (!(error instanceof PveError || error instanceof NoQuorumError)) throw error;
+    if (await hasLeftCluster(context, target)) return null;
     // The steps begin anew, since somebody may have started the copy meanwhile.
     op.steps = op.steps.filter(({ name }) => steps.every((step) => step.name !== name));
     op.data.left = true;
@@ -57,20 +57,24 @@ export async function clearOrLater(
 }
 
 /** Whether a node has been removed from its cluster, with everything on it. If this can't be read now, the next run asks. */
-async function hasLeft(context: OperationContext, { cluster, node }: Target): Promise<boolean> {
+async function hasLeftCluster(context: OperationContext, { cluster, node }: Target): Promise<boolean> {
   const { signal } = context;
   try {
     const { nodes } = await (await quorateApi(context, cluster)).resources({ signal });
     return !nodes.some(({ name }) => name === node);
   } catch (error) {
     rethrowUnlessExpected(error, signal);
-    if (!(error instanceof PveError || error instanceof NoQuorum)) throw error;
+    if (!(error instanceof PveError || error instanceof NoQuorumError)) throw error;
     return false;
   }
 }
 
 /** Whether the copy is still being made, while nobody waits for it any more. */
-async function isBeingMade(context: OperationContext, record: StepRecord, cluster: string): Promise<boolean> {
+async function isBeingCreated(
+  context: OperationContext,
+  record: StepRecord,
+  cluster: string,
+): Promise<boolean> {
   if (record.status === 'done') return false;
   const task = await adoptTask(context, record, { cluster, endsWithNode: true });
   const api = await quorateApi(context, cluster);
@@ -82,10 +86,10 @@ async function isBeingMade(context: OperationContext, record: StepRecord, cluste
  * shell it says what a person has to do, and the journal keeps it, too. If `canWait`, it throws PveError, and the next run
  * tries once more.
  */
-export async function discardHalfMade(
+export async function discardPartialCopy(
   context: OperationContext,
   api: PveApi,
-  { cluster, node, ...guest }: Target & Guest,
+  { cluster, node, ...guest }: Target & GuestRef,
   canWait = context.op.data.left !== true,
 ): Promise<string> {
   const { op, operations, inventory, signal } = context;
@@ -93,27 +97,27 @@ export async function discardHalfMade(
   let why = '';
   if (shell !== null)
     try {
-      await orderDiscard(context, api, { shell, node, ...guest });
-      return `${ctOrVm(guest)}, left over from its restore, is deleted`;
+      await runDiscardCommand(context, api, { shell, node, ...guest });
+      return `${guestLabel(guest)}, left over from its restore, is deleted`;
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       // A worker that was killed may still be writing.
       if (canWait) throw error;
       why = ` (${messageOf(error)})`;
     }
-  op.data.remains = `only root can delete ${ctOrVm(guest)}, which was cut off in the making${why}: on ${node}, \`${pctOrQm(guest, 'unlock')} && ${destroyHalfMade(guest)}\``;
+  op.data.remains = `only root can delete ${guestLabel(guest)}, which was cut off in the making${why}: on ${node}, \`${guestCommand(guest, 'unlock')} && ${destroyPartialCopyCommand(guest)}\``;
   operations.save(op);
   return op.data.remains;
 }
 
 /** Orders the deletion. Idempotent. The node refuses while the restore runs, and if there is more than the remains of a restore. */
-export async function orderDiscard(
+export async function runDiscardCommand(
   context: ActContext,
   api: PveApi,
-  { shell, node, ...guest }: Guest & { readonly shell: ShellConfig; readonly node: string },
+  { shell, node, ...guest }: GuestRef & { readonly shell: ShellConfig; readonly node: string },
 ): Promise<void> {
-  const what = `removal of what is left of ${ctOrVm(guest)}`;
-  await orderShell(context, api, {
+  const what = `removal of what is left of ${guestLabel(guest)}`;
+  await runShellCommand(context, api, {
     shell,
     nodes: [node],
     what,

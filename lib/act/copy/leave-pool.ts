@@ -5,25 +5,30 @@
  */
 import { heldAt } from '../../model/privileges.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
-import { orderShell } from '../operation/shell.ts';
+import { runShellCommand } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import type { Copy } from './copy.ts';
+import type { AttemptCopy } from './copy.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 
 /** Uses the root shell, or a token that happens to have the privilege. Otherwise it returns a warning. Idempotent. */
-export async function leaveTestPool(context: OperationContext, copy: Copy): Promise<StepNote> {
+export async function leaveTestPool(context: OperationContext, copy: AttemptCopy): Promise<StepNote> {
   const { inventory, signal } = context;
   const { cluster, node, vmid } = copy;
   const api = await quorateApi(context, cluster);
   const shell = inventory.clusters[cluster]?.shell ?? null;
-  const left = `${ctOrVm(copy)} has left the pool ${DRILL_POOL}`;
-  const stays = `${ctOrVm(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
+  const left = `${guestLabel(copy)} has left the pool ${DRILL_POOL}`;
+  const stays = `${guestLabel(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
   try {
     if (shell !== null) {
-      const what = `removal of ${ctOrVm(copy)} from the pool ${DRILL_POOL}`;
-      await orderShell(context, api, { shell, nodes: [node], what, order: { kind: 'leave-pool', vmid } });
+      const what = `removal of ${guestLabel(copy)} from the pool ${DRILL_POOL}`;
+      await runShellCommand(context, api, {
+        shell,
+        nodes: [node],
+        what,
+        order: { kind: 'leave-pool', vmid },
+      });
       return left;
     }
     if (heldAt(await api.inspect.privileges({ signal }), `/pool/${DRILL_POOL}`).has('Pool.Allocate')) {

@@ -1,5 +1,5 @@
 /** Removes images from CD-ROM drives: a copy does not start on a node that lacks its image. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import { storageOf } from '../../model/volid.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -7,7 +7,7 @@ import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
 /** Leaves images that are on a storage which all nodes share. Throws PveError: the token needs VM.Config.CDROM. */
-export async function takeOutMedia(context: OperationContext, api: PveApi, copy: GuestDetail): Promise<void> {
+export async function ejectMedia(context: OperationContext, api: PveApi, copy: GuestDetail): Promise<void> {
   const media = copy.config.vm?.media ?? [];
   if (media.length === 0) return;
   const { storages } = await api.resources({ signal: context.signal });
@@ -17,10 +17,10 @@ export async function takeOutMedia(context: OperationContext, api: PveApi, copy:
   await setConfig(context, api, copy, {
     drives: Object.fromEntries(local.map(({ key }) => [key, 'none,media=cdrom'])),
   });
-  context.teller.tell({
+  context.reporter.report({
     kind: 'note',
     level: 'info',
     container: context.op.container,
-    text: `${ctOrVm(copy)} gets an empty CD-ROM drive: ${copy.node} may lack ${local.map(({ source }) => source).join(', ')}`,
+    text: `${guestLabel(copy)} gets an empty CD-ROM drive: ${copy.node} may lack ${local.map(({ source }) => source).join(', ')}`,
   });
 }

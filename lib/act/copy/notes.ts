@@ -1,17 +1,17 @@
 /** Marks a copy: with its tags, and its notes with the lineage line. */
-import { volidIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { incarnationKey } from '../../decide/copies/names.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { composeDescription, RETIRED_TAG, TAG, type Lineage } from '../../model/lineage.ts';
+import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/lineage.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { Copy } from './copy.ts';
+import type { AttemptCopy } from './copy.ts';
 
 /** The tags that a copy keeps from its original, and ours. */
-export function tagsOf(previous: readonly string[]): string[] {
-  return [...new Set([...previous.filter((t) => t !== RETIRED_TAG), TAG])];
+export function copyTags(previous: readonly string[]): string[] {
+  return [...new Set([...previous.filter((t) => t !== RETIRED_TAG), PROXWARDEN_TAG])];
 }
 
-interface Mark {
+interface LineageMark {
   readonly phase: Lineage['phase'];
   /** The copy is given up, and waits (kept.ts). */
   readonly kept?: boolean;
@@ -19,10 +19,10 @@ interface Mark {
 
 /** The lineage line of this copy, for its own place. */
 function lineageOf(
-  { op, runtime, container }: OperationContext,
-  copy: Copy,
+  { op, runtime, guest }: OperationContext,
+  copy: AttemptCopy,
   action: FailoverAction,
-  { phase, kept = false }: Mark,
+  { phase, kept = false }: LineageMark,
 ): Lineage {
   return {
     container: op.container,
@@ -30,9 +30,9 @@ function lineageOf(
     node: copy.node,
     vmid: copy.vmid,
     epoch: copy.epoch,
-    supersedes: incarnationKey(action.from, copy.cluster),
+    supersedes: copyKey(action.from, copy.cluster),
     operation: op.id,
-    source: op.data.volid === null ? '' : volidIn(container, copy.cluster, op.data.volid),
+    source: op.data.volid === null ? '' : volidInCluster(guest, copy.cluster, op.data.volid),
     phase,
     at: Math.round(runtime.clock.now()),
     ...(op.data.whole !== undefined && op.data.whole === op.data.volid ? { whole: 'yes' as const } : {}),
@@ -42,16 +42,16 @@ function lineageOf(
 }
 
 /** The notes of this copy: a sentence for people and a line for machines, above the earlier text. */
-export function notesOf(
+export function copyNotes(
   context: OperationContext,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
-  { previous, ...mark }: Mark & { readonly previous: string },
+  { previous, ...mark }: LineageMark & { readonly previous: string },
 ): string {
-  const { container, op } = context;
-  const source = op.data.volid === null ? '?' : volidIn(container, copy.cluster, op.data.volid);
+  const { guest, op } = context;
+  const source = op.data.volid === null ? '?' : volidInCluster(guest, copy.cluster, op.data.volid);
   return composeDescription({
-    sentence: `copy of ${op.container} (was ${incarnationKey(action.from, copy.cluster)}), restored by ${op.id} from ${source}.${mark.kept === true ? ` It is deleted when ${op.container} answers again.` : ''}`,
+    sentence: `copy of ${op.container} (was ${copyKey(action.from, copy.cluster)}), restored by ${op.id} from ${source}.${mark.kept === true ? ` It is deleted when ${op.container} answers again.` : ''}`,
     line: lineageOf(context, copy, action, mark),
     previous,
   });

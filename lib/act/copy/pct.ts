@@ -3,19 +3,19 @@
  * which is found in the node's own list and waited for through the API like any other. PVE's refusal of a taken vmid stays the
  * mutex.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { PveError } from '../../errors.ts';
 import type { PveApi, RestoreRequest } from '../../pve/api.ts';
 import { plainText } from '../../text.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { addressOf, shellOf } from '../operation/shell.ts';
+import { resolveNodeAddress, shellOf } from '../operation/shell.ts';
 
 /** The user to whom a root shell's tasks belong. */
-export const ROOT = 'root@pam';
+export const ROOT_USER = 'root@pam';
 /** The task is listed by then, since pct forks its worker within a second or two. */
-const LISTED_MS = 15_000;
-const LOOK_EVERY_MS = 500;
+const TASK_LISTED_WITHIN_MS = 15_000;
+const POLL_INTERVAL_MS = 500;
 
 export interface PctRestore {
   readonly cluster: string;
@@ -68,35 +68,35 @@ export async function restoreByPct(
   const result = await runtime.shell({
     shell,
     node,
-    host: await addressOf(api, node, signal),
+    host: await resolveNodeAddress(api, node, signal),
     order: { kind: 'pct', args: pctArguments(request), paths },
     signal,
   });
   if (result.kind === 'not-sent' || result.kind === 'unknown')
-    throw new PveError(`pct restore of ${ctOrVm(request)} on ${node}: ${result.why}`, {
+    throw new PveError(`pct restore of ${guestLabel(request)} on ${node}: ${result.why}`, {
       outcome: result.kind,
       hint: result.hint,
     });
   const refused = result.kind === 'ended' && result.exitCode !== 0;
-  const until = runtime.clock.now() + (refused ? 0 : LISTED_MS);
+  const until = runtime.clock.now() + (refused ? 0 : TASK_LISTED_WITHIN_MS);
   for (;;) {
     const listed = await api.tasks(node, { vmid, since: 0, type: 'vzrestore' }, { signal });
     const [mine] = listed
-      .filter((task) => task.user === ROOT && !before.includes(task.upid))
+      .filter((task) => task.user === ROOT_USER && !before.includes(task.upid))
       .toSorted((a, b) => a.startedAt - b.startedAt);
     if (mine !== undefined) return mine.upid;
     if (runtime.clock.now() >= until) break;
-    await runtime.clock.sleep(LOOK_EVERY_MS, signal);
+    await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
   }
   if (refused)
     throw new PveError(
-      `pct restore of ${ctOrVm(request)} on ${node}: ${wordsOf(result.output, result.exitCode)}`,
+      `pct restore of ${guestLabel(request)} on ${node}: ${pctErrorText(result.output, result.exitCode)}`,
       {
         outcome: 'refused',
       },
     );
   throw new PveError(
-    `pct restore of ${ctOrVm(request)} on ${node} was begun, and no task of it is listed there`,
+    `pct restore of ${guestLabel(request)} on ${node} was begun, and no task of it is listed there`,
     {
       outcome: 'unknown',
       hint: 'the token needs Sys.Audit on / to see tasks of root@pam',
@@ -105,7 +105,7 @@ export async function restoreByPct(
 }
 
 /** pct's message, without the usage that it adds after a wrong call. */
-function wordsOf(output: string, exitCode: number): string {
+function pctErrorText(output: string, exitCode: number): string {
   const lines = output
     .split('\n')
     .filter((line) => line.trim() !== '' && !line.startsWith('pct restore <vmid>'));

@@ -4,24 +4,33 @@
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { BlockedError, PveError } from '../../errors.ts';
-import { ctOrVm, isTask } from '../../model/guest-kind.ts';
-import { composeDescription, isRetired, parseLineage, RETIRED_TAG, TAG } from '../../model/lineage.ts';
+import { guestLabel, isTask } from '../../model/guest-kind.ts';
+import {
+  composeDescription,
+  isRetired,
+  parseLineage,
+  RETIRED_TAG,
+  PROXWARDEN_TAG,
+} from '../../model/lineage.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { readCopy, type Copy } from './copy.ts';
-import { isRunning } from './cut-short.ts';
+import { readCopy, type AttemptCopy } from './copy.ts';
+import { isTaskRunning } from './cut-short.ts';
 
 /** Keeps the unlocked remains of a restore. Throws BlockedError while a restore of that vmid is running. Idempotent. */
-export async function keepRemains(context: OperationContext, copy: Omit<Copy, 'epoch'>): Promise<string> {
+export async function keepPartialAsPlaceholder(
+  context: OperationContext,
+  copy: Omit<AttemptCopy, 'epoch'>,
+): Promise<string> {
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
-  if (there?.lock !== null || !isHalfRestored(there)) return `${ctOrVm(copy)} stays as it is`;
+  if (there?.lock !== null || !isHalfRestored(there)) return `${guestLabel(copy)} stays as it is`;
   for (const task of await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal }))
-    if (isTask(task, 'restore') && (await isRunning(context, api, task)))
-      throw new BlockedError(`${ctOrVm(copy)} is still being restored on ${there.node}`);
+    if (isTask(task, 'restore') && (await isTaskRunning(context, api, task)))
+      throw new BlockedError(`${guestLabel(copy)} is still being restored on ${there.node}`);
   return keepAsPlaceholder(context, api, there);
 }
 
@@ -33,7 +42,7 @@ export async function keepAsPlaceholder(
 ): Promise<string> {
   const { op, runtime, signal } = context;
   const { node, vmid } = there;
-  const name = ctOrVm(there);
+  const name = guestLabel(there);
   const line = parseLineage(there.description) ?? {
     container: op.container,
     cluster: api.cluster,
@@ -51,9 +60,11 @@ export async function keepAsPlaceholder(
     previous: there.description,
   });
   const read = (): Promise<GuestDetail> => api.guestDetail(node, vmid, { signal });
-  await despiteError(setConfig(context, api, there, { description }), async () => isRetired(await read()));
-  const tags = [...new Set([...there.tags, TAG, RETIRED_TAG])];
-  await despiteError(setTags(context, api, there, tags), async () =>
+  await ignoreMissingArch(setConfig(context, api, there, { description }), async () =>
+    isRetired(await read()),
+  );
+  const tags = [...new Set([...there.tags, PROXWARDEN_TAG, RETIRED_TAG])];
+  await ignoreMissingArch(setTags(context, api, there, tags), async () =>
     (await read()).tags.includes(RETIRED_TAG),
   );
   markCopyRemoved(op);
@@ -61,7 +72,7 @@ export async function keepAsPlaceholder(
 }
 
 /** A change of an empty container's config is answered with `missing 'arch'`, and is written anyway. */
-async function despiteError(write: Promise<unknown>, isWritten: () => Promise<boolean>): Promise<void> {
+async function ignoreMissingArch(write: Promise<unknown>, isWritten: () => Promise<boolean>): Promise<void> {
   try {
     await write;
   } catch (error) {

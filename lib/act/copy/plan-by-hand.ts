@@ -1,27 +1,27 @@
 /** Plans a restore by hand, from a fresh look. */
-import { lossOf } from '../../decide/backups/choose.ts';
+import { dataLossMs } from '../../decide/backups/choose.ts';
 import { refusalBeforeRestore } from '../../decide/proof/before-restore.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { guestLabel, storedKind } from '../../model/guest-kind.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
-import { targetNamed } from '../../decide/copies/clusters-and-vmids.ts';
-import type { Incarnations } from '../../decide/copies/incarnations.ts';
-import { nextEpoch, vmidElsewhere } from '../../decide/copies/next-copy.ts';
-import { placeByHand, type HandRestore } from '../../decide/target/by-hand.ts';
+import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
+import type { Copies } from '../../decide/copies/incarnations.ts';
+import { nextEpoch, vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
+import { placeManualRestore, type ManualPlacement } from '../../decide/target/by-hand.ts';
 import { BlockedError, FailedError, InputError } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { vmidOfEpoch } from '../../model/vmid-pool.ts';
 import type { ActContext } from '../operation/context.ts';
-import { promisedToOthers } from '../operation/running.ts';
-import type { RestoreRequest } from './by-hand.ts';
+import { reservationsOfOthers } from '../operation/running.ts';
+import type { ManualRestoreRequest } from './by-hand.ts';
 import { addOnbootOff } from './kept-off.ts';
-import { findCurrent, refuseOutdated, usableBackup } from '../operation/current.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
+import { findCurrentCopy, refuseOutdated, usableBackup } from '../operation/current.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
 
 /** The request as a person types it. */
-export interface RestoreWish {
+export interface RestoreOptions {
   /** `NODE` or `CLUSTER/NODE`; undefined: the first node of the container's list that can take it. */
   readonly to?: string | undefined;
   readonly vmid?: number | undefined;
@@ -31,44 +31,44 @@ export interface RestoreWish {
   readonly start: boolean;
 }
 
-export type RestorePlan = RestoreRequest & Pick<HandRestore, 'losses'>;
+export type RestorePlan = ManualRestoreRequest & Pick<ManualPlacement, 'losses'>;
 
 /** Throws InputError, InconclusiveError, FailedError or BlockedError with the obstacle. */
 export async function planRestore(
   context: ActContext,
-  container: Container,
-  wish: RestoreWish,
+  guest: ProtectedGuest,
+  options: RestoreOptions,
 ): Promise<RestorePlan> {
-  const { name } = container;
-  const { start } = wish;
-  if (wish.vmid !== undefined && !isVmid(wish.vmid))
+  const { name } = guest;
+  const { start } = options;
+  if (options.vmid !== undefined && !isVmid(options.vmid))
     throw new InputError('--vmid needs a whole number from 100 to 999999999');
-  const observation = await observeClosely(context, container, { named: wish.backup });
-  const seen = findCurrent(context, container, observation);
+  const observation = await observeGuestFresh(context, guest, { requestedBackup: options.backup });
+  const seen = findCurrentCopy(context, guest, observation);
   const { current } = seen;
-  refuseOutdated(container, observation, current);
-  if (start) assertMayStart(container, seen, current, observation);
-  else if (wish.vmid === undefined)
+  refuseOutdated(guest, observation, current);
+  if (start) assertMayStart(guest, seen, current, observation);
+  else if (options.vmid === undefined)
     throw new InputError('as which vmid? `restore NAME --vmid N`, or --start for the next copy');
-  const epoch = nextEpoch(container, observation.clusters[container.cluster], current.epoch);
+  const epoch = nextEpoch(guest, observation.clusters[guest.cluster], current.epoch);
   const nextIn = (cluster: string): number | null =>
-    cluster === container.cluster
-      ? vmidOfEpoch(container, epoch)
-      : vmidElsewhere(container, cluster, observation.clusters[cluster]?.guests ?? []);
-  const vmidIn = (cluster: string): number | null => (start ? nextIn(cluster) : (wish.vmid ?? null));
-  const chosen = usableBackup(context, { container, current, observation, named: wish.backup });
+    cluster === guest.cluster
+      ? vmidOfEpoch(guest, epoch)
+      : vmidInOtherCluster(guest, cluster, observation.clusters[cluster]?.guests ?? []);
+  const vmidIn = (cluster: string): number | null => (start ? nextIn(cluster) : (options.vmid ?? null));
+  const chosen = usableBackup(context, { guest, current, observation, named: options.backup });
   const config = chosen.archived?.config ?? null;
-  const place = placeByHand(
+  const place = placeManualRestore(
     {
-      container,
+      guest,
       current,
       observation,
       backup: chosen,
       memory: config?.memory ?? null,
       config,
       vmidIn,
-      ...promisedToOthers(context, { container, observation }),
-      only: wish.to === undefined ? undefined : targetNamed(container, wish.to),
+      ...reservationsOfOthers(context, { guest, observation }),
+      only: options.to === undefined ? undefined : parseTarget(guest, options.to),
     },
     start,
   );
@@ -79,66 +79,68 @@ export async function planRestore(
     });
   const vmid = vmidIn(to.cluster);
   if (vmid === null) throw new FailedError(`${name} has no free vmid in cluster ${to.cluster}`);
-  if (wish.vmid !== undefined && vmid !== wish.vmid)
-    throw new InputError(`the next copy of ${name} is ${ctOrVm({ ...current, vmid })}: leave --vmid away`);
+  if (options.vmid !== undefined && vmid !== options.vmid)
+    throw new InputError(
+      `the next copy of ${name} is ${guestLabel({ ...current, vmid })}: leave --vmid away`,
+    );
   const plan = {
-    container: place.container,
+    guest: place.guest,
     backup: chosen,
     to,
     vmid,
     startAfter: start ? current : null,
     epoch: start ? epoch : 0,
-    sourceAlive: apiAnswers(observation.clusters[current.cluster], current.node),
+    sourceAlive: apiResponds(observation.clusters[current.cluster], current.node),
     losses,
   };
-  if (start) await assertCouldStart(context, plan, current, wish);
+  if (start) await assertCouldStart(context, plan, current, options);
   return plan;
 }
 
 /** Asks the start gate before the restore, which may take hours. Its reads have to be fresh, so it takes its own. */
 async function assertCouldStart(
   context: ActContext,
-  { container, backup, to, vmid, epoch }: RestorePlan,
-  from: Incarnation,
-  wish: RestoreWish,
+  { guest, backup, to, vmid, epoch }: RestorePlan,
+  from: Copy,
+  options: RestoreOptions,
 ): Promise<void> {
-  const look = { neighbours: true, backups: false, suspects: [from] };
-  const observation = await observeClosely(context, container, look);
-  await addOnbootOff(context, container, observation, from);
+  const observeOptions = { neighbours: true, backups: false, suspects: [from] };
+  const observation = await observeGuestFresh(context, guest, observeOptions);
+  await addOnbootOff(context, guest, observation, from);
   const now = context.runtime.clock.now();
-  const hours = Math.max(1, Math.ceil(lossOf(backup, { now }) / 3_600_000) + 1);
+  const hours = Math.max(1, Math.ceil(dataLossMs(backup, { now }) / 3_600_000) + 1);
   const refusal = refusalBeforeRestore(
     {
-      container,
-      copy: { ...to, vmid, ...kindOnly(backup), epoch },
+      guest,
+      copy: { ...to, vmid, ...storedKind(backup), epoch },
       from,
       inventory: context.inventory,
       observation,
       now,
       state: context.state.read(),
     },
-    wish.backup === undefined ? '' : ` --backup ${backup.volid} --accept-data-loss ${hours}h`,
+    options.backup === undefined ? '' : ` --backup ${backup.volid} --accept-data-loss ${hours}h`,
   );
   if (refusal !== null)
     throw new BlockedError(
-      `${container.name} was not restored, because the copy could not be started: ${refusal.reasons.join('; ')}`,
+      `${guest.name} was not restored, because the copy could not be started: ${refusal.reasons.join('; ')}`,
       { hint: refusal.fix },
     );
 }
 
 /** The obstacles that are known before a backup and a target are chosen. */
 function assertMayStart(
-  { name, mode }: Container,
-  { problems, pending }: Incarnations,
-  current: Incarnation,
+  { name, mode }: ProtectedGuest,
+  { problems, pending }: Copies,
+  current: Copy,
   observation: Observation,
 ): void {
   if (problems.length > 0 || pending.length > 0)
     throw new BlockedError(
-      `${name}: ${[...problems, ...pending.map((p) => `${ctOrVm(p)} is an unfinished copy`)].join('; ')}`,
+      `${name}: ${[...problems, ...pending.map((p) => `${guestLabel(p)} is an unfinished copy`)].join('; ')}`,
     );
   if (detailOfCopy(observation, current)?.status === 'running')
-    throw new BlockedError(`${name}: ${ctOrVm(current)} runs on ${current.node}, so no copy is started`, {
+    throw new BlockedError(`${name}: ${guestLabel(current)} runs on ${current.node}, so no copy is started`, {
       hint: `move it: \`proxwarden failover ${name} --planned\``,
     });
   if (mode !== 'protect')

@@ -3,9 +3,9 @@
  * Here are those for a copy that was never started; for a test copy see ../drill/clear.ts, for a standby ../standby/remove.ts,
  * for a superseded copy ../original/cleanup.ts.
  */
-import { isBare } from '../../decide/copies/half-restored.ts';
+import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { ctOrVm, isTask } from '../../model/guest-kind.ts';
+import { guestLabel, isTask } from '../../model/guest-kind.ts';
 import { isRetired, parseLineage } from '../../model/lineage.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
@@ -14,15 +14,15 @@ import { startedSinceRestore } from '../../pve/guest.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';
-import { isOurs, readCopy, type Copy } from './copy.ts';
-import { isRunning } from './cut-short.ts';
-import { orderDiscard } from './half-made.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './copy.ts';
+import { isTaskRunning } from './cut-short.ts';
+import { runDiscardCommand } from './half-made.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
 
-export interface Removal extends Pick<TaskRequest, 'endsWithNode'> {
-  readonly copy: Omit<Copy, 'epoch'>;
+export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
+  readonly copy: Omit<AttemptCopy, 'epoch'>;
   /**
    * Checks the copy as its node has just described it, and removes obstacles such as a protection. Returns null when the copy
    * may be deleted, else a sentence about what happens to it instead. Throws BlockedError when a person has to decide.
@@ -37,16 +37,16 @@ export interface Removal extends Pick<TaskRequest, 'endsWithNode'> {
 export async function removeCopy(
   context: OperationContext,
   record: StepRecord,
-  { copy, release, endsWithNode = false }: Removal,
+  { copy, release, endsWithNode = false }: CopyRemoval,
 ): Promise<string | null> {
   const { cluster, node, vmid, type } = copy;
   let instead: string | null = null;
-  const look = async (api: PveApi): Promise<string | null> => {
+  const inspect = async (api: PveApi): Promise<string | null> => {
     const there = await readCopy(context, api, copy);
-    if (there === null) return `there is no ${ctOrVm(copy)}`;
+    if (there === null) return `there is no ${guestLabel(copy)}`;
     return there.node === node
       ? release(there, api)
-      : `${ctOrVm(copy)} is on ${there.node} by now, and stays`;
+      : `${guestLabel(copy)} is on ${there.node} by now, and stays`;
   };
   try {
     await runTask(context, record, {
@@ -57,7 +57,7 @@ export async function removeCopy(
       verb: 'destroy',
       endsWithNode,
       async prepare(api) {
-        instead = await look(api);
+        instead = await inspect(api);
         if (instead !== null) throw new BlockedError(instead);
       },
       // Neither `force` nor `purge` is set: the copy must be stopped, and jobs that name its vmid belong to people.
@@ -73,14 +73,14 @@ export async function removeCopy(
 export async function removeUnstarted(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   madeBy?: string,
 ): Promise<string> {
   const { op } = context;
-  const name = ctOrVm(copy);
+  const name = guestLabel(copy);
   if (op.data.startAsked) throw new FailedError(`${name} has been asked to start and is not destroyed`);
-  const release: Removal['release'] = async (there, api) => {
-    if (!isOurs(context, there, copy, madeBy))
+  const release: CopyRemoval['release'] = async (there, api) => {
+    if (!isCopyOfOperation(context, there, copy, madeBy))
       return isRetired(there)
         ? `${name} has not been replaced`
         : `${name} belongs to somebody else, and stays`;
@@ -100,26 +100,26 @@ export async function removeUnstarted(
  * delete locked remains (half-made.ts). If the restore's worker was killed, disks remain as well, which no config names and
  * only root can delete.
  */
-export async function removeRemains(
+export async function removePartialVm(
   context: OperationContext,
   record: StepRecord,
-  copy: Removal['copy'],
-  { endsWithNode = false }: Pick<Removal, 'endsWithNode'> = {},
+  copy: CopyRemoval['copy'],
+  { endsWithNode = false }: Pick<CopyRemoval, 'endsWithNode'> = {},
 ): Promise<StepNote> {
   const { op, signal } = context;
-  const name = ctOrVm(copy);
+  const name = guestLabel(copy);
   const done = `${name}, left over from its restore, is deleted`;
-  const release: Removal['release'] = async (there, api) => {
-    if (!isBare(there)) return `${name} is more than what a restore has left, and stays`;
+  const release: CopyRemoval['release'] = async (there, api) => {
+    if (!isBareVm(there)) return `${name} is more than what a restore has left, and stays`;
     const tasks = await api.tasks(there.node, { vmid: copy.vmid, since: 0 }, { signal });
     const restores = tasks.filter((task) => isTask(task, 'restore'));
     for (const task of restores)
-      if (await isRunning(context, api, task))
+      if (await isTaskRunning(context, api, task))
         throw new BlockedError(`${name} is still being restored on ${there.node}`);
     const [last] = restores.toSorted((a, b) => b.startedAt - a.startedAt);
     const disks = last === undefined ? [] : disksLeftBy(await api.taskLog(last.upid, { signal }));
     if (disks.length === 0) return null;
-    if (await discardByRoot(context, api, copy)) return done;
+    if (await discardByShell(context, api, copy)) return done;
     const free = disks.map((volid) => `pvesm free ${volid}`).join(' && ');
     // This is in the journal before the copy is deleted, since a run that goes on after a cut can't find it out any more.
     op.data.remains = `${done}, but only root can delete its disks: on ${copy.node}, \`${free}\``;
@@ -151,16 +151,16 @@ function disksLeftBy(log: readonly string[]): string[] {
  * Whether a root shell has deleted the copy with its disks. For the container's own vmid it isn't tried: other disks of that
  * vmid may hold unique data.
  */
-async function discardByRoot(
+async function discardByShell(
   context: OperationContext,
   api: PveApi,
-  copy: Removal['copy'],
+  copy: CopyRemoval['copy'],
 ): Promise<boolean> {
-  const { container, inventory, signal } = context;
+  const { guest, inventory, signal } = context;
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
-  if (shell === null || hasOwnVmid({ container }, copy)) return false;
+  if (shell === null || hasOwnVmid({ guest }, copy)) return false;
   try {
-    await orderDiscard(context, api, { shell, node: copy.node, vmid: copy.vmid, type: copy.type });
+    await runDiscardCommand(context, api, { shell, node: copy.node, vmid: copy.vmid, type: copy.type });
     return true;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
@@ -175,7 +175,7 @@ async function assertUnused(
   there: GuestDetail,
 ): Promise<void> {
   const { node, vmid, status, description } = there;
-  const what = `${ctOrVm(there)} on ${node}`;
+  const what = `${guestLabel(there)} on ${node}`;
   if (parseLineage(description)?.phase !== 'restored')
     throw new BlockedError(`${what} has been asked to start: it is not destroyed`);
   if (status !== 'stopped')
@@ -190,17 +190,17 @@ async function assertUnused(
 }
 
 export function hasOwnVmid(
-  { container }: Pick<OperationContext, 'container'>,
-  { cluster, vmid }: Pick<Copy, 'cluster' | 'vmid'>,
+  { guest }: Pick<OperationContext, 'guest'>,
+  { cluster, vmid }: Pick<AttemptCopy, 'cluster' | 'vmid'>,
 ): boolean {
-  const { failover } = container;
-  return failover.identity !== 'same-vmid' && cluster === container.cluster && vmid === container.vmid;
+  const { failover } = guest;
+  return failover.identity !== 'same-vmid' && cluster === guest.cluster && vmid === guest.vmid;
 }
 
 /** The journal's note about disks that outlast the deletion of this copy; null: there are none. */
 export function leftoverDisksNote(
   { remains, disksLeftBy: vmid }: Pick<Operation['data'], 'remains' | 'disksLeftBy'>,
-  copy: Pick<Copy, 'vmid'>,
+  copy: Pick<AttemptCopy, 'vmid'>,
 ): string | null {
   if (remains === undefined) return null;
   // Versions without the field began the note with these words. Never reword them.

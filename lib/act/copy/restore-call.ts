@@ -1,14 +1,14 @@
 /** Makes the restore call, after a last look at what would be lost. */
 import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { containerIssues, UNREAD } from '../../decide/target/container-issues.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { mountsToName } from '../../decide/target/mounts.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/container-issues.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { explicitMounts } from '../../decide/target/mounts.ts';
 import { BlockedError } from '../../errors.ts';
-import { isStick } from '../../model/mappings.ts';
+import { isHostUsbDevice } from '../../model/mappings.ts';
 import type { RestoreRequest } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/failure.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { restoreByPct, ROOT } from './pct.ts';
+import { restoreByPct, ROOT_USER } from './pct.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { TaskRequest } from '../operation/task.ts';
 
@@ -17,7 +17,7 @@ import type { TaskRequest } from '../operation/task.ts';
  * read yet. `replaces`: called right before each request, tells whether the container with that vmid is to be replaced. Throws
  * BlockedError when the archive can't be restored whole, or only with a loss that the inventory doesn't accept.
  */
-export function restoring(
+export function buildRestoreCall(
   context: OperationContext,
   record: StepRecord,
   { cluster, node }: { readonly cluster: string; readonly node: string },
@@ -26,11 +26,13 @@ export function restoring(
   replaces: () => Promise<boolean> = () => Promise.resolve(false),
 ): Pick<TaskRequest, 'prepare' | 'issue' | 'owner'> {
   const { op, signal } = context;
-  const container = containerIn(context.container, cluster);
-  const bars = containerIssues(container, config, UNREAD).filter((issue) => issue.severity === 'blocks');
-  if (bars.length > 0)
-    throw new BlockedError(`${op.container}: ${bars.map((issue) => issue.what).join('; ')}`, {
-      hint: bars.flatMap(({ fix }) => (fix === null ? [] : [fix])).join('; '),
+  const guest = guestForCluster(context.guest, cluster);
+  const blockers = guestIssues(guest, config, UNKNOWN_PRIVILEGES).filter(
+    (issue) => issue.severity === 'blocks',
+  );
+  if (blockers.length > 0)
+    throw new BlockedError(`${op.container}: ${blockers.map((issue) => issue.what).join('; ')}`, {
+      hint: blockers.flatMap(({ fix }) => (fix === null ? [] : [fix])).join('; '),
     });
   let force = false;
   const prepare = async (): Promise<void> => {
@@ -38,12 +40,12 @@ export function restoring(
   };
   const whole = (): RestoreRequest => ({
     ...request,
-    storage: container.failover.restoreStorage,
-    mounts: mountsToName(container.failover, config),
-    devices: { ...leftOut(config.devices.filter(isStick)), ...request.devices },
+    storage: guest.failover.restoreStorage,
+    mounts: explicitMounts(guest.failover, config),
+    devices: { ...usbOverrides(config.devices.filter(isHostUsbDevice)), ...request.devices },
     force,
   });
-  if (container.failover.restoreVia === 'api')
+  if (guest.failover.restoreVia === 'api')
     return {
       prepare,
       issue: async (api) => {
@@ -58,7 +60,7 @@ export function restoring(
       },
     };
   return {
-    owner: ROOT,
+    owner: ROOT_USER,
     prepare,
     issue: (api) =>
       restoreByPct(context, { cluster, node, request: whole(), config }, api, record.task?.before ?? []),
@@ -66,6 +68,6 @@ export function restoring(
 }
 
 /** Leaves USB devices out: in place of each, the copy gets a port for a viewer. */
-export function leftOut(devices: ArchivedConfig['devices']): Record<string, string> {
+export function usbOverrides(devices: ArchivedConfig['devices']): Record<string, string> {
   return Object.fromEntries(devices.map(({ key }) => [key, 'spice']));
 }

@@ -2,12 +2,12 @@
 import type { FailoverAction } from '../../model/decision.ts';
 import { PveError } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { triesAnotherBackup } from '../backup/damaged.ts';
+import { prepareRestoreRetry } from '../backup/damaged.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
-import { readCopy, restoreOnce, type Copy } from './copy.ts';
-import { isCutShort } from './cut-short.ts';
-import { keepRemains } from './placeholder.ts';
-import { hasOwnVmid, removeRemains } from './remove.ts';
+import { readCopy, restoreOnce, type AttemptCopy } from './copy.ts';
+import { isInterruptedRestore } from './cut-short.ts';
+import { keepPartialAsPlaceholder } from './placeholder.ts';
+import { hasOwnVmid, removePartialVm } from './remove.ts';
 
 /**
  * Restores the chosen backup as `copy`, or the next usable one if it turns out to be damaged; with onboot=0 and the lineage
@@ -17,37 +17,37 @@ import { hasOwnVmid, removeRemains } from './remove.ts';
 export async function restoreCopy(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
   for (;;)
     try {
       return await restoreOnce(context, record, copy, action);
     } catch (error) {
-      if (error instanceof PveError) await clearRemains(context, copy);
-      if (!(await triesAnotherBackup(context, record, action, error))) throw error;
+      if (error instanceof PveError) await clearPartialVm(context, copy);
+      if (!(await prepareRestoreRetry(context, record, action, error))) throw error;
     }
 }
 
-const CLEARED = 'clear restore';
+const CLEAR_RESTORE_STEP = 'clear restore';
 
 /**
  * Deletes the remains of a virtual machine, which would keep the vmid from the next attempt. A container's restore that breaks
  * off removes its own remains. Under the guest's own vmid they are kept, and the next attempt replaces them.
  */
-async function clearRemains(context: OperationContext, copy: Copy): Promise<void> {
+async function clearPartialVm(context: OperationContext, copy: AttemptCopy): Promise<void> {
   const { op } = context;
   if (copy.type !== 'qemu') return;
-  const steps = op.steps.filter(({ name }) => name.startsWith(CLEARED));
+  const steps = op.steps.filter(({ name }) => name.startsWith(CLEAR_RESTORE_STEP));
   // A deletion that was cut off has to end first. Otherwise its task would be taken for the deletion of later remains.
   const open = steps.find(({ status }) => status === 'started');
   if (open === undefined) {
     const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    if (there?.lock !== null || !(await isCutShort(context, copy, there))) return;
+    if (there?.lock !== null || !(await isInterruptedRestore(context, copy, there))) return;
   }
-  const name = open?.name ?? `${CLEARED} #${steps.length + 1}`;
+  const name = open?.name ?? `${CLEAR_RESTORE_STEP} #${steps.length + 1}`;
   await runStep(context, {
     name,
-    run: (c, r) => (hasOwnVmid(c, copy) ? keepRemains(c, copy) : removeRemains(c, r, copy)),
+    run: (c, r) => (hasOwnVmid(c, copy) ? keepPartialAsPlaceholder(c, copy) : removePartialVm(c, r, copy)),
   });
 }

@@ -2,39 +2,39 @@
  * Applies rule 1 at the moment of a start: by reads less than ten seconds old, every other incarnation is proven not to run,
  * none of the container's addresses answers, and no original can start by itself later.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import { FRESH_MS } from '../../decide/proof/evidence.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
 import {
-  answering,
+  respondingProbes,
   asIfStopped,
   copyObjections,
-  hiddenClusters,
-  objections,
+  hiddenClusterProblems,
+  startObjections,
   rivalWaitMs,
   startProblems,
-  type Start,
+  type PlannedStart,
   type StartInput,
 } from '../../decide/proof/start.ts';
 import type { ProbeResult } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { BlockedError, FailedError } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
 import { addOnbootOff } from './kept-off.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
 /** How often to check whether another runner's copy runs, or is gone. */
-const LOOK_EVERY_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
-export interface StartGateInput extends Omit<Start, 'ranHere'> {
+export interface StartGateInput extends Omit<PlannedStart, 'ranHere'> {
   /** Set if the copy ran right there until this very operation stopped it. Called with whatever still answers at its address. */
   readonly putBack?: ((answering: ProbeResult) => void) | undefined;
 }
 
 /** No answer forbids the start, but some answers were missing or too old. `ofCopy`: only about the copy and its node. */
-export class Unheard extends BlockedError {
+export class MissingEvidenceError extends BlockedError {
   readonly ofCopy: boolean;
   constructor(message: string, ofCopy = false, hint?: string) {
     super(message, { hint });
@@ -43,32 +43,32 @@ export class Unheard extends BlockedError {
 }
 
 /** Only a cluster that can't be seen now, and may hold a later copy, forbids the start. */
-export class HiddenCluster extends Unheard {}
+export class HiddenClusterError extends MissingEvidenceError {}
 
 /**
  * Resolves to the time (epoch ms) until which these reads allow the start. Throws with every reason when it is not allowed:
- * Unheard when asking again may help, HiddenCluster when all reasons are clusters that can't be seen, FailedError when all are
+ * Unheard when asking again may help, HiddenClusterError when all reasons are clusters that can't be seen, FailedError when all are
  * about the copy and its node, else BlockedError.
  */
 export async function startGate(context: ActContext, input: StartGateInput): Promise<number> {
   for (;;) {
-    const { waitMs, until } = await pass(context, input);
+    const { waitMs, until } = await evaluateOnce(context, input);
     if (waitMs === 0) return until;
-    await context.runtime.clock.sleep(Math.min(waitMs, LOOK_EVERY_MS), context.signal);
+    await context.runtime.clock.sleep(Math.min(waitMs, POLL_INTERVAL_MS), context.signal);
   }
 }
 
 /** Looks once. `waitMs`: for how long another runner may still start a copy of its own. */
-async function pass(
+async function evaluateOnce(
   context: ActContext,
   input: StartGateInput,
 ): Promise<{ readonly waitMs: number; readonly until: number }> {
-  const observation = await observeClosely(context, input.container, {
+  const observation = await observeGuestFresh(context, input.guest, {
     neighbours: true,
     backups: false,
     suspects: input.from === null ? [] : [input.from],
   });
-  await addOnbootOff(context, input.container, observation, input.from);
+  await addOnbootOff(context, input.guest, observation, input.from);
   const start: StartInput = {
     ...input,
     ranHere: input.putBack !== undefined,
@@ -77,19 +77,19 @@ async function pass(
     now: context.runtime.clock.now(),
     state: context.state.read(),
   };
-  const against = objections(start);
+  const against = startObjections(start);
   if (against.length > 0) {
-    const text = `${input.container.name}: ${ctOrVm(input.copy)} on ${input.copy.node} is not started: ${against.map((one) => one.text).join('; ')}`;
+    const text = `${input.guest.name}: ${guestLabel(input.copy)} on ${input.copy.node} is not started: ${against.map((objection) => objection.text).join('; ')}`;
     const ofCopy = copyObjections(start).length === against.length;
-    if (hiddenClusters(start).length === against.length) throw new HiddenCluster(text);
-    if (against.every(({ unheard }) => unheard))
-      throw new Unheard(text, ofCopy, against.find(({ next }) => next !== undefined)?.next);
+    if (hiddenClusterProblems(start).length === against.length) throw new HiddenClusterError(text);
+    if (against.every(({ lacksEvidence }) => lacksEvidence))
+      throw new MissingEvidenceError(text, ofCopy, against.find(({ next }) => next !== undefined)?.next);
     throw ofCopy ? new FailedError(text) : new BlockedError(text);
   }
-  const [other] = answering(start);
+  const [other] = respondingProbes(start);
   if (other !== undefined) input.putBack?.(other);
   const oldest = Math.min(...Object.values(observation.clusters).map((view) => view.at));
-  return { waitMs: rivalWaitMs(start), until: oldest + FRESH_MS };
+  return { waitMs: rivalWaitMs(start), until: oldest + MAX_READ_AGE_MS };
 }
 
 /**
@@ -114,7 +114,7 @@ export function gatedStart(
       if (runtime.clock.now() >= provenUntil) provenUntil = await startGate(context, input);
       operations.assertLease(op);
       if (runtime.clock.now() >= provenUntil)
-        throw new Unheard('the proof has grown old before the start could be asked for');
+        throw new MissingEvidenceError('the proof has grown old before the start could be asked for');
       sending?.();
       return api.start(node, vmid, { signal });
     },
@@ -122,20 +122,20 @@ export function gatedStart(
 }
 
 /** Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Throws BlockedError. */
-export async function stopGate(context: ActContext, container: Container, at: Incarnation): Promise<void> {
-  const seen = await observeClosely(context, container, { neighbours: true, backups: false });
-  await addOnbootOff(context, container, seen, null);
+export async function stopGate(context: ActContext, guest: ProtectedGuest, at: Copy): Promise<void> {
+  const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
+  await addOnbootOff(context, guest, seen, null);
   const problems = startProblems({
-    container,
+    guest,
     copy: at,
     from: null,
     inventory: context.inventory,
-    observation: asIfStopped(seen, container, at),
+    observation: asIfStopped(seen, guest, at),
     now: context.runtime.clock.now(),
     state: context.state.read(),
   });
   if (problems.length > 0)
     throw new BlockedError(
-      `${container.name}: ${ctOrVm(at)} on ${at.node} is not stopped, because it could not be started again: ${problems.join('; ')}`,
+      `${guest.name}: ${guestLabel(at)} on ${at.node} is not stopped, because it could not be started again: ${problems.join('; ')}`,
     );
 }

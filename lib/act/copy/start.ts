@@ -1,5 +1,5 @@
 /** Lets the copy take over: it is started or, if the original was stopped, stays stopped. From then on it wins. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { parseLineage } from '../../model/lineage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import {
@@ -8,19 +8,19 @@ import {
   messageOf,
   PveError,
   rethrowUnlessStepFailed,
-  staysInHand,
+  isResumable,
 } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { markVerified, requestStart, withdrawStart } from '../../model/phase.ts';
-import { isOurs, readCopy, type Copy } from './copy.ts';
-import { notesOf } from './notes.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './copy.ts';
+import { copyNotes } from './notes.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { waitForNeeds } from './needs.ts';
+import { waitForDependencies } from './needs.ts';
 import { runTask } from '../operation/task.ts';
-import { untilHeard } from './patience.ts';
-import { gatedStart, startGate, Unheard } from './start-gate.ts';
+import { retryUntilEvidence } from './patience.ts';
+import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 
 /**
  * Starts the copy. Reads that are fresh at the moment of the call prove rule 1, and the lineage line says `live` before the
@@ -30,28 +30,33 @@ import { gatedStart, startGate, Unheard } from './start-gate.ts';
 export async function startCopy(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
-  const startedAt = Math.max(record.startedAt, await waitForNeeds(context));
-  return untilHeard(context, { startedAt }, () => startNow(context, record, copy, action));
+  const startedAt = Math.max(record.startedAt, await waitForDependencies(context));
+  return retryUntilEvidence(context, { startedAt }, () => startNow(context, record, copy, action));
 }
 
 async function startNow(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
-  const { op, container } = context;
+  const { op, guest } = context;
   const api = await quorateApi(context, copy.cluster);
   const before = await readCopy(context, api, copy);
-  if (before !== null && isOurs(context, before, copy) && before.status === 'running' && op.data.startAsked)
-    return `${ctOrVm(copy)} runs on ${copy.node} already`;
-  const askedBefore = op.data.startAsked;
-  const fromSilent = !action.sourceAlive && !askedBefore;
+  if (
+    before !== null &&
+    isCopyOfOperation(context, before, copy) &&
+    before.status === 'running' &&
+    op.data.startAsked
+  )
+    return `${guestLabel(copy)} runs on ${copy.node} already`;
+  const wasStartRequested = op.data.startAsked;
+  const fromSilent = !action.sourceAlive && !wasStartRequested;
   const takenAt = copy.vmid === action.standby?.vmid ? op.data.takenAt : undefined;
-  const gated = gatedStart(context, { container, copy, from: action.from, fromSilent, takenAt });
+  const gated = gatedStart(context, { guest, copy, from: action.from, fromSilent, takenAt });
   let sent = false;
   try {
     await runTask(context, record, {
@@ -68,19 +73,19 @@ async function startNow(
     });
   } catch (error) {
     // A gate has closed after the copy was marked. Nothing has been sent, so the original may still win.
-    if (!askedBefore && !sent && op.data.startAsked && !staysInHand(error, context))
-      await unmark(context, copy, action);
+    if (!wasStartRequested && !sent && op.data.startAsked && !isResumable(error, context))
+      await unmarkLive(context, copy, action);
     // The copy counts as asked to start, and would win over an original that returns meanwhile.
-    if (error instanceof Unheard && !askedBefore && op.data.startAsked)
+    if (error instanceof MissingEvidenceError && !wasStartRequested && op.data.startAsked)
       throw new BlockedError(messageOf(error), { cause: error });
-    if (sent && isDoubtful(error))
+    if (sent && mayStillStart(error))
       throw new BlockedError(
         `${messageOf(error)}; should that start arrive after all, a copy elsewhere would be the second one: no other node is tried`,
         { cause: error },
       );
     throw error;
   }
-  return `${ctOrVm(copy)} started on ${copy.node}`;
+  return `${guestLabel(copy)} started on ${copy.node}`;
 }
 
 /**
@@ -90,37 +95,44 @@ async function startNow(
 export async function takeOverStopped(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
-  const { op, container, runtime } = context;
+  const { op, guest, runtime } = context;
   const api = await quorateApi(context, copy.cluster);
   const before = await readCopy(context, api, copy);
   const taken =
-    before !== null && isOurs(context, before, copy) && parseLineage(before.description)?.phase === 'live';
+    before !== null &&
+    isCopyOfOperation(context, before, copy) &&
+    parseLineage(before.description)?.phase === 'live';
   if (!taken) {
-    await untilHeard(context, record, () => startGate(context, { container, copy, from: action.from }));
-    const askedBefore = op.data.startAsked;
+    await retryUntilEvidence(context, record, () => startGate(context, { guest, copy, from: action.from }));
+    const wasStartRequested = op.data.startAsked;
     try {
       await markLive(context, api, copy, action);
     } catch (error) {
-      if (!askedBefore && op.data.startAsked && !staysInHand(error, context))
-        await unmark(context, copy, action);
+      if (!wasStartRequested && op.data.startAsked && !isResumable(error, context))
+        await unmarkLive(context, copy, action);
       throw error;
     }
   }
   const after = await readCopy(context, api, copy);
-  if (after === null || after.node !== copy.node || !isOurs(context, after, copy) || after.status === null)
-    throw new FailedError(`${ctOrVm(copy)} can't be read on ${copy.node} after it has taken over`);
+  if (
+    after === null ||
+    after.node !== copy.node ||
+    !isCopyOfOperation(context, after, copy) ||
+    after.status === null
+  )
+    throw new FailedError(`${guestLabel(copy)} can't be read on ${copy.node} after it has taken over`);
   markVerified(op, runtime.clock.now());
-  return `${ctOrVm(copy)} on ${copy.node} is the current one, ${after.status}`;
+  return `${guestLabel(copy)} on ${copy.node} is the current one, ${after.status}`;
 }
 
 /**
  * Whether the start may still happen. Before another copy is started, not even a proven absence of the task is enough: a daemon
  * that hangs may go on at any time.
  */
-function isDoubtful(error: unknown): boolean {
+function mayStillStart(error: unknown): boolean {
   return (
     error instanceof PveError &&
     (error.outcome === 'unknown' || (error.cause instanceof PveError && error.cause.outcome === 'unknown'))
@@ -130,27 +142,31 @@ function isDoubtful(error: unknown): boolean {
 async function markLive(
   context: OperationContext,
   api: PveApi,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<void> {
   const { op, operations, signal } = context;
   const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
-  if (!isOurs(context, detail, copy))
-    throw new BlockedError(`${op.container}: ${ctOrVm(copy)} on ${copy.node} is not ours any more`);
+  if (!isCopyOfOperation(context, detail, copy))
+    throw new BlockedError(`${op.container}: ${guestLabel(copy)} on ${copy.node} is not ours any more`);
   requestStart(op, { vmid: copy.vmid, epoch: copy.epoch, since: context.runtime.clock.now() });
   operations.save(op);
-  const description = notesOf(context, copy, action, { phase: 'live', previous: detail.description });
+  const description = copyNotes(context, copy, action, { phase: 'live', previous: detail.description });
   await setConfig(context, api, copy, { description });
 }
 
 /** Reverts `markLive`, in the opposite order: the line first. Does nothing when that can't be read back. */
-async function unmark(context: OperationContext, copy: Copy, action: FailoverAction): Promise<void> {
+async function unmarkLive(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<void> {
   const { op, signal } = context;
   try {
     const api = await quorateApi(context, copy.cluster);
     const detail = await api.guestDetail(copy.node, copy.vmid, { signal });
-    if (!isOurs(context, detail, copy) || detail.status !== 'stopped') return;
-    const description = notesOf(context, copy, action, { phase: 'restored', previous: detail.description });
+    if (!isCopyOfOperation(context, detail, copy) || detail.status !== 'stopped') return;
+    const description = copyNotes(context, copy, action, { phase: 'restored', previous: detail.description });
     await setConfig(context, api, copy, { description });
   } catch (error) {
     // Then the copy counts as asked to start, and nothing is destroyed.

@@ -2,11 +2,11 @@
  * Makes a standby the next copy: one write to its config gives it the lineage line, the network of its original and its tags.
  * The write holds only for the config that was read, so of two runners that want the standby only one gets it.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { volidIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { connected } from '../../model/nets.ts';
-import { foreignNets, standbyName, unready } from '../../decide/standby/choose.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { firstConnectedNet } from '../../model/nets.ts';
+import { netsMismatch, standbyName, whyStandbyUnusable } from '../../decide/standby/choose.ts';
 import {
   FailedError,
   messageOf,
@@ -20,9 +20,9 @@ import type { Operation } from '../../model/operation.ts';
 import { STANDBY_TAG } from '../../model/standby.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { protectBackup } from '../backup/protect.ts';
-import { isOurs, readCopy, type Copy } from './copy.ts';
-import { notesOf, tagsOf } from './notes.ts';
-import { Cancelled } from '../operation/outcome.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './copy.ts';
+import { copyNotes, copyTags } from './notes.ts';
+import { CancelledError } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
@@ -32,7 +32,7 @@ import { markRestored } from '../../model/phase.ts';
 const TRIES = 3;
 
 /** The standby can't be used, and nothing of it has been changed, so the backup is restored instead. */
-export class StandbyGone extends FailedError {}
+export class StandbyUnusableError extends FailedError {}
 
 /** Whether the present attempt starts a standby; else it restores. */
 export function startsStandby({ attempt, data }: Operation, { standby }: FailoverAction): boolean {
@@ -41,42 +41,40 @@ export function startsStandby({ attempt, data }: Operation, { standby }: Failove
 
 /**
  * Takes the standby, and reads back that it has the network of its original. After a cut it recognises its copy by the line.
- * Throws StandbyGone when the standby has changed since the decision, Cancelled when another runner has it.
+ * Throws StandbyUnusableError when the standby has changed since the decision, Cancelled when another runner has it.
  */
-export async function takeStandby(
+export async function promoteStandby(
   context: OperationContext,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<string> {
   const { op, operations, runtime, signal, state } = context;
   const api = await quorateApi(context, copy.cluster);
-  const macs = knownMacs(
-    context.container,
-    action.from,
-    { clusters: {} },
-    state.read().containers[op.container],
-  );
+  const macs = knownMacs(context.guest, action.from, { clusters: {} }, state.read().containers[op.container]);
   for (let tries = 1; ; tries += 1) {
-    const refused = await tryToTake(context, api, copy, { action, macs });
+    const refused = await tryPromote(context, api, copy, { action, macs });
     if (refused === null) break;
-    if (tries === TRIES) throw gone(copy, refused);
+    if (tries === TRIES) throw unusableError(copy, refused);
   }
   // From now on other runners see the standby as taken.
   op.data.takenAt ??= runtime.clock.now();
   operations.save(op);
   const nets = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
-  const wrong = foreignNets(nets, macs);
-  if (wrong !== null || connected(nets) === null)
+  const wrong = netsMismatch(nets, macs);
+  if (wrong !== null || firstConnectedNet(nets) === null)
     throw new FailedError(
-      `${ctOrVm(copy)} on ${copy.node} does not have the network of its original: ${wrong ?? 'its link is down'}`,
+      `${guestLabel(copy)} on ${copy.node} does not have the network of its original: ${wrong ?? 'its link is down'}`,
     );
-  op.data.onboot ??= await wasToStart(context, api, copy);
+  op.data.onboot ??= await originalHadOnboot(context, api, copy);
   markRestored(op);
-  return `the standby ${ctOrVm(copy)} on ${copy.node}, which holds ${op.data.volid ?? '?'}, is the next copy`;
+  return `the standby ${guestLabel(copy)} on ${copy.node}, which holds ${op.data.volid ?? '?'}, is the next copy`;
 }
 
 /** Protects the backup that the standby was made from, if it still exists. Nothing depends on that. */
-export async function protectSource(context: OperationContext, action: FailoverAction): Promise<StepNote> {
+export async function protectStandbyBackup(
+  context: OperationContext,
+  action: FailoverAction,
+): Promise<StepNote> {
   const { op } = context;
   try {
     return await protectBackup(context, action);
@@ -88,36 +86,36 @@ export async function protectSource(context: OperationContext, action: FailoverA
 }
 
 /** Writes to the config. Returns the refusal, perhaps because the config had changed since it was read; null: the standby is ours. */
-async function tryToTake(
+async function tryPromote(
   context: OperationContext,
   api: PveApi,
-  copy: Copy,
+  copy: AttemptCopy,
   { action, macs }: { readonly action: FailoverAction; readonly macs: readonly string[] },
 ): Promise<PveError | null> {
   const { op, operations } = context;
   const there = await readCopy(context, api, copy);
   // It was taken before a cut.
-  if (there !== null && isOurs(context, there, copy)) return null;
+  if (there !== null && isCopyOfOperation(context, there, copy)) return null;
   const line = there === null ? null : parseLineage(there.description);
   if (line?.container === op.container)
-    throw new Cancelled(
-      `another runner is at it: ${line.operation} has taken ${ctOrVm(copy)} on ${copy.node}`,
+    throw new CancelledError(
+      `another runner is at it: ${line.operation} has taken ${guestLabel(copy)} on ${copy.node}`,
     );
   const standby = there?.standby;
   const why =
     there === null || standby === undefined
       ? 'it is not there any more'
       : standby.source === action.standby?.volid
-        ? unready(standby, macs)
+        ? whyStandbyUnusable(standby, macs)
         : `it holds ${standby.source} now`;
   if (there === null || standby === undefined || why !== null)
-    throw new StandbyGone(`${standbyName(copy, copy.cluster)} can't be used: ${why ?? ''}`);
+    throw new StandbyUnusableError(`${standbyName(copy, copy.cluster)} can't be used: ${why ?? ''}`);
   op.data.tested = standby.tested;
   operations.save(op);
   try {
     await setConfig(context, api, copy, {
-      description: notesOf(context, copy, action, { phase: 'restored', previous: there.description }),
-      tags: tagsOf(there.tags.filter((tag) => tag !== STANDBY_TAG)),
+      description: copyNotes(context, copy, action, { phase: 'restored', previous: there.description }),
+      tags: copyTags(there.tags.filter((tag) => tag !== STANDBY_TAG)),
       nets: standby.nets,
       digest: standby.digest,
     });
@@ -125,24 +123,26 @@ async function tryToTake(
   } catch (error) {
     if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
     // A right is missing, or only administrators may set our tag, without which other runners would not find the copy.
-    if (error.status === 403) throw gone(copy, error);
+    if (error.status === 403) throw unusableError(copy, error);
     return error;
   }
 }
 
-function gone(copy: Copy, cause: PveError): StandbyGone {
-  return new StandbyGone(`${standbyName(copy, copy.cluster)} can't be used: ${cause.message}`, { cause });
+function unusableError(copy: AttemptCopy, cause: PveError): StandbyUnusableError {
+  return new StandbyUnusableError(`${standbyName(copy, copy.cluster)} can't be used: ${cause.message}`, {
+    cause,
+  });
 }
 
 /** Whether the original started with its node. If no run has seen that, its backup says so; else the answer is yes. */
-export async function wasToStart(
-  { op, container, signal }: OperationContext,
+export async function originalHadOnboot(
+  { op, guest, signal }: OperationContext,
   api: PveApi,
-  { cluster, node }: Copy,
+  { cluster, node }: AttemptCopy,
 ): Promise<boolean> {
   if (op.data.volid === null) return true;
   try {
-    return (await api.archivedConfig(node, volidIn(container, cluster, op.data.volid), { signal })).onboot;
+    return (await api.archivedConfig(node, volidInCluster(guest, cluster, op.data.volid), { signal })).onboot;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return true;

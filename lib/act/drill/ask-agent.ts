@@ -1,51 +1,59 @@
 /** Asks a check of a virtual machine's test copy through its guest agent, with programs that run in the copy itself. */
 import type { Clock } from '../../clock.ts';
-import { lacksOption, programsFor, type Asked, type Program } from '../../decide/drill/programs.ts';
+import {
+  lacksOption,
+  checkProgramsFor,
+  type CheckOutcome,
+  type CheckProgram,
+} from '../../decide/drill/programs.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
-import { isAgentSilent, type Ended, type GuestAgent } from '../../pve/agent.ts';
-import type { Copy } from '../copy/copy.ts';
+import { isAgentUnresponsive, type AgentExecResult, type GuestAgent } from '../../pve/agent.ts';
+import type { AttemptCopy } from '../copy/copy.ts';
 
 /** The message when the copy's system is not up, or has no running agent. */
-export const SILENT = 'its guest agent does not answer';
+export const AGENT_NOT_RESPONDING = 'its guest agent does not answer';
 
 /** The programs have shorter limits of their own. */
-const PROGRAM_MS = 20_000;
-const LOOK_EVERY_MS = 500;
+const PROGRAM_TIMEOUT_MS = 20_000;
+const POLL_INTERVAL_MS = 500;
 /** The shell's exit code for a missing program. */
 const NOT_FOUND = 127;
 
-interface Way {
+interface AgentContext {
   readonly agent: GuestAgent;
-  readonly copy: Copy;
+  readonly copy: AttemptCopy;
   readonly clock: Clock;
   readonly signal: AbortSignal | undefined;
 }
 
 /** Throws when the signal aborts, and for errors that don't come from the API. */
-export async function askByAgent(way: Way, spec: ProbeSpec): Promise<Asked> {
-  let flaw: string | null = null;
-  const { agent, copy, signal } = way;
+export async function checkViaAgent(via: AgentContext, spec: ProbeSpec): Promise<CheckOutcome> {
+  let failure: string | null = null;
+  const { agent, copy, signal } = via;
   try {
     if (spec.kind === 'agent') await agent.ping(copy.node, copy.vmid, { signal });
-    for (const programs of programsFor(spec)) {
-      const said = await byOneOf(way, programs);
-      if ('unable' in said || said.flaw === null) return said;
-      flaw = said.flaw;
+    for (const programs of checkProgramsFor(spec)) {
+      const message = await runFirstAvailable(via, programs);
+      if ('unable' in message || message.flaw === null) return message;
+      failure = message.flaw;
     }
-    return { flaw };
+    return { flaw: failure };
   } catch (error) {
-    rethrowUnlessRequestFailed(error, way.signal);
-    if (isAgentSilent(error)) return { flaw: SILENT, isAgentSilent: true };
+    rethrowUnlessRequestFailed(error, via.signal);
+    if (isAgentUnresponsive(error)) return { flaw: AGENT_NOT_RESPONDING, isAgentSilent: true };
     return error.outcome === 'refused' ? { unable: messageOf(error) } : { flaw: messageOf(error) };
   }
 }
 
 /** Asks with the first program that the copy's system has. */
-async function byOneOf(way: Way, programs: readonly Program[]): Promise<Asked> {
+async function runFirstAvailable(
+  via: AgentContext,
+  programs: readonly CheckProgram[],
+): Promise<CheckOutcome> {
   for (const { command, read } of programs) {
     // The API needs five seconds to fail for a missing program, so a shell looks for it. Windows has no sh.
-    const ended = (await run(way, ['sh', '-c', 'exec "$@"', 'sh', ...command])) ?? (await run(way, command));
+    const ended = (await run(via, ['sh', '-c', 'exec "$@"', 'sh', ...command])) ?? (await run(via, command));
     if (ended !== null && ended.exitCode !== NOT_FOUND && !lacksOption(ended)) return read(ended);
   }
   const names = new Set(programs.map(({ command: [name] }) => name));
@@ -53,15 +61,18 @@ async function byOneOf(way: Way, programs: readonly Program[]): Promise<Asked> {
 }
 
 /** Null: the copy's system has no such program. */
-async function run({ agent, copy, clock, signal }: Way, command: readonly string[]): Promise<Ended | null> {
+async function run(
+  { agent, copy, clock, signal }: AgentContext,
+  command: readonly string[],
+): Promise<AgentExecResult | null> {
   const { node, vmid } = copy;
   const pid = await agent.run(node, vmid, command, { signal });
   if (pid === null) return null;
   const begun = clock.now();
   for (;;) {
-    const ended = await agent.ended(node, vmid, pid, { signal });
+    const ended = await agent.execStatus(node, vmid, pid, { signal });
     if (ended !== null) return ended;
-    if (clock.now() - begun > PROGRAM_MS) return { exitCode: -1, stdout: '', stderr: 'no answer' };
-    await clock.sleep(LOOK_EVERY_MS, signal);
+    if (clock.now() - begun > PROGRAM_TIMEOUT_MS) return { exitCode: -1, stdout: '', stderr: 'no answer' };
+    await clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }

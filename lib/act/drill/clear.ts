@@ -1,66 +1,78 @@
 /** Removes test copies: at the end of their test, or in a later run if the test was cut off or its node was silent. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import { drillText } from '../../decide/drill/verdict.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import { drillResultText } from '../../decide/drill/verdict.ts';
 import { isDrillOf } from '../../model/drill.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { noteDrilled } from '../../state/drilled.ts';
-import { readCopy, type Copy } from '../copy/copy.ts';
-import { isBare } from '../../decide/copies/half-restored.ts';
-import { isCutShort, restoreOf } from '../copy/cut-short.ts';
+import { recordDrillResult } from '../../state/drilled.ts';
+import { readCopy, type AttemptCopy } from '../copy/copy.ts';
+import { isBareVm } from '../../decide/copies/half-restored.ts';
+import { isInterruptedRestore, startedRestoreStep } from '../copy/cut-short.ts';
 import { mayBeBackupLock } from '../../model/backup-lock.ts';
-import { unlock } from '../original/backup-lock.ts';
-import { clearCutOff, type Seen } from '../copy/cut-off.ts';
-import { clearOrLater, discardHalfMade } from '../copy/half-made.ts';
-import { removeCopy, removeRemains, type Removal } from '../copy/remove.ts';
+import { removeBackupLock } from '../original/backup-lock.ts';
+import { cleanUpInterrupted, type CleanupScope } from '../copy/cut-off.ts';
+import { cleanUpOrDefer, discardPartialCopy } from '../copy/half-made.ts';
+import { removeCopy, removePartialVm, type CopyRemoval } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
-import { endByHand } from '../operation/interrupted.ts';
+import { endManualOperation } from '../operation/interrupted.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import { drillsOf } from '../operation/journals.ts';
+import { drillJournals } from '../operation/journals.ts';
 import { adoptLostDrills } from './lost.ts';
-import { letWait } from './standby.ts';
-import { forgetNetwork } from './ways.ts';
+import { stopTestedStandby } from './standby.ts';
+import { removeTestNetworkSteps } from './ways.ts';
 import type { StepNote } from '../../model/step-note.ts';
 
-/** Stops and deletes the copy of a test; a standby waits again. Returns and throws as `clearOrLater`. */
-export async function clearDrill(context: OperationContext): Promise<string | null> {
+/** Stops and deletes the copy of a test; a standby waits again. Returns and throws as `cleanUpOrDefer`. */
+export async function cleanUpDrill(context: OperationContext): Promise<string | null> {
   const { target, vmid, type, standbyOf } = context.op.data;
   if (target === null || vmid === null) return null;
-  const copy: Copy = { ...target, vmid, type, epoch: 0 };
+  const copy: AttemptCopy = { ...target, vmid, type, epoch: 0 };
   if (standbyOf !== undefined)
-    return clearOrLater(context, { what: `the standby ${ctOrVm(copy)}`, by: 'start', todo: 'stop' }, [
-      { name: 'stop', run: (c, r) => letWait(c, r, copy) },
-      ...forgetNetwork(context, copy),
+    return cleanUpOrDefer(context, { what: `the standby ${guestLabel(copy)}`, by: 'start', todo: 'stop' }, [
+      { name: 'stop', run: (c, r) => stopTestedStandby(c, r, copy) },
+      ...removeTestNetworkSteps(context, copy),
     ]);
-  return clearOrLater(context, { what: `its test copy ${ctOrVm(copy)}`, by: 'restore', todo: 'delete' }, [
-    { name: 'stop', run: (c, r) => stopTestCopy(c, r, copy) },
-    ...forgetNetwork(context, copy),
-    { name: 'delete', run: (c, r) => removeTestCopy(c, r, copy) },
-  ]);
+  return cleanUpOrDefer(
+    context,
+    { what: `its test copy ${guestLabel(copy)}`, by: 'restore', todo: 'delete' },
+    [
+      { name: 'stop', run: (c, r) => stopTestCopy(c, r, copy) },
+      ...removeTestNetworkSteps(context, copy),
+      { name: 'delete', run: (c, r) => removeTestCopy(c, r, copy) },
+    ],
+  );
 }
 
 /** Notes the result of a test, and that it has ended; `otherwise`: why there is no result. */
 export function endDrill(context: OperationContext, otherwise: string): void {
   const { op, state, runtime } = context;
   const { drill } = op.data;
-  if (drill === undefined) return endByHand(context, 'cancelled', otherwise);
+  if (drill === undefined) return endManualOperation(context, 'cancelled', otherwise);
   const { clock } = runtime;
-  noteDrilled(state.dir, clock, op.container, drill);
-  endByHand(context, drill.failure === null ? 'done' : 'failed', drillText(drill, clock.now()));
+  recordDrillResult(state.dir, clock, op.container, drill);
+  endManualOperation(
+    context,
+    drill.failure === null ? 'done' : 'failed',
+    drillResultText(drill, clock.now()),
+  );
 }
 
 /**
  * The copy, if it exists and this test has made it. A root shell removes the lock of a backup that was cut short, with which
  * nobody can stop or delete the copy.
  */
-async function ownCopy(context: OperationContext, api: PveApi, copy: Copy): Promise<GuestDetail | null> {
+async function findTestCopy(
+  context: OperationContext,
+  api: PveApi,
+  copy: AttemptCopy,
+): Promise<GuestDetail | null> {
   const there = await readCopy(context, api, copy);
   if (there === null || !isDrillOf(there.description, context.op.id)) return null;
   if (mayBeBackupLock(there.lock) && context.inventory.clusters[copy.cluster]?.shell != null)
-    await unlock(context, { ...copy, node: there.node });
+    await removeBackupLock(context, { ...copy, node: there.node });
   return there;
 }
 
@@ -68,12 +80,12 @@ async function ownCopy(context: OperationContext, api: PveApi, copy: Copy): Prom
 export async function stopTestCopy(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
 ): Promise<string> {
   const { signal } = context;
-  const there = await ownCopy(context, await quorateApi(context, copy.cluster), copy);
+  const there = await findTestCopy(context, await quorateApi(context, copy.cluster), copy);
   // A backup that was cut short leaves a QEMU without a guest.
-  if (there?.status !== 'running' && there?.savedStopped !== true) return `${ctOrVm(copy)} does not run`;
+  if (there?.status !== 'running' && there?.savedStopped !== true) return `${guestLabel(copy)} does not run`;
   await runTask(context, record, {
     ...copy,
     node: there.node,
@@ -81,44 +93,44 @@ export async function stopTestCopy(
     endsWithNode: true,
     issue: (api) => api.stop(there.node, copy.vmid, { signal }),
   });
-  return `${ctOrVm(copy)} is stopped`;
+  return `${guestLabel(copy)} is stopped`;
 }
 
 /** Deletes a stopped copy if the operation has made it, and nobody wants to keep it. */
 export async function removeTestCopy(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
 ): Promise<StepNote> {
   const { op } = context;
-  const isBroken = copy.type === 'qemu' && restoreOf(context, copy)?.status !== 'done';
+  const isBroken = copy.type === 'qemu' && startedRestoreStep(context, copy)?.status !== 'done';
   const left = isBroken ? await readCopy(context, await quorateApi(context, copy.cluster), copy) : null;
-  if (left !== null && isBare(left) && (await isCutShort(context, copy, left)))
-    return removeRemains(context, record, copy, { endsWithNode: true });
-  const release: Removal['release'] = async (there, api) => {
+  if (left !== null && isBareVm(left) && (await isInterruptedRestore(context, copy, left)))
+    return removePartialVm(context, record, copy, { endsWithNode: true });
+  const release: CopyRemoval['release'] = async (there, api) => {
     if (!isDrillOf(there.description, op.id))
       return there.lock === 'create'
-        ? discardHalfMade(context, api, copy)
-        : `${ctOrVm(copy)} on ${there.node} is not of this test, and stays`;
+        ? discardPartialCopy(context, api, copy)
+        : `${guestLabel(copy)} on ${there.node} is not of this test, and stays`;
     if (!there.protection) return null;
     // The archive's own protection is removed before the start.
     if (op.steps.some(({ name, task }) => name === 'start' && task !== null))
-      return (op.data.remains = `${ctOrVm(copy)} on ${there.node} stays: somebody has protected it`);
+      return (op.data.remains = `${guestLabel(copy)} on ${there.node} stays: somebody has protected it`);
     await setConfig(context, api, there, { protection: false });
     return null;
   };
   const instead = await removeCopy(context, record, { copy, release, endsWithNode: true });
-  return instead ?? `the test copy ${ctOrVm(copy)} is deleted`;
+  return instead ?? `the test copy ${guestLabel(copy)} is deleted`;
 }
 
 /** Cleans up after tests that were cut off; with `seen` also after those whose journal is lost. */
-export async function clearDrills(context: ActContext, seen?: Seen): Promise<void> {
+export async function cleanUpInterruptedDrills(context: ActContext, seen?: CleanupScope): Promise<void> {
   if (seen !== undefined) await adoptLostDrills(context, seen.observation);
   const clear = async (own: OperationContext): Promise<string | null> => {
-    const left = await clearDrill(own);
+    const left = await cleanUpDrill(own);
     const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? 'nothing is left of it';
     if (left === null) endDrill(own, `the test was cut off: ${rest}`);
     return left;
   };
-  await clearCutOff(context, drillsOf(context), clear, seen);
+  await cleanUpInterrupted(context, drillJournals(context), clear, seen);
 }

@@ -1,23 +1,23 @@
 /** Provides the copy that a test starts: a restored one, or an existing standby. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import { whyStandbyStays } from '../../decide/standby/kept.ts';
-import { ranAsRoot } from '../../decide/target/hazards.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import { standbyModification } from '../../decide/standby/kept.ts';
+import { rootHookSetting } from '../../decide/target/hazards.ts';
 import { BlockedError, FailedError } from '../../errors.ts';
 import { DRILL_TAG, drillDescription, isDrillOf } from '../../model/drill.ts';
-import { isUsb } from '../../model/mappings.ts';
-import { connected } from '../../model/nets.ts';
+import { isUsbKey } from '../../model/mappings.ts';
+import { firstConnectedNet } from '../../model/nets.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { DRILL_POOL } from '../../roles.ts';
 import { readCopy } from '../copy/copy.ts';
-import { takeOutMedia } from '../copy/media.ts';
-import { leftOut, restoring } from '../copy/restore-call.ts';
+import { ejectMedia } from '../copy/media.ts';
+import { usbOverrides, buildRestoreCall } from '../copy/restore-call.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import type { DrillPlan } from './plan.ts';
-import { noteTest } from './standby.ts';
+import { recordTestStart } from './standby.ts';
 
 type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby'>;
 
@@ -37,7 +37,7 @@ export async function restoreTestCopy(
     verb: 'restore',
     endsWithNode: true,
     work: { storage: backup.storage, bytes: backup.size },
-    ...restoring(context, record, copy, backup.archived.config, {
+    ...buildRestoreCall(context, record, copy, backup.archived.config, {
       vmid: copy.vmid,
       volid,
       description,
@@ -45,10 +45,10 @@ export async function restoreTestCopy(
       nets,
       pool: DRILL_POOL,
       // A second Zigbee coordinator would disturb the original's network.
-      devices: leftOut(backup.archived.config.devices.filter(isUsb)),
+      devices: usbOverrides(backup.archived.config.devices.filter(isUsbKey)),
     }),
   });
-  return `${volid} restored on ${copy.node} as ${ctOrVm(copy)}, its network cards cut off`;
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}, its network cards cut off`;
 }
 
 export async function startTestCopy(
@@ -61,33 +61,37 @@ export async function startTestCopy(
     ...copy,
     verb: 'start',
     endsWithNode: true,
-    prepare: (api) => assertAlone(context, api, plan),
+    prepare: (api) => assertIsolated(context, api, plan),
     issue: (api) => api.start(copy.node, copy.vmid, { signal: context.signal }),
   });
-  if (plan.standby && record.task?.upid != null) await noteTest(context, copy, record.task.upid);
-  return `${ctOrVm(copy)} started on ${copy.node}`;
+  if (plan.standby && record.task?.upid != null) await recordTestStart(context, copy, record.task.upid);
+  return `${guestLabel(copy)} started on ${copy.node}`;
 }
 
 /** Checks the copy once more before the start: it is ours, and can reach neither the network nor the node's own data. */
-async function assertAlone(context: OperationContext, api: PveApi, { copy, nets }: Startable): Promise<void> {
+async function assertIsolated(
+  context: OperationContext,
+  api: PveApi,
+  { copy, nets }: Startable,
+): Promise<void> {
   const { op, signal } = context;
   const there = await readCopy(context, api, copy);
-  const what = `${ctOrVm(copy)} on ${copy.node} is not started`;
+  const what = `${guestLabel(copy)} on ${copy.node} is not started`;
   const foreign = there === null ? 'it is not there' : whyForeign(there, op);
   if (there === null || foreign !== null) throw new BlockedError(`${what}: ${foreign ?? ''}`);
   // A backup job over all guests is saving the copy.
   if (there.lock !== null) throw new BlockedError(`${what}: it is locked (${there.lock})`);
   const now = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
-  const open = connected(now);
+  const open = firstConnectedNet(now);
   const added = Object.keys(now).find((key) => !Object.hasOwn(nets, key));
   if (open !== null || added !== undefined)
     throw new BlockedError(`${what}: its ${open ?? added ?? ''} is not cut off from the network`);
   const path = there.config.mounts.find(({ kind }) => kind !== 'volume');
-  const ofNode = path?.key ?? ranAsRoot(there.config);
+  const ofNode = path?.key ?? rootHookSetting(there.config);
   if (ofNode !== null) throw new BlockedError(`${what}: it has ${ofNode} of its node`);
   // The protection came with the archive. From now on it means that a person wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
-  await takeOutMedia(context, api, there);
+  await ejectMedia(context, api, there);
 }
 
 /** Why the guest is neither the copy that this test has restored, nor the unchanged standby that it has to start; null: it is. */
@@ -98,6 +102,6 @@ function whyForeign(
   if (data.standbyOf === undefined)
     return isDrillOf(description, id) ? null : 'it is not the copy that this test has made';
   return standby?.operation === data.standbyOf
-    ? whyStandbyStays({ standby, protection })
+    ? standbyModification({ standby, protection })
     : 'it is not the standby that was found';
 }

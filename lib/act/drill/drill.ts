@@ -3,36 +3,36 @@
  * off from the network, starts the copy, and deletes it again. If a failover would start a standby, the test starts that, and
  * lets it wait again. The original is not touched, and no test copy counts as one that may serve.
  */
-import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
+import { guestLabel, storedKind } from '../../model/guest-kind.ts';
 import {
   BlockedError,
   FailedError,
   messageOf,
   ProxwardenError,
   PveError,
-  staysInHand,
+  isResumable,
 } from '../../errors.ts';
 import { testCopyText, type DrillResult } from '../../model/drill.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { formatAgo } from '../../units.ts';
-import { DamagedBackup, tryTwice } from '../backup/try-twice.ts';
+import { DamagedBackupError, restoreWithRetry } from '../backup/try-twice.ts';
 import type { ActContext } from '../operation/context.ts';
-import { clearingUp } from '../operation/clear-up.ts';
-import { beginByHand } from '../operation/interrupted.ts';
-import { Cancelled } from '../operation/outcome.ts';
+import { withCleanupSignal } from '../operation/clear-up.ts';
+import { beginManualOperation } from '../operation/interrupted.ts';
+import { CancelledError } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
 import { failoverUnderWay } from '../operation/running.ts';
 import { runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { firstAnswer, WouldNotCome, type Answer } from './answer.ts';
-import { STAYS_UP_MS } from '../copy/verify.ts';
-import { givingWay } from '../operation/give-way.ts';
-import { clearDrill, endDrill } from './clear.ts';
+import { waitForDrillChecks, DrillFailedError, type DrillCheckResult } from './answer.ts';
+import { MIN_UPTIME_MS } from '../copy/verify.ts';
+import { yieldingToFailover } from '../operation/give-way.ts';
+import { cleanUpDrill, endDrill } from './clear.ts';
 import { restoreTestCopy, startTestCopy } from './copy.ts';
-import { drillsOf } from '../operation/journals.ts';
-import { keep, KEPT } from './keep.ts';
+import { drillJournals } from '../operation/journals.ts';
+import { keepForInspection, INSPECTION_STEP } from './keep.ts';
 import type { DrillPlan } from './plan.ts';
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /**
  * Tests one container, and in any case deletes the copy, or stops the standby. Throws when the test has no result: BlockedError
@@ -44,17 +44,17 @@ export async function runDrill(
   plan: DrillPlan,
   { keepMs }: { readonly keepMs: number },
 ): Promise<DrillResult> {
-  const { container, copy } = plan;
+  const { guest, copy } = plan;
   const { runtime, signal } = context;
-  const look = (): void => giveWay(context);
-  let answer: Answer | null = null;
-  const ask: Step = {
+  const yieldIfNeeded = (): void => yieldToFailover(context);
+  let answer: DrillCheckResult | null = null;
+  const checkStep: Step = {
     name: 'first answer',
-    run: async (c, r) => (answer = await firstAnswer(c, r, plan, look)).note,
+    run: async (c, r) => (answer = await waitForDrillChecks(c, r, plan, yieldIfNeeded)).note,
   };
-  const what = testCopyText(container.name, keepMs > 0 ? runtime.clock.now() + keepMs : null);
+  const what = testCopyText(guest.name, keepMs > 0 ? runtime.clock.now() + keepMs : null);
   const restore = (c: OperationContext, r: StepRecord): Promise<string> =>
-    givingWay(
+    yieldingToFailover(
       c,
       r,
       copy.cluster,
@@ -67,34 +67,34 @@ export async function runDrill(
           {
             name: 'restore',
             run: (c: OperationContext, r: StepRecord) =>
-              tryTwice(c, r, { ...copy, volid: plan.volid }, () => restore(c, r)),
+              restoreWithRetry(c, r, { ...copy, volid: plan.volid }, () => restore(c, r)),
           },
         ]
       : []),
     { name: 'start', run: (c, r) => startTestCopy(c, r, plan) },
-    ...(copy.type !== 'qemu' && context.inventory.clusters[copy.cluster]?.shell == null ? [] : [ask]),
-    { name: 'stays up', run: (c, r) => staysUp(c, r, plan, look) },
+    ...(copy.type !== 'qemu' && context.inventory.clusters[copy.cluster]?.shell == null ? [] : [checkStep]),
+    { name: 'stays up', run: (c, r) => verifyStaysUp(c, r, plan, yieldIfNeeded) },
   ];
-  const own = begin(context, plan, [...steps, ...(keepMs > 0 ? [KEPT] : [])]);
+  const own = begin(context, plan, [...steps, ...(keepMs > 0 ? [INSPECTION_STEP] : [])]);
   const { op, operations } = own;
   let stopped: unknown = null;
   try {
     for (const step of steps) {
-      look();
+      yieldIfNeeded();
       await runStep(own, step);
     }
     op.data.drill = resultOf(op, plan, { answer, failure: null }, runtime.clock.now());
   } catch (error) {
-    if (staysInHand(error, { signal: undefined })) throw error;
-    if (isVerdict(error, op))
+    if (isResumable(error, { signal: undefined })) throw error;
+    if (isGuestFailure(error, op))
       op.data.drill = resultOf(op, plan, { answer, failure: messageOf(error) }, runtime.clock.now());
     else stopped = error;
   }
   operations.save(op);
   const isUp = op.steps.some(({ name, status }) => name === 'start' && status === 'done');
   if (keepMs > 0 && isUp && signal?.aborted !== true)
-    await keep(own, copy, keepMs, () => failoverUnderWay(context) !== null);
-  const left = await clearingUp(own, clearDrill);
+    await keepForInspection(own, copy, keepMs, () => failoverUnderWay(context) !== null);
+  const left = await withCleanupSignal(own, cleanUpDrill);
   const why = signal?.aborted === true ? 'interrupted' : messageOf(stopped);
   const rest =
     left ??
@@ -104,12 +104,13 @@ export async function runDrill(
       : (op.steps.find(({ name }) => name === 'stop')?.note ?? 'nothing was changed'));
   if (left === null) endDrill(own, `${why}; ${rest}`);
   if (op.data.drill !== undefined) {
-    if (left !== null) own.teller.tell({ kind: 'note', level: 'warn', container: op.container, text: left });
+    if (left !== null)
+      own.reporter.report({ kind: 'note', level: 'warn', container: op.container, text: left });
     return op.data.drill;
   }
   const hint = stopped instanceof ProxwardenError ? stopped.hint : undefined;
-  const text = `the test of ${container.name} has shown nothing: ${why}; ${rest}`;
-  throw stopped instanceof Cancelled
+  const text = `the test of ${guest.name} has shown nothing: ${why}; ${rest}`;
+  throw stopped instanceof CancelledError
     ? new BlockedError(text, { hint: 'test it again when that is over' })
     : new FailedError(text, { hint, cause: stopped });
 }
@@ -119,12 +120,12 @@ function begin(
   plan: DrillPlan,
   steps: readonly { readonly name: string }[],
 ): OperationContext {
-  const { container, backup, copy, standby } = plan;
+  const { guest, backup, copy, standby } = plan;
   const { cluster, node, vmid } = copy;
   const from = formatAgo(backup.at, context.runtime.clock.now());
-  return beginByHand(
-    { ...context, operations: drillsOf(context) },
-    container,
+  return beginManualOperation(
+    { ...context, operations: drillJournals(context) },
+    guest,
     {
       kind: 'drill',
       reason: 'a test of its way back',
@@ -132,7 +133,7 @@ function begin(
       data: {
         target: { cluster, node },
         vmid,
-        ...kindOnly(copy),
+        ...storedKind(copy),
         volid: backup.volid,
         backupAt: backup.at,
         backupSize: backup.size,
@@ -142,25 +143,25 @@ function begin(
     {
       what:
         standby === undefined
-          ? `restore the backup of ${from} on ${node} as ${ctOrVm(copy)}, without a network, and delete it again`
-          : `start the standby ${ctOrVm(copy)} on ${node}, which holds the backup of ${from}, without a network, and stop it again`,
+          ? `restore the backup of ${from} on ${node} as ${guestLabel(copy)}, without a network, and delete it again`
+          : `start the standby ${guestLabel(copy)} on ${node}, which holds the backup of ${from}, without a network, and stop it again`,
       steps: [...steps.map(({ name }) => name), 'stop', ...(standby === undefined ? ['delete'] : [])],
     },
   );
 }
 
 /** Ends the test when a real failover needs its time, its room and its storage. Throws Cancelled. */
-function giveWay(context: ActContext): void {
+function yieldToFailover(context: ActContext): void {
   const real = failoverUnderWay(context);
-  if (real !== null) throw new Cancelled(real);
+  if (real !== null) throw new CancelledError(real);
 }
 
 /** Whether the error says something about the container: its restore or its start was begun and has failed, or it did not stay up. */
-function isVerdict(error: unknown, { steps }: Operation): boolean {
+function isGuestFailure(error: unknown, { steps }: Operation): boolean {
   const task = steps.findLast(({ status }) => status === 'failed')?.task ?? null;
   return (
-    error instanceof WouldNotCome ||
-    error instanceof DamagedBackup ||
+    error instanceof DrillFailedError ||
+    error instanceof DamagedBackupError ||
     (error instanceof PveError && error.outcome === 'refused' && task !== null && task.upid !== null)
   );
 }
@@ -168,11 +169,11 @@ function isVerdict(error: unknown, { steps }: Operation): boolean {
 function resultOf(
   op: Operation,
   plan: DrillPlan,
-  { answer, failure }: { readonly answer: Answer | null; readonly failure: string | null },
+  { answer, failure }: { readonly answer: DrillCheckResult | null; readonly failure: string | null },
   now: number,
 ): DrillResult {
   const took = (name: string): number | null => {
-    const step = op.steps.find((one) => one.name === name && one.status === 'done');
+    const step = op.steps.find((candidate) => candidate.name === name && candidate.status === 'done');
     return step?.endedAt == null ? null : step.endedAt - step.startedAt;
   };
   return {
@@ -194,29 +195,29 @@ function resultOf(
 }
 
 /** Checks that the copy stays up. A container whose first process ends stops by itself within seconds. */
-async function staysUp(
+async function verifyStaysUp(
   context: OperationContext,
   { name: step }: StepRecord,
   { copy }: DrillPlan,
-  look: () => void,
+  yieldIfNeeded: () => void,
 ): Promise<string> {
-  const { op, runtime, apis, signal, teller } = context;
+  const { op, runtime, apis, signal, reporter } = context;
   const { clock } = runtime;
   const begun = clock.now();
   for (;;) {
-    look();
+    yieldIfNeeded();
     const there = await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
     const elapsedMs = clock.now() - begun;
     if (there?.status !== 'running')
-      throw new WouldNotCome(`it started, and stopped by itself within ${Math.ceil(elapsedMs / 1000)} s`);
-    if (elapsedMs >= STAYS_UP_MS) return `${ctOrVm(copy)} has stayed up`;
-    teller.tell({
+      throw new DrillFailedError(`it started, and stopped by itself within ${Math.ceil(elapsedMs / 1000)} s`);
+    if (elapsedMs >= MIN_UPTIME_MS) return `${guestLabel(copy)} has stayed up`;
+    reporter.report({
       kind: 'step-progress',
       operation: op.id,
       container: op.container,
       step,
-      ...progressOf({ elapsedMs, expectedMs: STAYS_UP_MS }),
+      ...progressOf({ elapsedMs, expectedMs: MIN_UPTIME_MS }),
     });
-    await clock.sleep(LOOK_EVERY_MS, signal);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }

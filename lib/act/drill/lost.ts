@@ -1,17 +1,17 @@
 /** Finds test copies whose journal is gone together with its state folder. */
-import { kindOnly, taskType } from '../../model/guest-kind.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { storedKind, taskType } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { messageOf, rethrowUnlessExpected } from '../../errors.ts';
 import { readDrillNotes } from '../../model/drill.ts';
-import { connected } from '../../model/nets.ts';
+import { firstConnectedNet } from '../../model/nets.ts';
 import type { GuestView, Observation } from '../../model/observation.ts';
-import { roleIn } from '../../model/role.ts';
+import { roleInView } from '../../model/role.ts';
 import type { ActContext } from '../operation/context.ts';
-import { newOperation } from '../operation/new.ts';
-import { drillsOf } from '../operation/journals.ts';
+import { createOperation } from '../operation/new.ts';
+import { drillJournals } from '../operation/journals.ts';
 
 /** No test takes this long. Until then another machine, with a state of its own, may still use the copy. */
-const GONE_MS = 86_400_000;
+const ABANDONED_AFTER_MS = 86_400_000;
 
 /**
  * Writes a new journal for each copy that nobody can be testing any more, so that it is removed like any other that was cut
@@ -20,13 +20,13 @@ const GONE_MS = 86_400_000;
 export async function adoptLostDrills(context: ActContext, { clusters }: Observation): Promise<void> {
   const copies = Object.values(clusters).flatMap((view) =>
     view.guests
-      .filter((guest) => guest.lock === null && roleIn(view, guest) === 'test')
+      .filter((guest) => guest.lock === null && roleInView(view, guest) === 'test')
       .filter(({ node }) => view.quorate && view.nodes.find(({ name }) => name === node)?.apiAnswers === true)
       .map((guest) => ({ cluster: view.cluster, guest })),
   );
   if (copies.length === 0) return;
   const known = new Set(
-    drillsOf(context)
+    drillJournals(context)
       .list()
       .operations.map(({ id }) => id),
   );
@@ -35,8 +35,8 @@ export async function adoptLostDrills(context: ActContext, { clusters }: Observa
       await adopt(context, cluster, guest, known);
     } catch (error) {
       rethrowUnlessExpected(error, context.signal);
-      const text = `the test copy ${ctOrVm(guest)} on ${guest.node}: ${messageOf(error)}`;
-      context.teller.tell({ kind: 'note', level: 'debug', container: null, text });
+      const text = `the test copy ${guestLabel(guest)} on ${guest.node}: ${messageOf(error)}`;
+      context.reporter.report({ kind: 'note', level: 'debug', container: null, text });
     }
 }
 
@@ -52,11 +52,11 @@ async function adopt(
   if (api === undefined) return;
   const { description, protection } = await api.guestDetail(node, vmid, { signal });
   const notes = readDrillNotes(description);
-  const container = notes === null ? undefined : inventory.containers[notes.container];
-  if (notes === null || container === undefined || known.has(notes.operation)) return;
-  if (now - notes.plannedUntil < GONE_MS) return;
+  const guest = notes === null ? undefined : inventory.guests[notes.container];
+  if (notes === null || guest === undefined || known.has(notes.operation)) return;
+  if (now - notes.plannedUntil < ABANDONED_AFTER_MS) return;
   // Somebody uses the copy.
-  if (protection || connected(await api.nets(node, { vmid }, { signal })) !== null) return;
+  if (protection || firstConnectedNet(await api.nets(node, { vmid }, { signal })) !== null) return;
   const task = {
     node,
     type: taskType({ type }, 'restore'),
@@ -67,11 +67,11 @@ async function adopt(
     exitstatus: null,
   };
   const note = 'its journal is lost, and its copy is there';
-  newOperation({ ...context, operations: drillsOf(context) }, container, {
+  createOperation({ ...context, operations: drillJournals(context) }, guest, {
     kind: 'drill',
     reason: 'a test whose journal is lost',
     action: null,
-    data: { target: { cluster, node }, vmid, ...kindOnly({ type }) },
+    data: { target: { cluster, node }, vmid, ...storedKind({ type }) },
     lost: {
       id: notes.operation,
       steps: [{ name: 'restore', status: 'done', startedAt: now, endedAt: now, note, task }],

@@ -1,20 +1,25 @@
 /** Plans a test, from a fresh look: the backup that a failover would use now, on the node where it would go. */
-import { kindOnly } from '../../model/guest-kind.ts';
+import { storedKind } from '../../model/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { targetNamed, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { roomProblem, testCopyOf } from '../../decide/drill/test-copy.ts';
+import { parseTarget, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { capacityProblem, testCopyOf } from '../../decide/drill/test-copy.ts';
 import { usableStandbys } from '../../decide/standby/choose.ts';
-import { UNREAD } from '../../decide/target/container-issues.ts';
+import { UNKNOWN_PRIVILEGES } from '../../decide/target/container-issues.ts';
 import { drillVmid } from '../../model/drill.ts';
-import type { Container, Target } from '../../model/inventory.ts';
-import { isStick, isUsb } from '../../model/mappings.ts';
-import { cutOff } from '../../model/nets.ts';
-import type { StandbySeen } from '../../model/standby.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import { isHostUsbDevice, isUsbKey } from '../../model/mappings.ts';
+import { withLinksDown } from '../../model/nets.ts';
+import type { ObservedStandby } from '../../model/standby.ts';
 import type { BackupView } from '../../model/storage.ts';
-import { lookAtOriginal, placeBeside, type Original, type Place } from '../copy/beside.ts';
+import {
+  observeSideCopySource,
+  placeSideCopy,
+  type SideCopySource,
+  type SideCopyPlacement,
+} from '../copy/beside.ts';
 import type { ActContext } from '../operation/context.ts';
 
-export interface DrillWish {
+export interface DrillOptions {
   /** `NODE` or `CLUSTER/NODE`; undefined: where a failover would go. */
   readonly on?: string | undefined;
   /** A volid; undefined: the one that a failover would use. */
@@ -26,48 +31,52 @@ export interface DrillWish {
 }
 
 /** The plan of a test. All network cards of the copy are cut off. */
-export interface DrillPlan extends Place {
+export interface DrillPlan extends SideCopyPlacement {
   /** The container's entry, as it applies to the copy: see TestCopy. */
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   readonly backup: BackupView;
   readonly without: readonly string[];
   /** The existing standby that is tested; undefined: a copy is restored. */
-  readonly standby: StandbySeen | undefined;
+  readonly standby: ObservedStandby | undefined;
 }
 
 /** Throws InputError, LockedError, FailedError or BlockedError with the obstacle. */
-export async function planDrill(context: ActContext, wanted: Container, wish: DrillWish): Promise<DrillPlan> {
+export async function planDrill(
+  context: ActContext,
+  wanted: ProtectedGuest,
+  options: DrillOptions,
+): Promise<DrillPlan> {
   const { name, vmid } = wanted;
-  const only = wish.on === undefined ? undefined : targetNamed(wanted, wish.on);
-  const original = await lookAtOriginal(context, wanted, wish.backup);
+  const only = options.on === undefined ? undefined : parseTarget(wanted, options.on);
+  const original = await observeSideCopySource(context, wanted, options.backup);
   const { observation, current, backup, config } = original;
-  const { container, bars, without } = testCopyOf(
+  const { guest, bars, without } = testCopyOf(
     wanted,
     config,
-    observation.clusters[current.cluster] ?? UNREAD,
+    observation.clusters[current.cluster] ?? UNKNOWN_PRIVILEGES,
   );
-  const standby = standbyFor(context, wanted, original, wish);
+  const standby = standbyFor(context, wanted, original, options);
   if (standby !== undefined) {
     const { source, nets } = standby;
     const copy = {
       cluster: standby.cluster,
       node: standby.node,
       vmid: standby.vmid,
-      ...kindOnly(standby),
+      ...storedKind(standby),
       epoch: 0,
     };
-    return { copy, volid: source, nets, container, backup, without, standby };
+    return { copy, volid: source, nets, guest, backup, without, standby };
   }
-  const place = await placeBeside(context, original, {
+  const place = await placeSideCopy(context, original, {
     refusal: `${name} can't be tested`,
-    container,
+    guest,
     bars,
     vmidOf: (taken) => drillVmid(vmid, taken),
-    roomProblem,
+    roomProblem: capacityProblem,
     only,
-    not: wish.not,
+    not: options.not,
   });
-  return { ...place, container, backup, nets: cutOff(place.nets), without, standby };
+  return { ...place, guest, backup, nets: withLinksDown(place.nets), without, standby };
 }
 
 /**
@@ -76,18 +85,17 @@ export async function planDrill(context: ActContext, wanted: Container, wish: Dr
  */
 function standbyFor(
   { state }: ActContext,
-  container: Container,
-  { observation, current, backup, config }: Original,
-  { on, backup: named, keepMs = 0 }: DrillWish,
-): StandbySeen | undefined {
-  if (on !== undefined || named !== undefined || keepMs > 0 || container.needsNetwork === true)
-    return undefined;
+  guest: ProtectedGuest,
+  { observation, current, backup, config }: SideCopySource,
+  { on, backup: named, keepMs = 0 }: DrillOptions,
+): ObservedStandby | undefined {
+  if (on !== undefined || named !== undefined || keepMs > 0 || guest.needsNetwork === true) return undefined;
   // A second Zigbee coordinator would disturb the original's network, and a standby has its stick.
-  if (config.devices.some((one) => isUsb(one) && !isStick(one))) return undefined;
+  if (config.devices.some((device) => isUsbKey(device) && !isHostUsbDevice(device))) return undefined;
   // A standby waits under other MACs. cloud-init would take it for a new instance, and replace its SSH host keys.
   if (config.vm !== undefined && config.vm.cloudInit !== false) return undefined;
-  const macs = knownMacs(container, current, observation, state.read().containers[container.name]);
-  return usableStandbys(container, observation, macs).ready.find(
-    ({ cluster, source }) => source === volidIn(container, cluster, backup.volid),
+  const macs = knownMacs(guest, current, observation, state.read().containers[guest.name]);
+  return usableStandbys(guest, observation, macs).ready.find(
+    ({ cluster, source }) => source === volidInCluster(guest, cluster, backup.volid),
   );
 }

@@ -2,11 +2,11 @@
  * Tests a standby itself: it is started as it waits, cut off from the network, and then waits again. Its notes name the start
  * that was a test; any other start means that somebody may have worked in it.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { withTest } from '../../model/standby.ts';
+import { withTestStart } from '../../model/standby.ts';
 import { startedSinceRestore } from '../../pve/guest.ts';
-import { readCopy, type Copy } from '../copy/copy.ts';
+import { readCopy, type AttemptCopy } from '../copy/copy.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { adoptTask, runTask } from '../operation/task.ts';
@@ -18,31 +18,39 @@ import { adoptTask, runTask } from '../operation/task.ts';
 const SHUTDOWN_SECONDS = 30;
 
 /** Notes that this start (a UPID) was a test. */
-export async function noteTest(context: OperationContext, copy: Copy, upid: string): Promise<void> {
+export async function recordTestStart(
+  context: OperationContext,
+  copy: AttemptCopy,
+  upid: string,
+): Promise<void> {
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
   const standby = there?.standby;
   if (there === null || standby === undefined || standby.operation !== context.op.data.standbyOf) return;
   if (standby.tested !== upid)
-    await setConfig(context, api, there, { description: withTest(there.description, standby, upid) });
+    await setConfig(context, api, there, { description: withTestStart(there.description, standby, upid) });
 }
 
 /** Stops the standby, unless somebody has worked on it since its test was cut off. */
-export async function letWait(context: OperationContext, record: StepRecord, copy: Copy): Promise<string> {
+export async function stopTestedStandby(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+): Promise<string> {
   const { op, signal } = context;
   const { cluster, vmid } = copy;
   const start = op.steps.find(({ name }) => name === 'start');
   const test = start === undefined ? null : await adoptTask(context, start, { cluster, endsWithNode: true });
-  if (test === null) return `${ctOrVm(copy)} was not started`;
-  await noteTest(context, copy, test.upid);
+  if (test === null) return `${guestLabel(copy)} was not started`;
+  await recordTestStart(context, copy, test.upid);
   const api = await quorateApi(context, cluster);
   const there = await readCopy(context, api, copy);
   if (there === null || there.standby?.operation !== op.data.standbyOf)
-    return `${ctOrVm(copy)} is no standby any more`;
-  if (there.status !== 'running') return `${ctOrVm(copy)} waits again`;
+    return `${guestLabel(copy)} is no standby any more`;
+  if (there.status !== 'running') return `${guestLabel(copy)} waits again`;
   const tasks = await api.tasks(there.node, { vmid, since: 0 }, { signal });
   const started = startedSinceRestore(tasks, test.upid);
-  if (started !== undefined) return `${ctOrVm(copy)} runs on: ${started.user} has started it`;
+  if (started !== undefined) return `${guestLabel(copy)} runs on: ${started.user} has started it`;
   await runTask(context, record, {
     ...copy,
     node: there.node,
@@ -50,5 +58,5 @@ export async function letWait(context: OperationContext, record: StepRecord, cop
     endsWithNode: true,
     issue: (to) => to.shutdown(there.node, vmid, SHUTDOWN_SECONDS, { signal, force: true }),
   });
-  return `${ctOrVm(copy)} waits again`;
+  return `${guestLabel(copy)} waits again`;
 }

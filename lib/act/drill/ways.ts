@@ -4,33 +4,36 @@
  * address, in a network without any other machine.
  */
 import { isIP } from 'node:net';
-import { flawIn, type Question } from '../../decide/drill/questions.ts';
-import { programsFor, type Asked } from '../../decide/drill/programs.ts';
+import { isolatedCheckFailure, type IsolatedCheck } from '../../decide/drill/questions.ts';
+import { checkProgramsFor, type CheckOutcome } from '../../decide/drill/programs.ts';
 import { rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ShellOrder } from '../../model/runtime.ts';
+import type { ShellCommand } from '../../model/runtime.ts';
 import { plainText } from '../../text.ts';
-import type { Copy } from '../copy/copy.ts';
-import { addressOf } from '../operation/shell.ts';
+import type { AttemptCopy } from '../copy/copy.ts';
+import { resolveNodeAddress } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { askByAgent } from './ask-agent.ts';
+import { checkViaAgent } from './ask-agent.ts';
 import type { DrillPlan } from './plan.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 
-export interface Way {
-  readonly mayAsk: (question: Question) => boolean;
-  readonly ask: (question: Question) => Promise<Asked>;
+export interface CheckTransport {
+  readonly supports: (question: IsolatedCheck) => boolean;
+  readonly ask: (question: IsolatedCheck) => Promise<CheckOutcome>;
   /** The copy's own address is not known, so a failed check may have gone to another machine. */
   readonly isVague: boolean;
 }
 
-type Send = (order: ShellOrder, question: Question) => Promise<Asked>;
+type Send = (order: ShellCommand, question: IsolatedCheck) => Promise<CheckOutcome>;
 
 /** Returns a sentence if the shell can't be used for this. Throws PveError. */
-export async function containerWay(context: OperationContext, { copy }: DrillPlan): Promise<Way | string> {
-  const send = await byShell(context, copy);
+export async function lxcTransport(
+  context: OperationContext,
+  { copy }: DrillPlan,
+): Promise<CheckTransport | string> {
+  const send = await shellSender(context, copy);
   if (typeof send === 'string') return send;
   return {
-    mayAsk: ({ ask }) => ask !== null,
+    supports: ({ ask }) => ask !== null,
     ask: async (question) =>
       question.ask === null
         ? { unable: NO_AGENT }
@@ -40,30 +43,32 @@ export async function containerWay(context: OperationContext, { copy }: DrillPla
 }
 
 /** The same for a virtual machine with one of these addresses. */
-export async function vmWay(
+export async function vmTransport(
   context: OperationContext,
   { copy, backup }: DrillPlan,
   ips: readonly string[],
-): Promise<Way | string> {
+): Promise<CheckTransport | string> {
   const { op, operations, runtime, signal } = context;
   const hasAgent = backup.archived?.config.vm?.agent === true;
   const { agent } = await quorateApi(context, copy.cluster);
-  const byAgent = ({ spec }: Question) => askByAgent({ agent, copy, clock: runtime.clock, signal }, spec);
-  const isForAgent = ({ spec }: Question) => spec.kind === 'agent' || programsFor(spec).length > 0;
-  const send = await byShell(context, copy);
+  const byAgent = ({ spec }: IsolatedCheck) =>
+    checkViaAgent({ agent, copy, clock: runtime.clock, signal }, spec);
+  const isForAgent = ({ spec }: IsolatedCheck) => spec.kind === 'agent' || checkProgramsFor(spec).length > 0;
+  const send = await shellSender(context, copy);
   if (typeof send === 'string')
-    return hasAgent ? { mayAsk: isForAgent, ask: byAgent, isVague: false } : `${NO_AGENT}, and ${send}`;
+    return hasAgent ? { supports: isForAgent, ask: byAgent, isVague: false } : `${NO_AGENT}, and ${send}`;
   // An agent that is configured but was never installed is silent in the original, too.
-  const isUsable = hasAgent && (await answersAtHome(context));
+  const isUsable = hasAgent && (await originalAgentResponds(context));
   const addresses = ips.filter((ip) => isIP(ip) !== 0);
   return {
-    mayAsk: (question) => (hasAgent && isForAgent(question)) || question.ask !== null,
+    supports: (question) => (hasAgent && isForAgent(question)) || question.ask !== null,
     async ask(question) {
       const { ask } = question;
       if (ask === null) return hasAgent ? byAgent(question) : { unable: NO_AGENT };
-      const asked = isUsable && isForAgent(question) ? await byAgent(question) : { unable: NO_AGENT };
-      if (!('unable' in asked)) return asked;
-      if (addresses.length === 0) return { unable: `${asked.unable}, and its checks name no address of it` };
+      const outcome = isUsable && isForAgent(question) ? await byAgent(question) : { unable: NO_AGENT };
+      if (!('unable' in outcome)) return outcome;
+      if (addresses.length === 0)
+        return { unable: `${outcome.unable}, and its checks name no address of it` };
       if (op.data.apart === undefined) {
         op.data.apart = true;
         operations.save(op);
@@ -80,21 +85,21 @@ export async function vmWay(
 
 const NO_AGENT = 'it has no guest agent';
 
-async function byShell(context: OperationContext, copy: Copy): Promise<Send | string> {
+async function shellSender(context: OperationContext, copy: AttemptCopy): Promise<Send | string> {
   const { inventory, runtime, signal } = context;
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
   if (shell === null) return `the inventory names no shell for the nodes of ${copy.cluster}`;
-  const host = await addressOf(await quorateApi(context, copy.cluster), copy.node, signal);
+  const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
   return async (order, question) => {
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
     if (result.kind === 'not-sent') return { unable: result.why };
-    if (result.kind === 'ended') return { flaw: flawIn(question, result.output) };
+    if (result.kind === 'ended') return { flaw: isolatedCheckFailure(question, result.output) };
     return { flaw: 'why' in result ? result.why : 'no answer' };
   };
 }
 
 /** Whether the original's agent answers. If so, the copy's silence doesn't mean that no agent is installed. */
-export async function answersAtHome({ apis, op, state, signal }: OperationContext): Promise<boolean> {
+export async function originalAgentResponds({ apis, op, state, signal }: OperationContext): Promise<boolean> {
   const current = state.read().containers[op.container]?.current ?? null;
   const api = current === null ? undefined : apis.get(current.cluster);
   if (current === null || api === undefined) return false;
@@ -111,16 +116,16 @@ export async function answersAtHome({ apis, op, state, signal }: OperationContex
  * The step that removes the network in which a virtual machine was asked, if there is one. An empty network harms nobody, so
  * nothing waits for this step.
  */
-export function forgetNetwork(
+export function removeTestNetworkSteps(
   { inventory, op }: Pick<OperationContext, 'inventory' | 'op'>,
-  copy: Copy,
+  copy: AttemptCopy,
 ): readonly Step[] {
   const shell = inventory.clusters[copy.cluster]?.shell ?? null;
   if (op.data.apart === undefined || shell === null) return [];
   const name = `pw${copy.vmid}`;
   const run = async (context: OperationContext): Promise<StepNote> => {
     const { runtime, signal } = context;
-    const host = await addressOf(await quorateApi(context, copy.cluster), copy.node, signal);
+    const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
     const order = { kind: 'forget-vm', vmid: copy.vmid } as const;
     const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
     if (result.kind === 'ended' && result.exitCode === 0) return `nothing is left of it on ${copy.node}`;

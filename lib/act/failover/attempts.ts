@@ -1,6 +1,6 @@
 /** Makes the attempts of a failover, one target after the other, and decides about copies that do not answer. */
-import { ctOrVm, isTask, kindOnly } from '../../model/guest-kind.ts';
-import { vmidElsewhere } from '../../decide/copies/next-copy.ts';
+import { guestLabel, isTask, storedKind } from '../../model/guest-kind.ts';
+import { vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import {
@@ -9,29 +9,35 @@ import {
   messageOf,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
-  staysInHand,
+  isResumable,
 } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../units.ts';
-import type { Copy } from '../copy/copy.ts';
+import type { AttemptCopy } from '../copy/copy.ts';
 import { restoreCopy } from '../copy/restore.ts';
-import { clearKept, takeKept } from '../copy/kept.ts';
+import { removeConflictingCopy, adoptReusableCopy } from '../copy/kept.ts';
 import { startCopy, takeOverStopped } from '../copy/start.ts';
 import { verifyCopy } from '../copy/verify.ts';
-import { AnswersOtherwise, asCause, Cancelled, causeOf, type Outcome } from '../operation/outcome.ts';
+import {
+  UnexpectedResponseError,
+  errorToCause,
+  CancelledError,
+  causeToError,
+  type OperationOutcome,
+} from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { asideAt } from '../original/move-config.ts';
-import { takesTurnLater, takeTurn } from '../operation/restore-slot.ts';
-import { preflight, stillTakes } from './preflight.ts';
-import { StandbyGone, startsStandby, takeStandby } from '../copy/take-standby.ts';
-import { isLeft, leftBy } from '../copy/left.ts';
+import { movedConfigText } from '../original/move-config.ts';
+import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
+import { preflight, recheckTarget } from './preflight.ts';
+import { StandbyUnusableError, startsStandby, promoteStandby } from '../copy/take-standby.ts';
+import { isAbandoned, copiesAbandonedBy } from '../copy/left.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
-import { fenceSilent, mayPowerOff, takeAway, undo } from './undo.ts';
+import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './undo.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
   { attempt, standby }: { readonly attempt: number; readonly standby: boolean },
 ): Step[] {
@@ -47,8 +53,8 @@ export function attemptSteps(
       name: `restore${suffix}`,
       run: async (c, r) =>
         standby
-          ? takeStandby(c, copy, action)
-          : ((await takeKept(c, r, copy, action)) ?? restoreCopy(c, r, copy, action)),
+          ? promoteStandby(c, copy, action)
+          : ((await adoptReusableCopy(c, r, copy, action)) ?? restoreCopy(c, r, copy, action)),
     },
     { name: `start${suffix}`, run: (c, r) => startCopy(c, r, copy, action) },
     { name: `verify${suffix}`, run: (c, r) => verifyCopy(c, r, copy) },
@@ -56,7 +62,7 @@ export function attemptSteps(
 }
 
 /** Checks the next target once more. It was good at the decision, but others may have taken its room since. */
-function anotherTarget(copy: Copy, action: FailoverAction, attempt: number): Step {
+function recheckTargetStep(copy: AttemptCopy, action: FailoverAction, attempt: number): Step {
   return {
     name: `target #${attempt + 1}`,
     async run(context) {
@@ -65,20 +71,25 @@ function anotherTarget(copy: Copy, action: FailoverAction, attempt: number): Ste
       // The start gate would refuse the copy, but only after another restore.
       const mayReturn = !action.sourceAlive && !hasRequestedStart(op);
       if (mayReturn && (await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 1_000 })) === true)
-        throw new Cancelled(`${node} is back online, with newer data than the backup`);
-      return stillTakes(context, action, copy);
+        throw new CancelledError(`${node} is back online, with newer data than the backup`);
+      return recheckTarget(context, action, copy);
     },
   };
 }
 
-export function copyOf(action: FailoverAction, attempt: number, vmid: number, epoch: number): Copy {
+export function copyOfAttempt(
+  action: FailoverAction,
+  attempt: number,
+  vmid: number,
+  epoch: number,
+): AttemptCopy {
   const target = [action.target, ...action.alternatives][attempt] ?? action.target;
-  return { ...target, vmid, ...kindOnly(action.from), epoch };
+  return { ...target, vmid, ...storedKind(action.from), epoch };
 }
 
 /** The copy of an operation that has not yet asked any copy to start. An undo removes it. */
-export function firstCopy(action: FailoverAction, op: Operation): Copy {
-  return copyOf(action, op.attempt, op.data.vmid ?? action.vmid, epochOf(action, op));
+export function firstCopy(action: FailoverAction, op: Operation): AttemptCopy {
+  return copyOfAttempt(action, op.attempt, op.data.vmid ?? action.vmid, epochOf(action, op));
 }
 
 /**
@@ -96,17 +107,17 @@ function epochOf(action: FailoverAction, op: Operation): number {
  * The copy of the present attempt. In another cluster its vmid depends on the free ones, so it is chosen once and journalled; a
  * resumed operation finds the copy by it. Throws FailedError when no vmid is left there.
  */
-async function nextCopy(context: OperationContext, action: FailoverAction): Promise<Copy> {
-  const { op, container, signal } = context;
+async function nextCopy(context: OperationContext, action: FailoverAction): Promise<AttemptCopy> {
+  const { op, guest, signal } = context;
   const epoch = epochOf(action, op);
-  const { cluster, node } = copyOf(action, op.attempt, action.vmid, epoch);
-  const home = cluster === container.cluster;
+  const { cluster, node } = copyOfAttempt(action, op.attempt, action.vmid, epoch);
+  const home = cluster === guest.cluster;
   let vmid = op.data.vmid ?? (startsStandby(op, action) ? (action.standby?.vmid ?? null) : null);
   vmid ??= op.attempt === 0 || action.retire === 'config-moved' ? action.vmid : null;
-  if (vmid === null && home) vmid = vmidOfEpoch(container, epoch);
+  if (vmid === null && home) vmid = vmidOfEpoch(guest, epoch);
   if (vmid === null) {
     const api = await quorateApi(context, cluster);
-    vmid = vmidElsewhere(container, cluster, (await api.resources({ signal })).guests);
+    vmid = vmidInOtherCluster(guest, cluster, (await api.resources({ signal })).guests);
   }
   if (vmid === null)
     throw new FailedError(
@@ -114,12 +125,12 @@ async function nextCopy(context: OperationContext, action: FailoverAction): Prom
     );
   op.data.vmid = vmid;
   op.data.target = { cluster, node };
-  return { cluster, node, vmid, ...kindOnly(action.from), epoch };
+  return { cluster, node, vmid, ...storedKind(action.from), epoch };
 }
 
 /** The copy that is in service from now on. */
-export interface Landed {
-  readonly copy: Copy;
+export interface ActiveCopy {
+  readonly copy: AttemptCopy;
   /** The copy's answer, if it is not the one that its checks want; null: the checks pass. */
   readonly otherwise: string | null;
 }
@@ -131,71 +142,75 @@ export interface Landed {
 export async function runAttempts(
   context: OperationContext,
   action: FailoverAction,
-): Promise<Landed | Outcome> {
-  const { op, container, teller } = context;
-  const most = Math.min(1 + action.alternatives.length, container.failover.maxAttempts);
-  const mayGoBack = op.data.weStopped && op.data.moved === null;
+): Promise<ActiveCopy | OperationOutcome> {
+  const { op, guest, reporter } = context;
+  const most = Math.min(1 + action.alternatives.length, guest.failover.maxAttempts);
+  const canRollBack = op.data.weStopped && op.data.moved === null;
   while (op.attempt < most) {
     const copy = await nextCopy(context, action);
     const error = await runAttempt(context, copy, action);
     if (error === null) return { copy, otherwise: null };
-    if (error instanceof StandbyGone) {
+    if (error instanceof StandbyUnusableError) {
       const text = 'the backup is restored, since its standby could not be taken';
-      Object.assign(op.data, { standbyGone: true, vmid: null, turn: !takesTurnLater(action, false) });
-      teller.tell({ kind: 'note', level: 'warn', container: op.container, text });
+      Object.assign(op.data, { standbyGone: true, vmid: null, turn: !acquiresSlotLater(action, false) });
+      reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
       continue;
     }
-    if (error instanceof AnswersOtherwise) return { copy, otherwise: error.message };
+    if (error instanceof UnexpectedResponseError) return { copy, otherwise: error.message };
     const started = op.data.startAsked;
     // That start may still arrive, and then nothing else may run, so the next runs go on with this copy.
     if (started && error instanceof BlockedError) return { status: 'failed', text: error.message };
     // A started copy is kept, and with it the vmid that the next copy would need.
     const kept = action.retire === 'config-moved' && started;
-    const last = kept || standsElsewhere(error) || op.attempt + 1 === most;
-    const mayRun = hasRequestedStart(op) || leftBy(context).some(({ unstarted }) => unstarted !== true);
-    if (last && !mayRun) return undo(context, action, error, firstCopy(action, op));
-    const served = servedFor(context, copy);
+    const last = kept || blocksEveryTarget(error) || op.attempt + 1 === most;
+    const mayRun =
+      hasRequestedStart(op) || copiesAbandonedBy(context).some(({ unstarted }) => unstarted !== true);
+    if (last && !mayRun) return rollBack(context, action, error, firstCopy(action, op));
+    const served = unverifiedRuntimeMs(context, copy);
     if (served !== null)
       return {
         status: 'error',
         whileAlive: true,
-        text: `${messageOf(error)}; ${ctOrVm(copy)} on ${copy.node} was started ${formatDuration(served)} ago and may hold data since: it is left as it is, and no other copy is restored from the older backup`,
+        text: `${messageOf(error)}; ${guestLabel(copy)} on ${copy.node} was started ${formatDuration(served)} ago and may hold data since: it is left as it is, and no other copy is restored from the older backup`,
       };
-    failAttempt(op, asCause(error));
-    if (last && started && !mayGoBack && (await runs(context, copy)))
+    failAttempt(op, errorToCause(error));
+    if (last && started && !canRollBack && (await isCopyRunning(context, copy)))
       return {
         status: 'error',
         whileAlive: true,
-        text: `${allFailed(context, action, `${copy.node}: ${messageOf(error)}`)}; ${ctOrVm(copy)} on ${copy.node} is left running, since nothing else of ${op.container} runs: see why it does not answer, or whether its check is right`,
+        text: `${allFailedText(context, action, `${copy.node}: ${messageOf(error)}`)}; ${guestLabel(copy)} on ${copy.node} is left running, since nothing else of ${op.container} runs: see why it does not answer, or whether its check is right`,
       };
     await endAttempt(context, copy, { action, last, next: last ? most : op.attempt + 1 });
     if (!last)
-      teller.tell({
+      reporter.report({
         kind: 'note',
         level: 'warn',
         container: op.container,
         text: `${copy.node} failed (${messageOf(error)}); the next target is tried`,
       });
   }
-  const text = allFailed(context, action);
-  if (mayGoBack) return undo(context, action, new FailedError(text), firstCopy(action, op));
+  const text = allFailedText(context, action);
+  if (canRollBack) return rollBack(context, action, new FailedError(text), firstCopy(action, op));
   // If the target has died, that says nothing about the copy.
-  return leftBy(context).length > 0
+  return copiesAbandonedBy(context).length > 0
     ? { status: 'failed', text }
     : { status: 'error', whileAlive: true, text };
 }
 
-function allFailed({ op }: OperationContext, { from }: FailoverAction, last?: string): string {
+function allFailedText({ op }: OperationContext, { from }: FailoverAction, last?: string): string {
   const tried = [...op.data.tried, ...(last === undefined ? [] : [last])].join('; ');
   const aside =
     op.data.moved === null
       ? ''
-      : `; the original's config is in ${asideAt({ op })}, its disks are on ${from.node}`;
+      : `; the original's config is in ${movedConfigText({ op })}, its disks are on ${from.node}`;
   return `all targets failed: ${tried}${aside}`;
 }
 
 /** Whether a copy runs, as its node says. false also if the node can't be read. */
-async function runs({ apis, signal }: OperationContext, { cluster, node, vmid }: Copy): Promise<boolean> {
+async function isCopyRunning(
+  { apis, signal }: OperationContext,
+  { cluster, node, vmid }: AttemptCopy,
+): Promise<boolean> {
   try {
     return (await apis.get(cluster)?.guestDetail(node, vmid, { signal }))?.status === 'running';
   } catch (error) {
@@ -207,42 +222,42 @@ async function runs({ apis, signal }: OperationContext, { cluster, node, vmid }:
 /** Makes the present attempt. Returns its error, which may be from before a cut; null: the copy answers. */
 async function runAttempt(
   context: OperationContext,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<Error | null> {
   const { op } = context;
-  if (op.data.failed !== null) return causeOf(op.data.failed);
+  if (op.data.failed !== null) return causeToError(op.data.failed);
   try {
-    if (op.attempt > 0) await runStep(context, anotherTarget(copy, action, op.attempt));
+    if (op.attempt > 0) await runStep(context, recheckTargetStep(copy, action, op.attempt));
     const standby = startsStandby(op, action);
     if (!standby) {
-      await takeTurn(context, action, () => preflight(context, action));
-      await clearKept(context, copy, action);
+      await acquireRestoreSlot(context, action, () => preflight(context, action));
+      await removeConflictingCopy(context, copy, action);
     }
     for (const step of attemptSteps(copy, action, { attempt: op.attempt, standby }))
       await runStep(context, step);
     return null;
   } catch (error) {
-    if (staysInHand(error, context) || !(error instanceof Error)) throw error;
-    if (!(error instanceof AnswersOtherwise)) await pauseWithoutQuorum(context, action, error);
+    if (isResumable(error, context) || !(error instanceof Error)) throw error;
+    if (!(error instanceof UnexpectedResponseError)) await pauseWithoutQuorum(context, action, error);
     return error;
   }
 }
 
 /** If a copy was started this much longer ago than its verification takes, it may have served people meanwhile. */
-const UNSEEN_MS = 10 * 60_000;
+const UNATTENDED_MS = 10 * 60_000;
 
 /** How long a copy has run unverified while no runner was there to see it; null: not long. */
-function servedFor({ op, container, runtime }: OperationContext, copy: Copy): number | null {
+function unverifiedRuntimeMs({ op, guest, runtime }: OperationContext, copy: AttemptCopy): number | null {
   const start = op.steps.find((s) => isTask(s.task, 'start') && s.task.vmid === copy.vmid);
   if (!op.data.startAsked || start?.task == null) return null;
   const ms = runtime.clock.now() - start.task.requestedAt;
-  return ms > container.failover.verifyMs + UNSEEN_MS ? ms : null;
+  return ms > guest.failover.verifyMs + UNATTENDED_MS ? ms : null;
 }
 
 /** Whether the start is forbidden on every node. Then a restore on another target would be in vain. */
-function standsElsewhere(error: unknown): boolean {
-  return error instanceof BlockedError || error instanceof Cancelled;
+function blocksEveryTarget(error: unknown): boolean {
+  return error instanceof BlockedError || error instanceof CancelledError;
 }
 
 /**
@@ -252,37 +267,38 @@ function standsElsewhere(error: unknown): boolean {
  */
 async function endAttempt(
   context: OperationContext,
-  copy: Copy,
+  copy: AttemptCopy,
   { action, last, next }: { action: FailoverAction; last: boolean; next: number },
 ): Promise<void> {
   const { op } = context;
   const started = op.data.startAsked;
   const suffix = `#${op.attempt + 1}`;
-  const over = (): void => closeAttempt(op, copy, { stays: started || isLeft(context, copy), next });
+  const over = (): void => closeAttempt(op, copy, { stays: started || isAbandoned(context, copy), next });
   await runStep(context, {
     name: `${started ? 'stop copy' : 'clear away'} ${suffix}`,
     run: async (c, r) => {
-      const said = await takeAway(c, r, copy, action);
+      const message = await withdrawCopy(c, r, copy, action);
       over();
-      return said;
+      return message;
     },
   });
   // A journal of an earlier version has only the step.
   if (phaseOf(op) === 'attempt-failed') over();
   // The copy's node has died, and the next copy may start only when this one is proven not to run.
-  if (!last && isLeft(context, copy) && mayPowerOff(context, copy)) await fenceTarget(context, copy, suffix);
+  if (!last && isAbandoned(context, copy) && mayPowerOff(context, copy))
+    await fenceTarget(context, copy, suffix);
 }
 
 /** Powers off a silent target. The gate of the next start decides whether that is proof enough, so a failure here ends nothing. */
 async function fenceTarget(
   context: OperationContext,
-  { cluster, node }: Copy,
+  { cluster, node }: AttemptCopy,
   suffix: string,
 ): Promise<void> {
   try {
     await runStep(context, {
       name: `fence ${cluster}/${node} ${suffix}`,
-      run: (c) => fenceSilent(c, { cluster, node }),
+      run: (c) => fenceUnreachableTarget(c, { cluster, node }),
     });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);

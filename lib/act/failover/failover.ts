@@ -3,59 +3,62 @@
  * `same-vmid` (move-config.ts). Every step is journalled first and safe to run again. A failover that can't be finished is
  * undone, as long as the copy's start has not been asked for.
  */
-import { ctOrVm, haSid } from '../../model/guest-kind.ts';
-import { brakeOn } from '../../decide/brakes.ts';
-import { countOne, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
-import { incarnationKey } from '../../decide/copies/names.ts';
+import { guestLabel, haSid } from '../../model/guest-kind.ts';
+import { suspensionGate } from '../../decide/brakes.ts';
+import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
+import { copyKey } from '../../decide/copies/names.ts';
 import { guardName } from '../../decide/nodes/ha-guard.ts';
-import { BlockedError, FailedError, staysInHand } from '../../errors.ts';
+import { BlockedError, FailedError, isResumable } from '../../errors.ts';
 import { counted } from '../../text.ts';
-import { emptyContainerState } from '../../model/state.ts';
+import { emptyGuestState } from '../../model/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { fenceNode } from '../fence/fence.ts';
 import { lowerVotes } from '../fence/lower-votes.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { attemptSteps, copyOf, firstCopy, runAttempts } from './attempts.ts';
-import { asAttempt, isLeft, rememberAttempt } from '../copy/left.ts';
-import { lastSteps, runLastSteps } from '../copy/last-steps.ts';
-import { noteAnswer } from '../operation/end.ts';
-import { untilItIsNext } from '../backup/one-at-a-time.ts';
+import { attemptSteps, copyOfAttempt, firstCopy, runAttempts } from './attempts.ts';
+import { asAttempt, isAbandoned, recordAttempt } from '../copy/left.ts';
+import { finalSteps, runFinalSteps } from '../copy/last-steps.ts';
+import { recordServiceUp } from '../operation/end.ts';
+import { waitForBackupSlot } from '../backup/one-at-a-time.ts';
 import { protectBackup } from '../backup/protect.ts';
-import { Cancelled, causeOf, type Outcome } from '../operation/outcome.ts';
-import { checkConfig, moveConfig } from '../original/move-config.ts';
-import { guardOriginal, guardSuperseded, retireAlive } from '../original/retire.ts';
-import { backUpSource, stillStopped, stopToMove } from '../original/source.ts';
-import { keepDownSteps } from '../original/returned.ts';
+import { CancelledError, causeToError, type OperationOutcome } from '../operation/outcome.ts';
+import { checkConfigMovable, moveConfig } from '../original/move-config.ts';
+import { guardOriginal, guardSuperseded, retireOnline } from '../original/retire.ts';
+import { backUpSource, assertStillStopped, stopToMove } from '../original/source.ts';
+import { keepStoppedSteps } from '../original/returned.ts';
 import { takeOverGuard } from '../original/ha-guard.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { preflight } from './preflight.ts';
-import { proofOfSource } from '../original/prove.ts';
+import { proveOtherCopiesOff } from '../original/prove.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
-import { protectSource, startsStandby } from '../copy/take-standby.ts';
-import { undo } from './undo.ts';
+import { protectStandbyBackup, startsStandby } from '../copy/take-standby.ts';
+import { rollBack } from './undo.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { takeTurn } from '../operation/restore-slot.ts';
-import { nodeAt } from '../../model/node.ts';
+import { acquireRestoreSlot } from '../operation/restore-slot.ts';
+import { parseNodeKey } from '../../model/node.ts';
 import type { StepNote } from '../../model/step-note.ts';
-import { hasBegun, pastSafeStep } from '../../model/phase.ts';
+import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 
 /** The steps before the copy, in order. `onProven` is called with whether the source's node is proven off (P3). */
-function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void = () => undefined): Step[] {
+function preparationSteps(
+  action: FailoverAction,
+  onProven: (isOff: boolean) => void = () => undefined,
+): Step[] {
   const steps: Step[] = [
     { name: 'preflight', run: (c) => preflight(c, action) },
-    { name: 'hooks before', run: (c) => runHooks(c, 'before', c.container.hooks.before) },
+    { name: 'hooks before', run: (c) => runHooks(c, 'before', c.guest.hooks.before) },
   ];
-  if (action.stopsOlder !== undefined) steps.push(...keepDownSteps(action.stopsOlder, action.from));
+  if (action.stopsOlder !== undefined) steps.push(...keepStoppedSteps(action.stopsOlder, action.from));
   const sameVmid = action.retire === 'config-moved';
-  if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfig(c, action) });
+  if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfigMovable(c, action) });
   // Guards come before any stop: without them neither the copy nor the stopped source would be allowed to start.
   const guard: Step[] =
     action.from.epoch > 0 ? [{ name: 'guard older copies', run: (c) => guardSuperseded(c) }] : [];
   const { lowerVotes: alone } = action;
   if (alone === undefined) steps.push(...guard);
   for (const place of action.fence)
-    steps.push({ name: `fence ${place}`, run: (c) => fenceNode(c, c.container, nodeAt(place)) });
+    steps.push({ name: `fence ${place}`, run: (c) => fenceNode(c, c.guest, parseNodeKey(place)) });
   // The votes come first: before that nothing can be written, not even guards.
   if (alone !== undefined)
     steps.push({ name: 'lower expected votes', run: (c) => lowerVotes(c, action.from, alone) }, ...guard);
@@ -63,7 +66,7 @@ function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void =
     steps.push(
       action.stopped === undefined
         ? { name: 'stop source', run: (c, r) => stopToMove(c, r, action, () => preflight(c, action)) }
-        : { name: 'source stays stopped', run: (c) => stillStopped(c, action) },
+        : { name: 'source stays stopped', run: (c) => assertStillStopped(c, action) },
       ...(action.volid === null
         ? [{ name: 'backup source', run: (c, r) => backUpSource(c, r, action) } satisfies Step]
         : []),
@@ -71,14 +74,14 @@ function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void =
   const prove: Step = {
     name: 'prove',
     run: async (c) => {
-      const { said, isOff } = await proofOfSource(c, action);
+      const { said, isOff } = await proveOtherCopiesOff(c, action);
       onProven(isOff);
       return said;
     },
   };
   const protect: Step = {
     name: 'protect backup',
-    run: (c) => (action.standby === undefined ? protectBackup : protectSource)(c, action),
+    run: (c) => (action.standby === undefined ? protectBackup : protectStandbyBackup)(c, action),
   };
   const retired: Step = { name: 'retire', run: (c) => retire(c, action) };
   const moved: Step = { name: 'move config', run: (c) => moveConfig(c, action) };
@@ -90,41 +93,49 @@ function firstSteps(action: FailoverAction, onProven: (isOff: boolean) => void =
 }
 
 /** All step names, for a progress display. */
-export function stepNames(action: FailoverAction): string[] {
-  const copy = copyOf(action, 0, action.vmid, action.epoch);
+export function failoverStepNames(action: FailoverAction): string[] {
+  const copy = copyOfAttempt(action, 0, action.vmid, action.epoch);
   const steps = attemptSteps(copy, action, { attempt: 0, standby: action.standby !== undefined });
-  return [...firstSteps(action), ...steps, ...lastSteps(copy)].map((s) => s.name);
+  return [...preparationSteps(action), ...steps, ...finalSteps(copy)].map((s) => s.name);
 }
 
 /** Runs the failover of `context.op` from the point that its journal has reached. Rejects only when the signal aborts, or on a bug. */
-export async function runFailover(context: OperationContext, action: FailoverAction): Promise<Outcome> {
+export async function runFailover(
+  context: OperationContext,
+  action: FailoverAction,
+): Promise<OperationOutcome> {
   const { op } = context;
   if (op.data.waited !== undefined && op.data.verifiedAt === null) await pauseWithoutQuorum(context, action);
-  if (op.data.undoing !== null) return undo(context, action, causeOf(op.data.undoing), firstCopy(action, op));
-  lookAgain(op);
+  if (op.data.undoing !== null)
+    return rollBack(context, action, causeToError(op.data.undoing), firstCopy(action, op));
+  resetPreflight(op);
   // If the cluster's word alone (P1) is not enough, these steps end only when the dead node is proven off.
-  let isOff = !action.sourceAlive && requiredLevel(context.container.failover) > 1;
+  let isOff = !action.sourceAlive && requiredLevel(context.guest.failover) > 1;
   try {
-    await untilItIsNext(context, action, () => preflight(context, action));
-    for (const step of firstSteps(action, (proven) => (isOff ||= proven))) {
+    await waitForBackupSlot(context, action, () => preflight(context, action));
+    for (const step of preparationSteps(action, (proven) => (isOff ||= proven))) {
       // Checked after journalling: a brake that was put on meanwhile ends the operation only if it has not cost anything yet.
-      if (!pastSafeStep(op)) unbraked(context);
+      if (!isPastSafeRollback(op)) assertNotSuspended(context);
       await runStep(context, step);
     }
-    if (!pastSafeStep(op)) unbraked(context);
-    if (!startsStandby(op, action)) await takeTurn(context, action, () => preflight(context, action));
+    if (!isPastSafeRollback(op)) assertNotSuspended(context);
+    if (!startsStandby(op, action))
+      await acquireRestoreSlot(context, action, () => preflight(context, action));
     if (!hasBegun(op, 'restore')) await countForLimits(context, action, isOff);
   } catch (error) {
-    if (staysInHand(error, context)) throw error;
-    return undo(context, action, error, firstCopy(action, op));
+    if (isResumable(error, context)) throw error;
+    return rollBack(context, action, error, firstCopy(action, op));
   }
   const answeredBefore = op.data.verifiedAt;
-  const landed = await runAttempts(context, action);
-  if ('status' in landed) return landed;
-  const { copy, otherwise } = landed;
+  const active = await runAttempts(context, action);
+  if ('status' in active) return active;
+  const { copy, otherwise } = active;
   if (otherwise === null && action.stopped === undefined && op.data.verifiedAt !== answeredBefore)
-    await noteAnswer(context, `it runs on ${copy.node} as ${ctOrVm(copy)}, which is being backed up`);
-  const warnings = await runLastSteps(context, copy);
+    await recordServiceUp(
+      context,
+      `it runs on ${copy.node} as ${guestLabel(copy)}, which is being backed up`,
+    );
+  const warnings = await runFinalSteps(context, copy);
   if (otherwise !== null)
     return {
       status: 'error',
@@ -137,21 +148,23 @@ export async function runFailover(context: OperationContext, action: FailoverAct
   return {
     status: 'done',
     text: [
-      `${op.container} ${action.stopped === undefined ? 'runs' : 'is'} on ${copy.node} as ${ctOrVm(copy)}${action.stopped === undefined ? '' : ', stopped as it was'}`,
+      `${op.container} ${action.stopped === undefined ? 'runs' : 'is'} on ${copy.node} as ${guestLabel(copy)}${action.stopped === undefined ? '' : ', stopped as it was'}`,
       ...warnings,
     ].join('; '),
   };
 }
 
 /** Throws Cancelled when everything has been paused, or the container put in maintenance. */
-function unbraked({ op, state, runtime }: OperationContext): void {
-  const brake = brakeOn(state.read(), op, runtime.clock.now());
-  if (brake !== null)
-    throw new Cancelled(`ended before anything was stopped, powered off or restored: ${brake.evidence}`);
+function assertNotSuspended({ op, state, runtime }: OperationContext): void {
+  const suspension = suspensionGate(state.read(), op, runtime.clock.now());
+  if (suspension !== null)
+    throw new CancelledError(
+      `ended before anything was stopped, powered off or restored: ${suspension.evidence}`,
+    );
 }
 
 /** Makes a resumed operation that has neither stopped nor restored anything check again whether it is still wanted and possible. */
-function lookAgain(op: Operation): void {
+function resetPreflight(op: Operation): void {
   if (op.data.weStopped || op.data.moved !== null || hasBegun(op, 'restore')) return;
   op.steps = op.steps.filter((s) => s.name !== 'preflight' && s.name !== 'prove');
 }
@@ -177,11 +190,11 @@ async function countForLimits(
   };
   let others = 0;
   await state.update((s) => {
-    const record = s.containers[op.container] ?? emptyContainerState();
+    const record = s.containers[op.container] ?? emptyGuestState();
     const withinDay = failoversWithinDay(record, now);
     // The failover was counted before a cut.
     if (withinDay.includes(op.createdAt)) return;
-    const counts = countOne(s, limit, own);
+    const counts = countFailover(s, limit, own);
     others = counts === null ? failoversWithinHour(s, now) : 0;
     if (counts === null) return;
     Object.assign(s, counts);
@@ -194,31 +207,31 @@ async function countForLimits(
 async function retire(context: OperationContext, action: FailoverAction): Promise<StepNote> {
   const { op, operations } = context;
   const { from } = action;
-  if (action.retire === 'nothing-to-do') return `${ctOrVm(from)} has no config in this cluster`;
+  if (action.retire === 'nothing-to-do') return `${guestLabel(from)} has no config in this cluster`;
   if (action.retire === 'risk-accepted')
-    return `${ctOrVm(from)} may start when ${from.node} returns: the inventory accepts that`;
+    return `${guestLabel(from)} may start when ${from.node} returns: the inventory accepts that`;
   if (action.retire === 'onboot-known-off')
-    return `${ctOrVm(from)} had onboot=0 when ${from.node} last answered: it stays down when that returns`;
+    return `${guestLabel(from)} had onboot=0 when ${from.node} last answered: it stays down when that returns`;
   const api = await quorateApi(context, from.cluster);
   if (action.retire === 'onboot-off' || action.retire === 'config-moved') {
-    await retireAlive(
+    await retireOnline(
       context,
       api,
       from,
       `superseded by ${op.container}'s copy made by ${op.id}; it must not be started.`,
       action.ownVmid === undefined
         ? undefined
-        : incarnationKey({ ...action.target, vmid: action.vmid, epoch: action.epoch }, from.cluster),
+        : copyKey({ ...action.target, vmid: action.vmid, epoch: action.epoch }, from.cluster),
     );
-    return `${ctOrVm(from)} on ${from.node} has onboot=0`;
+    return `${guestLabel(from)} on ${from.node} has onboot=0`;
   }
   const version = await api.version({ signal: context.signal });
   op.data.guard = { sid: haSid(from), group: guardName(version, from) };
   operations.save(op);
-  const said = await guardOriginal(context, api, from);
+  const message = await guardOriginal(context, api, from);
   // Another runner that restores a copy meanwhile gives way to the standby, and would remove the guard.
   if (action.standby !== undefined) await takeOverGuard(context, api, from, op.id);
-  return said;
+  return message;
 }
 
 /** Records the unstarted copy of a failover that ends without a rollback. Its remains would otherwise pass for another host's. */
@@ -226,7 +239,7 @@ export async function abandonCopy(context: OperationContext): Promise<void> {
   const { op } = context;
   if (op.kind !== 'failover' || op.action === null || op.data.startAsked) return;
   const attempt = asAttempt(context, firstCopy(op.action, op), op.action);
-  if (attempt !== null && !isLeft(context, attempt)) await rememberAttempt(context, attempt);
+  if (attempt !== null && !isAbandoned(context, attempt)) await recordAttempt(context, attempt);
 }
 
 /** The action of a journal; every failover has one. */

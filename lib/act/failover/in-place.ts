@@ -1,26 +1,26 @@
 /** Starts a container again on its node, if it stopped by itself or its service hangs. This is tried once; then a failover follows. */
-import { ctOrVm, isTask, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, isTask, guestCommand } from '../../model/guest-kind.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { fullStorage } from '../../decide/health/standstill.ts';
-import { brakeOn } from '../../decide/brakes.ts';
+import { fullStorageText } from '../../decide/health/standstill.ts';
+import { suspensionGate } from '../../decide/brakes.ts';
 import type { ProbeResult } from '../../model/observation.ts';
-import { isOnlySeenToRun } from '../../model/only-runs.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { FailedError, messageOf, PveError, staysInHand } from '../../errors.ts';
+import { hasOnlyStatusCheck } from '../../model/only-runs.ts';
+import type { Copy } from '../../model/decision.ts';
+import { FailedError, messageOf, PveError, isResumable } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { verifyCopy } from '../copy/verify.ts';
 import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
-import { AnswersOtherwise, type Outcome } from '../operation/outcome.ts';
-import { waitForNeeds } from '../copy/needs.ts';
-import { keepingItsPlace, waitForEarlier } from '../copy/start-order.ts';
+import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
+import { waitForDependencies } from '../copy/needs.ts';
+import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start-order.ts';
 import { runTask } from '../operation/task.ts';
 import { blockOlderCopies } from '../original/silent-copies.ts';
 import { stopSource } from '../original/source.ts';
 import { gatedStart, stopGate, type StartGateInput } from '../copy/start-gate.ts';
 
 /** How long a resumed guest needs to repeat its failed writes. */
-const WRITES_MS = 3_000;
+const WRITE_RETRY_MS = 3_000;
 
 /** Step names, for a progress display. */
 export function inPlaceSteps(kind: 'start' | 'restart'): string[] {
@@ -28,7 +28,10 @@ export function inPlaceSteps(kind: 'start' | 'restart'): string[] {
 }
 
 /** Starts (or stops and starts) the current incarnation. A failed start is not an `error` yet, and failures are counted on. */
-export async function runInPlace(context: OperationContext, kind: 'start' | 'restart'): Promise<Outcome> {
+export async function runInPlace(
+  context: OperationContext,
+  kind: 'start' | 'restart',
+): Promise<OperationOutcome> {
   const { op } = context;
   const other: { answers: ProbeResult | null } = { answers: null };
   const putBack = (answering: ProbeResult): void => void (other.answers = answering);
@@ -40,57 +43,55 @@ export async function runInPlace(context: OperationContext, kind: 'start' | 'res
     { name: 'verify', run: (c, r) => verifyCopy(c, r, at) },
   ];
   if (kind === 'start' && phaseOf(op) === 'preparing') {
-    await waitForEarlier(context);
-    await waitForNeeds(context);
+    await waitForHigherPriority(context);
+    await waitForDependencies(context);
   }
   // Until the first step is journalled, a brake ends the operation. After that, a container that was stopped is started again
   // first.
-  const brake =
-    phaseOf(op) !== 'preparing' ? null : brakeOn(context.state.read(), op, context.runtime.clock.now());
-  if (brake !== null)
+  const suspension =
+    phaseOf(op) !== 'preparing'
+      ? null
+      : suspensionGate(context.state.read(), op, context.runtime.clock.now());
+  if (suspension !== null)
     return {
       status: 'cancelled',
-      text: `ended before anything was done: ${brake.evidence}`,
+      text: `ended before anything was done: ${suspension.evidence}`,
       calledOff: true,
     };
   try {
     for (const step of steps) await runStep(context, step);
   } catch (error) {
-    if (staysInHand(error, context)) throw error;
+    if (isResumable(error, context)) throw error;
     if (other.answers !== null)
       return {
         status: 'error',
         whileAlive: true,
-        text: `${other.answers.probe} was answered while ${ctOrVm(at)} was stopped (${other.answers.reason}): something else answers its check, so it is neither restarted again nor moved; correct the address in the inventory`,
+        text: `${other.answers.probe} was answered while ${guestLabel(at)} was stopped (${other.answers.reason}): something else answers its check, so it is neither restarted again nor moved; correct the address in the inventory`,
       };
-    const next = error instanceof AnswersOtherwise ? '' : '; if it goes on failing, it is failed over';
-    const calledOff = await isCalledOff(context, at, error);
+    const next = error instanceof UnexpectedResponseError ? '' : '; if it goes on failing, it is failed over';
+    const calledOff = await wasNeverAttempted(context, at, error);
     return { status: 'cancelled', text: `${messageOf(error)}${next}`, calledOff };
   }
   return {
     status: 'done',
-    text: `${op.container} ${isOnlySeenToRun(context.container) ? 'runs' : 'answers'} again on ${at.node}`,
+    text: `${op.container} ${hasOnlyStatusCheck(context.guest) ? 'runs' : 'answers'} again on ${at.node}`,
   };
 }
 
 /** Whether a failure says nothing about the guest: Proxmox has accepted no task for the step, and refused none except for quorum. */
-async function isCalledOff(context: OperationContext, at: Incarnation, error: unknown): Promise<boolean> {
+async function wasNeverAttempted(context: OperationContext, at: Copy, error: unknown): Promise<boolean> {
   const failed = context.op.steps.at(-1);
   if (failed?.task !== null || failed.name === 'verify') return false;
   const isRefused = error instanceof PveError && error.outcome === 'refused';
   return !isRefused || (await lostQuorum(context, at.cluster)) !== null;
 }
 
-async function stopToRestart(
-  context: OperationContext,
-  record: StepRecord,
-  at: Incarnation,
-): Promise<string> {
+async function stopToRestart(context: OperationContext, record: StepRecord, at: Copy): Promise<string> {
   if (record.task === null) {
     await blockOlderCopies(context, at);
-    await stopGate(context, context.container, at);
+    await stopGate(context, context.guest, at);
   }
-  if (await standsStill(context, record, at)) return letGoOn(context, record, at);
+  if (await isStalled(context, record, at)) return resumeVm(context, record, at);
   return stopSource(context, record, { from: at, hangs: true });
 }
 
@@ -98,10 +99,10 @@ async function stopToRestart(
  * Whether a virtual machine has stopped because its disk has no room. It has lost nothing yet, and a restart would find no room
  * either.
  */
-async function standsStill(
+async function isStalled(
   context: OperationContext,
   { task }: StepRecord,
-  { cluster, node, vmid }: Incarnation,
+  { cluster, node, vmid }: Copy,
 ): Promise<boolean> {
   if (task !== null) return isTask(task, 'resume');
   const api = await quorateApi(context, cluster);
@@ -109,47 +110,47 @@ async function standsStill(
 }
 
 /** Resumes a virtual machine, which then repeats its failed writes. Throws FailedError when there is still no room for them. */
-async function letGoOn(context: OperationContext, record: StepRecord, at: Incarnation): Promise<string> {
+async function resumeVm(context: OperationContext, record: StepRecord, at: Copy): Promise<string> {
   const { runtime, signal } = context;
   const { cluster, node, vmid, type } = at;
   const issue = (api: PveApi): Promise<string> => api.resume(node, vmid, { signal });
   await runTask(context, record, { cluster, node, vmid, type, verb: 'resume', issue });
-  await runtime.clock.sleep(WRITES_MS, signal);
+  await runtime.clock.sleep(WRITE_RETRY_MS, signal);
   const api = await quorateApi(context, cluster);
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.standstill === 'no-room')
     throw new FailedError(
-      `${ctOrVm(at)} stands still on ${node}, since ${fullStorage(after)} has no room left: make some, then \`${pctOrQm(at, 'resume')}\``,
+      `${guestLabel(at)} stands still on ${node}, since ${fullStorageText(after)} has no room left: make some, then \`${guestCommand(at, 'resume')}\``,
     );
-  return `${ctOrVm(at)} goes on where it stood still`;
+  return `${guestLabel(at)} goes on where it stood still`;
 }
 
 async function startAgain(
   context: OperationContext,
   record: StepRecord,
-  at: Incarnation,
+  at: Copy,
   putBack: StartGateInput['putBack'],
 ): Promise<string> {
-  const { container, signal } = context;
+  const { guest, signal } = context;
   const { cluster, node, vmid } = at;
   const api = await quorateApi(context, cluster);
   if ((await api.guestDetail(node, vmid, { signal })).status === 'running')
-    return `${ctOrVm(at)} runs on ${node}`;
+    return `${guestLabel(at)} runs on ${node}`;
   if (record.task === null) await blockOlderCopies(context, at);
-  await keepingItsPlace(context, at, () =>
+  await retryWhileNodeBoots(context, at, () =>
     runTask(context, record, {
       cluster,
       node,
       vmid,
       type: at.type,
       verb: 'start',
-      ...gatedStart(context, { container, copy: at, from: null, putBack }),
+      ...gatedStart(context, { guest, copy: at, from: null, putBack }),
     }),
   );
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.status !== 'running')
     throw new FailedError(
-      `${ctOrVm(at)} on ${node} is ${after.status ?? 'of unknown state'} after its start`,
+      `${guestLabel(at)} on ${node} is ${after.status ?? 'of unknown state'} after its start`,
     );
-  return `${ctOrVm(at)} started on ${node}`;
+  return `${guestLabel(at)} started on ${node}`;
 }

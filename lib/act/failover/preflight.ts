@@ -1,59 +1,59 @@
 /** Checks right before an operation does anything whether it is still wanted, and still possible. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
-import { incarnationKey } from '../../decide/copies/names.ts';
+import { copyKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { FailoverAction, Request } from '../../model/decision.ts';
-import { place } from '../../decide/target/placement.ts';
-import { targetName, volidIn } from '../../decide/copies/clusters-and-vmids.ts';
+import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
+import { choosePlacement } from '../../decide/target/placement.ts';
+import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { hasBegun, pastSafeStep } from '../../model/phase.ts';
+import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../errors.ts';
-import { listenAhead } from '../../observe/services.ts';
+import { prestartChecks } from '../../observe/services.ts';
 import { clusterView } from '../../observe/view.ts';
-import { busyContainers, promisedToOthers } from '../operation/running.ts';
-import type { Copy } from '../copy/copy.ts';
+import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
+import type { AttemptCopy } from '../copy/copy.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { Cancelled } from '../operation/outcome.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
+import { CancelledError } from '../operation/outcome.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
 
 /**
  * Decides again from fresh reads. Throws Cancelled when nothing needs to be done any more, and BlockedError when a gate fails
  * now or the situation has changed since the decision.
  */
 export async function preflight(context: OperationContext, action: FailoverAction): Promise<string> {
-  const { op, container, runtime, state } = context;
-  listenBeforeFence(context, action);
-  const observation = await observeClosely(context, container, { named: action.volid ?? undefined });
+  const { op, guest, runtime, state } = context;
+  startChecksEarly(context, action);
+  const observation = await observeGuestFresh(context, guest, { requestedBackup: action.volid ?? undefined });
   const inventory = {
     ...context.inventory,
-    containers: { ...context.inventory.containers, [container.name]: container },
+    guests: { ...context.inventory.guests, [guest.name]: guest },
   };
   const now = runtime.clock.now();
-  const { underWay } = busyContainers(context);
+  const { underWay } = busyGuests(context);
   const [decision] = decide({
-    inventory: { ...inventory, containers: { [container.name]: container } },
-    neighbours: inventory.containers,
+    inventory: { ...inventory, guests: { [guest.name]: guest } },
+    neighbours: inventory.guests,
     observation,
-    state: withoutOwnCount(state.read(), container.name, op.createdAt),
+    state: withoutOwnCount(state.read(), guest.name, op.createdAt),
     now,
     busy: new Map(),
-    underWay: underWay.filter((one) => one.operation !== op.id),
+    pendingCopies: underWay.filter((copy) => copy.operation !== op.id),
     request: requestOf(action, now),
     // The target was chosen together with others of the same run, of which some may not have begun yet.
     target: action.target,
-    brakesOff: pastSafeStep(op),
+    brakesOff: isPastSafeRollback(op),
   });
-  if (decision?.kind === 'wait') throw new Cancelled(`not to be done now: ${decision.why}`);
+  if (decision?.kind === 'wait') throw new CancelledError(`not to be done now: ${decision.why}`);
   if (decision === undefined || decision.kind === 'none')
-    throw new Cancelled(`not needed any more: ${decision?.why ?? 'it is not in the inventory'}`);
+    throw new CancelledError(`not needed any more: ${decision?.why ?? 'it is not in the inventory'}`);
   if (decision.kind === 'blocked') throw new BlockedError(decision.why);
   if (decision.kind !== 'failover' || decision.action === null)
-    throw new Cancelled(`now a ${decision.kind} in place would do: ${decision.why}`);
-  const changed = difference(decision.action, action, container.cluster);
+    throw new CancelledError(`now a ${decision.kind} in place would do: ${decision.why}`);
+  const changed = actionDifference(decision.action, action, guest.cluster);
   if (changed !== null) throw new BlockedError(`things have changed since it was decided: ${changed}`);
-  op.data.onboot ??= state.read().containers[container.name]?.identity?.onboot ?? null;
+  op.data.onboot ??= state.read().containers[guest.name]?.identity?.onboot ?? null;
   return `still wanted: ${decision.verdict.reason}`;
 }
 
@@ -61,22 +61,22 @@ export async function preflight(context: OperationContext, action: FailoverActio
  * A node is fenced only if none of its guests responds. Starting their checks now lets them time out together with the
  * preflight's. The fence still reads all of them itself.
  */
-function listenBeforeFence(
+function startChecksEarly(
   { op, inventory, state, runtime, silences }: OperationContext,
   { fence }: FailoverAction,
 ): void {
   const isPastFence = hasBegun(op, 'fence');
   if (fence.length === 0 || isPastFence || silences === undefined) return;
   for (const [name, { current }] of Object.entries(state.read().containers)) {
-    const guest = inventory.containers[name];
+    const guest = inventory.guests[name];
     const isOnNode = current !== null && fence.includes(`${current.cluster}/${current.node}`);
     if (isOnNode && name !== op.container && guest !== undefined && guest.mode !== 'off')
-      listenAhead(guest, runtime, silences);
+      prestartChecks(guest, runtime, silences);
   }
 }
 
 /** The request that leads to this action again; undefined: nobody asked for it. */
-function requestOf(action: FailoverAction, now: number): Request | undefined {
+function requestOf(action: FailoverAction, now: number): FailoverRequest | undefined {
   if (action.mode === 'automatic') return undefined;
   const backup =
     action.volid === null || action.backupAt === null
@@ -86,18 +86,20 @@ function requestOf(action: FailoverAction, now: number): Request | undefined {
   return { container, mode, to, backup, ...(ownVmid === undefined ? {} : { ownVmid }) };
 }
 
-function difference(now: FailoverAction, then: FailoverAction, home: string): string | null {
-  const [is, was] = [incarnationKey(now.from, home), incarnationKey(then.from, home)];
+function actionDifference(now: FailoverAction, then: FailoverAction, home: string): string | null {
+  const [is, was] = [copyKey(now.from, home), copyKey(then.from, home)];
   if (is !== was) return `it is ${is} now, not ${was}`;
   if (now.vmid !== then.vmid)
-    return `the copy would be ${ctOrVm({ ...now.from, vmid: now.vmid })}, not ${then.vmid}`;
+    return `the copy would be ${guestLabel({ ...now.from, vmid: now.vmid })}, not ${then.vmid}`;
   if (now.sourceAlive !== then.sourceAlive)
     return now.sourceAlive ? `${now.from.node} answers again` : `${now.from.node} has fallen silent`;
   if ((now.stopped === undefined) !== (then.stopped === undefined))
-    return now.stopped === undefined ? `${ctOrVm(now.from)} runs now` : `${ctOrVm(now.from)} is stopped now`;
+    return now.stopped === undefined
+      ? `${guestLabel(now.from)} runs now`
+      : `${guestLabel(now.from)} is stopped now`;
   if (archiveOf(now.volid ?? '') !== archiveOf(then.volid ?? ''))
     return `the backup would be ${now.volid ?? 'a fresh one'}, not ${then.volid ?? 'a fresh one'}`;
-  const [to, before] = [targetName(now.target, home), targetName(then.target, home)];
+  const [to, before] = [targetLabel(now.target, home), targetLabel(then.target, home)];
   if (to !== before) return `the target would be ${to}, not ${before}`;
   // A node that was to be fenced may be off by now, since an earlier failover has fenced it.
   const more = now.fence.filter((node) => !then.fence.includes(node));
@@ -106,20 +108,20 @@ function difference(now: FailoverAction, then: FailoverAction, home: string): st
 }
 
 /** Checks that another target than the first can still take the copy. Throws FailedError with the reason. */
-export async function stillTakes(
+export async function recheckTarget(
   context: OperationContext,
   action: FailoverAction,
-  copy: Copy,
+  copy: AttemptCopy,
 ): Promise<string> {
-  const { op, container } = context;
+  const { op, guest } = context;
   const { volid } = op.data;
   if (volid === null) throw new FailedError(`${op.container}: no backup has been chosen`);
-  const observation = await listsOf(context, copy.cluster);
+  const observation = await observeLists(context, copy.cluster);
   const api = await quorateApi(context, copy.cluster);
-  const there = volidIn(container, copy.cluster, volid);
+  const there = volidInCluster(guest, copy.cluster, volid);
   const { config } = await api.archivedConfig(copy.node, there, { signal: context.signal });
-  const { rejected } = place({
-    container,
+  const { rejected } = choosePlacement({
+    guest,
     current: action.from,
     observation,
     backup: null,
@@ -127,7 +129,7 @@ export async function stillTakes(
     memoryUsed: action.takes?.memoryUsed ?? null,
     config,
     vmidIn: () => copy.vmid,
-    ...promisedToOthers(context, { container, observation, but: op.id }),
+    ...reservationsOfOthers(context, { guest, observation, but: op.id }),
     only: { cluster: copy.cluster, node: copy.node },
   });
   if (rejected[0] !== undefined)
@@ -136,7 +138,7 @@ export async function stillTakes(
 }
 
 /** Reads only the lists of a cluster, to count its free room. Services are not asked again. */
-async function listsOf(
+async function observeLists(
   { apis, inventory, runtime, signal, silences }: OperationContext,
   name: string,
 ): Promise<Observation> {

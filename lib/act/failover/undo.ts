@@ -2,61 +2,68 @@
  * Undoes a failover. The original wins as long as the copy's start has not been asked for, and again when every started copy
  * has been given up.
  */
-import { ctOrVm, pctOrQm } from '../../model/guest-kind.ts';
-import type { FailoverAction, Incarnation } from '../../model/decision.ts';
-import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestLabel, guestCommand } from '../../model/guest-kind.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
-import { isBare } from '../../decide/copies/half-restored.ts';
-import { turnOff } from '../../decide/nodes/say-off.ts';
-import { BlockedError, messageOf, NotYet, ProxwardenError, PveError, staysInHand } from '../../errors.ts';
+import { isBareVm } from '../../decide/copies/half-restored.ts';
+import { powerOffAdvice } from '../../decide/nodes/say-off.ts';
+import {
+  BlockedError,
+  messageOf,
+  DeferredError,
+  ProxwardenError,
+  PveError,
+  isResumable,
+} from '../../errors.ts';
 import type { Target } from '../../model/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { liftProtection } from '../backup/protect.ts';
+import { removeBackupProtection } from '../backup/protect.ts';
 import { removeGuard } from '../original/ha-guard.ts';
-import { giveOnbootBack, startUnguarded } from '../original/onboot-back.ts';
-import { isOurs, readCopy, type Copy } from '../copy/copy.ts';
-import { hasOwnVmid, removeRemains, removeUnstarted } from '../copy/remove.ts';
-import { ownRestore } from '../copy/cut-short.ts';
-import { asAttempt, forgetAttemptAt, isLeft, leftBy, rememberAttempt } from '../copy/left.ts';
-import { silentCopies } from '../original/silent-copies.ts';
+import { restoreOnbootByShell, startUnguarded } from '../original/onboot-back.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from '../copy/copy.ts';
+import { hasOwnVmid, removePartialVm, removeUnstarted } from '../copy/remove.ts';
+import { ownRestoreStatus } from '../copy/cut-short.ts';
+import { asAttempt, forgetAttemptAt, isAbandoned, copiesAbandonedBy, recordAttempt } from '../copy/left.ts';
+import { unreachableCopies } from '../original/silent-copies.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
-import { keepCopy } from '../copy/kept.ts';
+import { retainForReuse } from '../copy/kept.ts';
 import { fenceNode } from '../fence/fence.ts';
-import { NoQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { moveConfigBack } from '../original/move-config.ts';
-import { asCause, NeedsPerson, type Outcome } from '../operation/outcome.ts';
-import { isBeingCopied } from '../copy/rival.ts';
-import { startSourceAgain, stopSource } from '../original/source.ts';
-import { HiddenCluster } from '../copy/start-gate.ts';
+import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
+import { hasCompetingCopy } from '../copy/rival.ts';
+import { restartSource, stopSource } from '../original/source.ts';
+import { HiddenClusterError } from '../copy/start-gate.ts';
 import { fencesOf } from '../../model/node.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
 
 /**
  * Puts everything back, and says how the operation has ended. `copy`: a copy that was perhaps restored but never asked to
- * start, or one that was given up and is out of the way already, unless its node is silent. Throws NotYet when a stopped source
+ * start, or one that was given up and is out of the way already, unless its node is silent. Throws DeferredError when a stopped source
  * may not be started again as long as that copy's node is silent.
  */
-export async function undo(
+export async function rollBack(
   context: OperationContext,
   action: FailoverAction,
   cause: unknown,
-  copy: Copy,
-): Promise<Outcome> {
+  copy: AttemptCopy,
+): Promise<OperationOutcome> {
   const { op } = context;
   // The present attempt has a vmid until its copy has been removed.
   const begun = hasBegun(op, 'restore') && (op.data.started.length === 0 || op.data.vmid !== null);
-  beginRollback(op, asCause(cause));
+  beginRollback(op, errorToCause(cause));
   const retired = action.sourceAlive && hasBegun(op, 'retire');
-  let unproven: readonly Incarnation[] = [];
-  let proven: readonly Incarnation[] = [];
+  let unproven: readonly Copy[] = [];
+  let proven: readonly Copy[] = [];
   // `needed` is called when its step comes, since it depends on what became of the copy.
   const steps: readonly (Step & { readonly needed: () => boolean | Promise<boolean> })[] = [
     {
       name: 'undo: copy',
       needed: () => begun,
-      run: async (c, r) => (await keepCopy(c, copy, action)) ?? takeAway(c, r, copy, action),
+      run: async (c, r) => (await retainForReuse(c, copy, action)) ?? withdrawCopy(c, r, copy, action),
     },
     {
       name: 'undo: config',
@@ -66,28 +73,30 @@ export async function undo(
     {
       name: 'undo: guard',
       needed: () => op.data.guard !== null,
-      run: (c, r) => undoGuard(c, r, action, copy),
+      run: (c, r) => rollBackGuard(c, r, action, copy),
     },
     {
       name: 'undo: fence',
       async needed() {
-        if (!op.data.weStopped || (action.from.epoch === 0 && leftBy(context).length === 0)) return false;
-        ({ proven, unproven } = await silentCopies(context, action.from));
+        if (!op.data.weStopped || (action.from.epoch === 0 && copiesAbandonedBy(context).length === 0))
+          return false;
+        ({ proven, unproven } = await unreachableCopies(context, action.from));
         return unproven.some((one) => mayPowerOff(context, one));
       },
       async run(c) {
-        const said: string[] = [];
+        const message: string[] = [];
         const byNode = new Map(unproven.map((one) => [`${one.cluster}/${one.node}`, one]));
-        for (const one of byNode.values()) if (mayPowerOff(c, one)) said.push(await fenceSilent(c, one));
-        return said.join('; ');
+        for (const one of byNode.values())
+          if (mayPowerOff(c, one)) message.push(await fenceUnreachableTarget(c, one));
+        return message.join('; ');
       },
     },
     {
       name: 'undo: source',
       needed: () => op.data.weStopped || retired,
-      run: (c, r) => startSourceAgain(c, r, action),
+      run: (c, r) => restartSource(c, r, action),
     },
-    { name: 'undo: protection', needed: () => op.data.weProtected, run: (c) => liftProtection(c) },
+    { name: 'undo: protection', needed: () => op.data.weProtected, run: (c) => removeBackupProtection(c) },
   ];
   const failures = new Map<string, unknown>();
   for (const step of steps) {
@@ -95,23 +104,27 @@ export async function undo(
     try {
       await runStep(context, step);
     } catch (error) {
-      if (staysInHand(error, context)) throw error;
+      if (isResumable(error, context)) throw error;
       await pauseWithoutQuorum(context, action, error);
       failures.set(step.name, error);
     }
   }
   const stays = failures.get('undo: source');
-  if (stays instanceof HiddenCluster)
-    throw notYet(
+  if (stays instanceof HiddenClusterError)
+    throw deferredError(
       context,
       action,
       stays,
       'make that cluster reachable, or make sure that it is off and type `proxwarden fence confirm NODE`',
     );
-  const [obstacle] = [...unproven, ...proven, ...(stays instanceof NoQuorum ? leftBy(context) : [])];
+  const [obstacle] = [
+    ...unproven,
+    ...proven,
+    ...(stays instanceof NoQuorumError ? copiesAbandonedBy(context) : []),
+  ];
   // If the source's own node has failed meanwhile, the operation ends, so that a failover can follow.
-  if ((stays instanceof BlockedError || stays instanceof NoQuorum) && obstacle !== undefined)
-    throw notYet(context, action, stays, bringBack(context, obstacle));
+  if ((stays instanceof BlockedError || stays instanceof NoQuorumError) && obstacle !== undefined)
+    throw deferredError(context, action, stays, recoverNodeAdvice(context, obstacle));
   // The fence was to raise the proof. The source is started now, so the proof was good enough.
   failures.delete('undo: fence');
   if (failures.size > 0)
@@ -120,17 +133,17 @@ export async function undo(
       text: `${messageOf(cause)}; and it could not be undone: ${[...failures].map(([name, error]) => `${name}: ${messageOf(error)}`).join('; ')}`,
     };
   const { from } = action;
-  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${ctOrVm(from)} runs on ${from.node} again` : ''}`;
+  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} runs on ${from.node} again` : ''}`;
   // A copy whose node has failed says nothing about the checks.
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
-  if (unverified.length > leftBy(context).filter(({ unstarted }) => unstarted !== true).length)
-    return { status: 'error', whileAlive: true, text: `${text}: ${doubtful(context)}` };
-  if (cause instanceof NeedsPerson) return { status: 'error', whileAlive: true, text };
+  if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
+    return { status: 'error', whileAlive: true, text: `${text}: ${failsEverywhereAdvice(context)}` };
+  if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
   return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };
 }
 
 /** Advice when the same service fails on every node: the copies have their data and their check in common. */
-function doubtful({ container: { name, checks } }: OperationContext): string {
+function failsEverywhereAdvice({ guest: { name, checks } }: OperationContext): string {
   return `no copy has answered either, so see first whether the ${checks.length === 1 ? 'check is' : 'checks are'} right (\`proxwarden check ${name}\`)`;
 }
 
@@ -138,10 +151,10 @@ function doubtful({ container: { name, checks } }: OperationContext): string {
  * Destroys a copy that was never asked to start, and stops and keeps one that was. If that is impossible, because its node is
  * silent or its restore was cut short, the copy is remembered, so that later runs take it into account.
  */
-export async function takeAway(
+export async function withdrawCopy(
   context: OperationContext,
   record: StepRecord,
-  copy: Copy,
+  copy: AttemptCopy,
   action: FailoverAction,
 ): Promise<StepNote> {
   const { op } = context;
@@ -150,104 +163,107 @@ export async function takeAway(
     const there = op.data.startAsked
       ? null
       : await readCopy(context, await quorateApi(context, copy.cluster), copy);
-    const restore = await ownRestore(context, copy, there);
+    const restore = await ownRestoreStatus(context, copy, there);
     if (there !== null && restore !== null && attempt !== null) {
-      if (restore === 'interrupted' && isBare(there) && !hasOwnVmid(context, copy))
-        return await removeRemains(context, record, copy);
+      if (restore === 'interrupted' && isBareVm(there) && !hasOwnVmid(context, copy))
+        return await removePartialVm(context, record, copy);
       // The half-restored copy has the vmid, so the original can't have it back before a person has removed that copy.
-      if (op.data.moved !== null) throw inItsPlace(context, copy);
-      await rememberAttempt(context, { ...attempt, unstarted: true });
-      return `${ctOrVm(copy)} stays on ${copy.node}: its restore was cut short${there.lock === null ? '' : ', and it is locked'}`;
+      if (op.data.moved !== null) throw partialCopyError(context, copy);
+      await recordAttempt(context, { ...attempt, unstarted: true });
+      return `${guestLabel(copy)} stays on ${copy.node}: its restore was cut short${there.lock === null ? '' : ', and it is locked'}`;
     }
-    const said = op.data.startAsked
+    const message = op.data.startAsked
       ? await stopSource(context, record, { from: copy, hard: true })
       : await removeUnstarted(context, record, copy);
-    if (isLeft(context, copy)) await forgetAttemptAt(context, copy);
-    return said;
+    if (isAbandoned(context, copy)) await forgetAttemptAt(context, copy);
+    return message;
   } catch (error) {
-    if (staysInHand(error, context)) throw error;
+    if (isResumable(error, context)) throw error;
     await pauseWithoutQuorum(context, action, error);
-    if (!isSilence(error)) throw error;
+    if (!isUnreachableError(error)) throw error;
     if (attempt === null) return `nothing was restored on ${copy.node}`;
     // Here, too, nothing else can be done before that node is back.
-    if (op.data.moved !== null) throw notYet(context, action, error, `bring ${copy.node} back`);
-    await rememberAttempt(context, attempt);
-    return `${ctOrVm(copy)} stays for now, since ${copy.node} does not answer (${messageOf(error)}); ProxWarden removes it when that node is back`;
+    if (op.data.moved !== null) throw deferredError(context, action, error, `bring ${copy.node} back`);
+    await recordAttempt(context, attempt);
+    return `${guestLabel(copy)} stays for now, since ${copy.node} does not answer (${messageOf(error)}); ProxWarden removes it when that node is back`;
   }
 }
 
 /** Whether nothing was heard of the copy's node, or of its whole cluster. */
-function isSilence(error: unknown): error is PveError | NoQuorum {
-  return error instanceof NoQuorum || (error instanceof PveError && error.outcome !== 'refused');
+function isUnreachableError(error: unknown): error is PveError | NoQuorumError {
+  return error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused');
 }
 
 /**
  * Whether a silent target may be powered off. As for a failover, fencing has to be automatic, and its proof has to be worth
  * more than the node's silence.
  */
-export function mayPowerOff({ container, inventory }: OperationContext, at: Target): boolean {
+export function mayPowerOff({ guest, inventory }: OperationContext, at: Target): boolean {
   return (
-    container.failover.auto &&
-    requiredLevel(container.failover) > 1 &&
-    fencesOf(inventory, at).some((one) => one.driver !== 'manual')
+    guest.failover.auto &&
+    requiredLevel(guest.failover) > 1 &&
+    fencesOf(inventory, at).some((config) => config.driver !== 'manual')
   );
 }
 
 /** Powers off a target that does not answer. One that answers says itself what runs there. Throws as `fenceNode` does. */
-export async function fenceSilent(context: OperationContext, { cluster, node }: Target): Promise<string> {
-  const { apis, container, signal } = context;
-  const answers = await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 3_000 });
-  return answers === true
-    ? `${node} answers, and stays on`
-    : fenceNode(context, container, { cluster, node });
+export async function fenceUnreachableTarget(
+  context: OperationContext,
+  { cluster, node }: Target,
+): Promise<string> {
+  const { apis, guest, signal } = context;
+  const responds = await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 3_000 });
+  return responds === true ? `${node} answers, and stays on` : fenceNode(context, guest, { cluster, node });
 }
 
-function bringBack({ inventory }: OperationContext, { cluster, node }: Target): string {
-  return `bring ${node} back, or ${turnOff(inventory, `${cluster}/${node}`)}`;
+function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: Target): string {
+  return `bring ${node} back, or ${powerOffAdvice(inventory, `${cluster}/${node}`)}`;
 }
 
 /** `todo`: the next step for a person. */
-function notYet(
+function deferredError(
   { op }: OperationContext,
   { from }: FailoverAction,
   why: ProxwardenError,
   todo: string,
-): NotYet {
-  return new NotYet(
+): DeferredError {
+  return new DeferredError(
     `${op.container}: ${op.id} can't be undone yet, ${copyName(from)} stays stopped: ${messageOf(why)}`,
     {
-      hint: `${todo}: the next \`proxwarden check-and-failover\` then starts ${ctOrVm(from)} on ${from.node} again`,
+      hint: `${todo}: the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
       cause: why,
     },
   );
 }
 
-function inItsPlace({ op }: OperationContext, { node, vmid, type }: Copy): NotYet {
-  return new NotYet(
-    `${op.container}: ${op.id} can't be undone yet: ${ctOrVm({ vmid, type })} on ${node} is left over from its restore, which was cut short`,
+function partialCopyError({ op }: OperationContext, { node, vmid, type }: AttemptCopy): DeferredError {
+  return new DeferredError(
+    `${op.container}: ${op.id} can't be undone yet: ${guestLabel({ vmid, type })} on ${node} is left over from its restore, which was cut short`,
     {
-      hint: `on ${node}, \`${pctOrQm({ vmid, type }, 'unlock')}\`, \`${pctOrQm({ vmid, type }, 'destroy')}\` (which also deletes the permissions and pool membership of that vmid): the next \`proxwarden check-and-failover\` then puts the original back`,
+      hint: `on ${node}, \`${guestCommand({ vmid, type }, 'unlock')}\`, \`${guestCommand({ vmid, type }, 'destroy')}\` (which also deletes the permissions and pool membership of that vmid): the next \`proxwarden check-and-failover\` then puts the original back`,
     },
   );
 }
 
-async function undoGuard(
+async function rollBackGuard(
   context: OperationContext,
   record: StepRecord,
   action: FailoverAction,
-  copy: Copy,
+  copy: AttemptCopy,
 ): Promise<string> {
   // Another runner has found our guard, relies on it, and is making or running the copy.
-  const isOwn = leftBy(context).some((left) => samePlace(left, copy) && left.unstarted === true);
+  const isOwn = copiesAbandonedBy(context).some(
+    (left) => isSameLocation(left, copy) && left.unstarted === true,
+  );
   const there = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
-  if (there !== null && !isOurs(context, there, copy))
-    return `the guard stays: ${ctOrVm(copy)} on ${there.node} is another runner's copy, and needs it`;
-  if (action.standby !== undefined && (await isBeingCopied(context, action)))
+  if (there !== null && !isCopyOfOperation(context, there, copy))
+    return `the guard stays: ${guestLabel(copy)} on ${there.node} is another runner's copy, and needs it`;
+  if (action.standby !== undefined && (await hasCompetingCopy(context, action)))
     return `the guard stays: another runner makes a copy, and needs it`;
   const api = await quorateApi(context, action.from.cluster);
   const isRemoved = await removeGuard(context, api, action.from, context.op.id);
-  const said = await giveOnbootBack(context, record, api, action.from);
-  if (said !== null) return said;
+  const message = await restoreOnbootByShell(context, record, api, action.from);
+  if (message !== null) return message;
   // The source is started even if there is no guard left to remove: the runner that removed it may have been killed before the
   // start.
   const started = action.sourceAlive ? null : await startUnguarded(context, record, api, action.from);

@@ -2,35 +2,35 @@
  * Gives quorum again to the last of two nodes after its reboot, if the other node has certainly been off ever since
  * (decide/alone-again.ts). Nothing starts there before.
  */
-import { otherOf, powerSeen, watchOther } from '../../decide/alone-again.ts';
-import { gapMs } from '../../decide/nodes/silent-since.ts';
+import { missingPeerOf, observedPeerPower, trackPeerOff } from '../../decide/alone-again.ts';
+import { maxPollGapMs } from '../../decide/nodes/silent-since.ts';
 import { FailedError, messageOf } from '../../errors.ts';
-import { fenceDrivers, readAll } from '../../fence/driver.ts';
-import { offAmong } from '../../model/fence.ts';
+import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
+import { findOffReading } from '../../model/fence.ts';
 import type { BootedAlone } from '../../model/left-alone.ts';
 import { fencesOf } from '../../model/node.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { State } from '../../model/state.ts';
 import type { ActContext } from '../operation/context.ts';
 import { shellOf } from '../operation/shell.ts';
-import { restingOn } from './resting.ts';
-import { untilQuorate } from './lower-votes.ts';
+import { operationsRelyingOnFence } from './resting.ts';
+import { waitForQuorum } from './lower-votes.ts';
 
 /** Notes after every counted look whether the other node has been off since the last quorum. `before`: the state before this look. */
-export async function noteOtherNode(
+export async function recordPeerPower(
   { inventory, runtime, state }: ActContext,
   { at: now, clusters }: Observation,
   before: State,
 ): Promise<void> {
   for (const view of Object.values(clusters)) {
     const { cluster } = view;
-    const other = otherOf(state.read().clusters[cluster]);
+    const other = missingPeerOf(state.read().clusters[cluster]);
     if (inventory.clusters[cluster]?.lowerVotes === undefined || other === null) continue;
-    const otherOff = watchOther(before.clusters[cluster]?.otherOff, {
+    const otherOff = trackPeerOff(before.clusters[cluster]?.otherOff, {
       now,
-      power: powerSeen(inventory, state.read(), view, other),
+      power: observedPeerPower(inventory, state.read(), view, other),
       hasQuorum: view.quorate,
-      gapMs: gapMs(inventory, cluster),
+      gapMs: maxPollGapMs(inventory, cluster),
       upMs: (await runtime.machine?.())?.upMs ?? null,
       nodeUpMs: view.bootedAlone?.upMs ?? null,
     });
@@ -42,59 +42,59 @@ export async function noteOtherNode(
 }
 
 /** Gives quorum where the look has found that this is allowed. People are told first. */
-export async function goOnAlone(context: ActContext, { clusters }: Observation): Promise<void> {
+export async function regainQuorum(context: ActContext, { clusters }: Observation): Promise<void> {
   for (const view of Object.values(clusters)) {
     const { cluster, bootedAlone } = view;
     if (bootedAlone?.mayGoOn !== true) continue;
     try {
-      await giveQuorum(context, cluster, bootedAlone);
+      await forceQuorum(context, cluster, bootedAlone);
       view.problems = [];
     } catch (error) {
       if (!(error instanceof FailedError)) throw error;
-      tell(context, 'warn', messageOf(error));
+      report(context, 'warn', messageOf(error));
     }
   }
 }
 
-async function giveQuorum(
+async function forceQuorum(
   context: ActContext,
   cluster: string,
   { node, other, host, bootedAt }: BootedAlone,
 ): Promise<void> {
   const { apis, inventory, runtime, signal } = context;
-  const [resting] = restingOn(context, { cluster, node });
-  if (resting !== undefined)
+  const [dependent] = operationsRelyingOnFence(context, { cluster, node });
+  if (dependent !== undefined)
     throw new FailedError(
-      `${node} gets no quorum yet: ${resting.container} is being moved away from it as from a dead node (${resting.id})`,
+      `${node} gets no quorum yet: ${dependent.container} is being moved away from it as from a dead node (${dependent.id})`,
     );
   const api = apis.get(cluster);
   const shell = shellOf(context, cluster, 'lowerVotes: after-fence');
   // Somebody may have switched the other node on since the look.
   const drivers = fenceDrivers(fencesOf(inventory, { cluster, node: other }), runtime);
-  if (api === undefined || offAmong(await readAll(drivers, runtime, signal)) === null)
+  if (api === undefined || findOffReading(await readAllPower(drivers, runtime, signal)) === null)
     throw new FailedError(`${node} gets no quorum: the plug of ${other} does not say off any more`);
-  await noteAsked(
+  await recordQuorumRequest(
     context,
     cluster,
     `\`pvecm expected 1\` on ${node}: it had quorum alone, and ${other} has been off since`,
   );
   const result = await runtime.shell({ shell, node, host, order: { kind: 'lower-votes', bootedAt }, signal });
   if (result.kind === 'not-sent') throw new FailedError(`${node} gets no quorum: ${result.why}`);
-  await untilQuorate(context, api, node);
-  tell(context, 'info', `${node} has quorum without ${other}, and starts its guests`);
+  await waitForQuorum(context, api, node);
+  report(context, 'info', `${node} has quorum without ${other}, and starts its guests`);
 }
 
 /** Notes on disk that quorum is asked for, before that is done. People are told once. */
-async function noteAsked(context: ActContext, cluster: string, text: string): Promise<void> {
+async function recordQuorumRequest(context: ActContext, cluster: string, text: string): Promise<void> {
   const { runtime, state } = context;
   if (state.read().clusters[cluster]?.otherOff?.asked !== undefined) return;
-  tell(context, 'info', text);
+  report(context, 'info', text);
   await state.update((s) => {
     const known = s.clusters[cluster]?.otherOff;
     if (known !== undefined) known.asked = runtime.clock.now();
   });
 }
 
-function tell({ teller }: ActContext, level: 'info' | 'warn', text: string): void {
-  teller.tell({ kind: 'note', level, container: null, text });
+function report({ reporter }: ActContext, level: 'info' | 'warn', text: string): void {
+  reporter.report({ kind: 'note', level, container: null, text });
 }

@@ -1,25 +1,25 @@
 /** Refuses to power on a node that would get quorum with outdated configs, and so start the originals of moved guests. */
-import { missedBy } from '../../decide/copies/outdated.ts';
+import { nodesThatMissedFailover } from '../../decide/copies/outdated.ts';
 import { BlockedError } from '../../errors.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import { listed } from '../../text.ts';
 import type { ActContext } from '../operation/context.ts';
-import type { Place } from './word.ts';
+import type { NodeRef } from './word.ts';
 
 /** Throws BlockedError if the node would get quorum without any node that has the newest configs. */
-export async function refuseOutdatedBoot(context: ActContext, { cluster, node }: Place): Promise<void> {
+export async function refuseOutdatedBoot(context: ActContext, { cluster, node }: NodeRef): Promise<void> {
   const { apis, signal } = context;
   const state = context.state.read();
   const missed = Object.entries(state.containers).flatMap(([name, record]) => {
-    const nodes = record.current?.cluster === cluster ? missedBy(record, state) : [];
+    const nodes = record.current?.cluster === cluster ? nodesThatMissedFailover(record, state) : [];
     return nodes.includes(node) ? [{ name, nodes }] : [];
   });
   const api = apis.get(cluster);
   const known = state.clusters[cluster];
   if (missed.length === 0 || api === undefined || known === undefined) return;
-  const asked = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
-  const quorate = await firstQuorate(asked);
-  const views = quorate === undefined ? await Promise.all(asked) : [quorate];
+  const viewRequests = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
+  const quorate = await firstQuorate(viewRequests);
+  const views = quorate === undefined ? await Promise.all(viewRequests) : [quorate];
   const online = new Set([node, ...views.flatMap((view) => view.online)]);
   const guests = missed.filter(({ nodes }) => [...online].every((name) => nodes.includes(name)));
   // If it is not known whether an even number of nodes has a QDevice, it counts as present.

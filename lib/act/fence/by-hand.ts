@@ -1,8 +1,8 @@
 /** Lets a person power a node off or on. Nothing automatic uses this, and nothing else ever powers a node on (rule 5). */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { FailedError, InputError, StateError } from '../../errors.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { noteTakesDown } from '../../decide/nodes/takes-down.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { recordFenceVerified } from '../../decide/nodes/takes-down.ts';
 import type { FenceConfig } from '../../model/fence.ts';
 import { fenceName, switchesPower } from '../../model/fence.ts';
 import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
@@ -16,19 +16,19 @@ import { refuseOutdatedBoot } from './boots-outdated.ts';
 import { viewOf } from './overview.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
-import type { Place } from './word.ts';
+import type { NodeRef } from './word.ts';
 import { fencesOf } from '../../model/node.ts';
-import { toCancel, voidProof } from './resting.ts';
+import { operationsToCancel, revokeFenceProof } from './resting.ts';
 import { switchPower } from './switch-power.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;
 const POLL_MS = 1_000;
 /** A node that has just lost its power may still seem to answer. */
-const SILENT_WITHIN_MS = 15_000;
+const OFFLINE_WITHIN_MS = 15_000;
 
-interface Wanted {
-  readonly place: Place;
+interface PowerRequest {
+  readonly place: NodeRef;
   /** The word that was typed after --yes. */
   readonly yes: string | undefined;
   /** Uses only this driver. */
@@ -49,27 +49,27 @@ interface Candidate extends PowerSwitch {
  * Powers a node off with the first driver that succeeds. Throws InputError until the node's name has been typed once more, and
  * lists what would go down; FailedError when no driver succeeds.
  */
-export async function powerOffByHand(context: ActContext, wanted: Wanted): Promise<string> {
-  const { place } = wanted;
+export async function powerOffManually(context: ActContext, request: PowerRequest): Promise<string> {
+  const { place } = request;
   const { cluster, node } = place;
   const view = await viewOf(context, cluster);
   const consequences = consequencesOf(view, node);
-  if (wanted.dryRun) return preview(wanted, 'off', consequences, chosen(context, wanted, view));
-  mustBeTyped(wanted, 'off', consequences);
-  const candidates = chosen(context, wanted, view);
-  const lived = view !== null && apiAnswers(view, node);
-  if (candidates.some((driver) => driver.proves)) await remember(context, place, view);
+  if (request.dryRun) return preview(request, 'off', consequences, selectDrivers(context, request, view));
+  assertNameConfirmed(request, 'off', consequences);
+  const candidates = selectDrivers(context, request, view);
+  const wasOnline = view !== null && apiResponds(view, node);
+  if (candidates.some((driver) => driver.proves)) await recordFenceAttempt(context, place, view);
   const failures: string[] = [];
   for (const driver of candidates) {
     const { trouble, read } = await switchPower(context, driver, {
-      give: () => driver.off(context.signal),
+      send: () => driver.off(context.signal),
       isDone: (power) => (driver.proves ? power === 'off' : power !== 'on'),
       ...(driver.proves ? {} : { withinMs: SHUT_DOWN_WITHIN_MS }),
     });
     if (driver.proves && read.power === 'off') {
-      await notePower(context, place, 'off');
+      await recordPowerChange(context, place, 'off');
       const text = `${node} is off: ${driver.name} has read back ${read.detail}`;
-      return lived ? `${text}${await mustFallSilent(context, place, driver)}` : text;
+      return wasOnline ? `${text}${await waitUntilOffline(context, place, driver)}` : text;
     }
     if (!driver.proves && trouble === null && read.power !== 'on')
       return `${node} was told to shut down and is silent now (${driver.name}); that is no proof that it is off: make sure that it is, then \`proxwarden fence confirm ${cluster}/${node}\``;
@@ -80,24 +80,24 @@ export async function powerOffByHand(context: ActContext, wanted: Wanted): Promi
   throw new FailedError(`${node} could not be powered off: ${failures.join('; ')}`);
 }
 
-/** Powers a node on. Throws as `powerOffByHand` does, and BlockedError while an operation relies on the node being off. */
-export async function powerOnByHand(context: ActContext, wanted: Wanted): Promise<string> {
-  const { node } = wanted.place;
-  if (!wanted.dryRun) mustBeTyped(wanted, 'on', []);
-  if (wanted.force !== true) await refuseOutdatedBoot(context, wanted.place);
-  const waiting = await toCancel(context, wanted.place);
+/** Powers a node on. Throws as `powerOffManually` does, and BlockedError while an operation relies on the node being off. */
+export async function powerOnManually(context: ActContext, request: PowerRequest): Promise<string> {
+  const { node } = request.place;
+  if (!request.dryRun) assertNameConfirmed(request, 'on', []);
+  if (request.force !== true) await refuseOutdatedBoot(context, request.place);
+  const waiting = await operationsToCancel(context, request.place);
   const failures: string[] = [];
-  const able = chosen(context, wanted, null).filter(({ on }) => on !== null);
-  if (wanted.dryRun && able.length > 0)
+  const able = selectDrivers(context, request, null).filter(({ on }) => on !== null);
+  if (request.dryRun && able.length > 0)
     return preview(
-      wanted,
+      request,
       'on',
       waiting.map((op) => `would cancel ${waitingText(op)}`),
       able,
     );
-  const cancelled = able.length === 0 ? [] : await voidProof(context, wanted.place, waiting);
+  const cancelled = able.length === 0 ? [] : await revokeFenceProof(context, request.place, waiting);
   for (const op of cancelled)
-    context.teller.tell({
+    context.reporter.report({
       kind: 'note',
       level: 'warn',
       container: op.container,
@@ -105,12 +105,12 @@ export async function powerOnByHand(context: ActContext, wanted: Wanted): Promis
     });
   for (const driver of able) {
     const { trouble, read } = await switchPower(context, driver, {
-      give: async () => driver.on?.(context.signal),
+      send: async () => driver.on?.(context.signal),
       isDone: (power) => power === 'on',
     });
     if (read.power === 'on') {
-      await notePower(context, wanted.place, 'on');
-      return `${node} has power: ${driver.name} has read back ${read.detail}${wanted.force === true ? '' : '; it starts what it has, and the next run stops what has moved elsewhere'}`;
+      await recordPowerChange(context, request.place, 'on');
+      return `${node} has power: ${driver.name} has read back ${read.detail}${request.force === true ? '' : '; it starts what it has, and the next run stops what has moved elsewhere'}`;
     }
     failures.push(`${driver.name}: ${trouble ?? 'ordered on'}, and it says ${read.power} (${read.detail})`);
   }
@@ -124,7 +124,7 @@ function waitingText({ id, container }: Operation): string {
 }
 
 function preview(
-  { place: { node } }: Wanted,
+  { place: { node } }: PowerRequest,
   turn: 'off' | 'on',
   consequences: readonly string[],
   drivers: readonly Candidate[],
@@ -133,7 +133,11 @@ function preview(
   return [`would power ${node} ${turn} by ${means}`, ...consequences, 'nothing was switched'].join('; ');
 }
 
-function mustBeTyped({ place, yes }: Wanted, turn: 'off' | 'on', consequences: readonly string[]): void {
+function assertNameConfirmed(
+  { place, yes }: PowerRequest,
+  turn: 'off' | 'on',
+  consequences: readonly string[],
+): void {
   const { cluster, node } = place;
   if (yes === node || yes === `${cluster}/${node}`) return;
   throw new InputError(
@@ -149,7 +153,7 @@ function consequencesOf(view: ClusterView | null, name: string): string[] {
   const node = view.nodes.find((n) => n.name === name);
   if (node === undefined) return [`${view.cluster} has no node ${name}`];
   const guests = view.guests.filter((g) => g.node === name && g.status === 'running');
-  const running = guests.map((g) => `${ctOrVm(g)} (${g.name})`);
+  const running = guests.map((g) => `${guestLabel(g)} (${g.name})`);
   return [
     `it is ${node.online ? 'online' : 'offline'}, and runs ${listed(running, 12) || 'nothing'}`,
     ...(view.standalone || quorateWithout(view.nodes, name, undefined)
@@ -159,9 +163,9 @@ function consequencesOf(view: ClusterView | null, name: string): string[] {
   ];
 }
 
-function chosen(
+function selectDrivers(
   context: ActContext,
-  { place, driver: named }: Wanted,
+  { place, driver: named }: PowerRequest,
   view: ClusterView | null,
 ): Candidate[] {
   const { inventory, apis, runtime } = context;
@@ -171,7 +175,11 @@ function chosen(
   const shell = inventory.clusters[cluster]?.shell ?? null;
   const found = configs.flatMap((config): Candidate[] => {
     if (switchesPower(config))
-      return powerSwitches([config], runtime).map((one) => ({ ...one, config, proves: true }));
+      return powerSwitches([config], runtime).map((powerSwitch) => ({
+        ...powerSwitch,
+        config,
+        proves: true,
+      }));
     if (api === undefined) return [];
     if (config.driver === 'pve') {
       // The node itself could not answer any more, so another endpoint is asked.
@@ -192,9 +200,9 @@ function chosen(
 }
 
 /** Notes the fence on disk before it is ordered: if another node vanishes now, it was the wrong plug. */
-async function remember(
+async function recordFenceAttempt(
   { state, runtime }: ActContext,
-  place: Place,
+  place: NodeRef,
   view: ClusterView | null,
 ): Promise<void> {
   const { cluster, node } = place;
@@ -207,16 +215,16 @@ async function remember(
  * Waits until the node is silent, as a node without power is. Then this fence is known to take down this very node. Returns
  * further remarks. Throws FailedError when the node goes on answering.
  */
-async function mustFallSilent(
+async function waitUntilOffline(
   context: ActContext,
-  place: Place,
+  place: NodeRef,
   { name, config }: Pick<Candidate, 'name' | 'config'>,
 ): Promise<string> {
   const { apis, runtime, signal, state } = context;
   const { cluster, node } = place;
   const api = apis.get(cluster);
   if (api === undefined) return '';
-  const until = runtime.clock.now() + SILENT_WITHIN_MS;
+  const until = runtime.clock.now() + OFFLINE_WITHIN_MS;
   for (;;) {
     const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
     const other = views.find((view) => view.ok && view.node !== node);
@@ -228,11 +236,11 @@ async function mustFallSilent(
         return views.length === 1
           ? ''
           : '; nothing else of its cluster answers either, so the plug may be another one';
-      await state.update((s) => noteTakesDown(s, `${cluster}/${node}`, config, runtime.clock.now()));
+      await state.update((s) => recordFenceVerified(s, `${cluster}/${node}`, config, runtime.clock.now()));
       return '';
     }
     if (runtime.clock.now() >= until) {
-      await notePower(context, place, 'on');
+      await recordPowerChange(context, place, 'on');
       throw new FailedError(
         `the ${name} fence says off, and ${node} goes on answering: it does not take ${node} down`,
         {
@@ -248,9 +256,9 @@ async function mustFallSilent(
  * Notes that the node was switched, so that people are reminded of a node that is off until it has power again. The node has
  * been switched, even if this can't be written.
  */
-async function notePower(
+async function recordPowerChange(
   { state, runtime }: ActContext,
-  { cluster, node }: Place,
+  { cluster, node }: NodeRef,
   power: 'on' | 'off',
 ): Promise<void> {
   try {

@@ -1,17 +1,17 @@
 /** Powers a node off, and believes that only after a status read confirms it. Rule 5 is checked right before. */
 import { nodeInMaintenance } from '../../decide/brakes.ts';
-import { fenceable } from '../../decide/nodes/may-fence.ts';
-import { doubtOf } from '../../decide/nodes/wrong-plug.ts';
-import { offAmong } from '../../model/fence.ts';
+import { whyNotFence } from '../../decide/nodes/may-fence.ts';
+import { fenceDoubt } from '../../decide/nodes/wrong-plug.ts';
+import { findOffReading } from '../../model/fence.ts';
 import { BlockedError } from '../../errors.ts';
 import type { ActContext } from '../operation/context.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
-import type { Container, Target } from '../../model/inventory.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
-import { fenceDrivers, readAll } from '../../fence/driver.ts';
+import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
-import { listenAgain } from '../../observe/services.ts';
-import { beginTry, byHand, endTry } from './one-try.ts';
+import { repeatUnansweredChecks } from '../../observe/services.ts';
+import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './one-try.ts';
 import { fencesOf } from '../../model/node.ts';
 import { switchPower } from './switch-power.ts';
 
@@ -22,37 +22,37 @@ const SLOW_MS = 1_000;
  * reads off is left alone, and of several failovers from it only one gives the order. Throws BlockedError when rule 5 forbids
  * it, or when no driver gets the node off.
  */
-export async function fenceNode(context: ActContext, container: Container, at: Target): Promise<string> {
+export async function fenceNode(context: ActContext, guest: ProtectedGuest, at: Target): Promise<string> {
   const { inventory, runtime } = context;
   const { cluster, node } = at;
   const drivers = fenceDrivers(fencesOf(inventory, at), runtime);
   const place = `${cluster}/${node}`;
-  const off = await beginTry({
+  const off = await beginFenceAttempt({
     context,
-    container,
+    guest,
     place,
     drivers: drivers.length,
     isOff: async () => {
-      const already = offAmong(await readAll(drivers, runtime, context.signal));
+      const already = findOffReading(await readAllPower(drivers, runtime, context.signal));
       return already === null ? null : `${node} is off already (${already.driver}: ${already.detail})`;
     },
-    allowed: () => mayFence(context, container, at),
+    allowed: () => assertMayFence(context, guest, at),
   });
   if (off !== null) {
     // The order may be ours, from a run that was killed before it could read the result back.
-    if (isOrdered(context.state.read(), place)) await noteOff(context, place);
+    if (hasUnconfirmedCommand(context.state.read(), place)) await recordPoweredOff(context, place);
     return off;
   }
   try {
-    return await powerOff(context, container, at, drivers);
+    return await powerOff(context, guest, at, drivers);
   } finally {
-    await endTry(context, container, place);
+    await endFenceAttempt(context, guest, place);
   }
 }
 
 async function powerOff(
   context: ActContext,
-  container: Container,
+  guest: ProtectedGuest,
   at: Target,
   drivers: readonly FenceDriver[],
 ): Promise<string> {
@@ -63,22 +63,24 @@ async function powerOff(
   for (const [index, driver] of drivers.entries()) {
     // During the wait for an earlier driver, the node may have come back, or another one may have vanished.
     if (index > 0) {
-      await mayFence(context, container, at);
+      await assertMayFence(context, guest, at);
       await state.update((s) => {
         const record = s.fenced[place];
         if (record !== undefined) record.at = runtime.clock.now();
       });
     }
     const { trouble, read: last } = await switchPower(context, driver, {
-      give: () => driver.off(signal),
+      send: () => driver.off(signal),
       isDone: (power) => power === 'off',
     });
     const against =
       last.power === 'off'
-        ? (await readAll(drivers.toSpliced(index, 1), runtime, signal)).find((read) => read.power === 'on')
+        ? (await readAllPower(drivers.toSpliced(index, 1), runtime, signal)).find(
+            (read) => read.power === 'on',
+          )
         : undefined;
     if (last.power === 'off' && against === undefined) {
-      await noteOff(context, place);
+      await recordPoweredOff(context, place);
       return `${node} is off: ${driver.name} has read back ${last.detail}`;
     }
     if (against !== undefined) {
@@ -95,18 +97,18 @@ async function powerOff(
   throw new BlockedError(
     `${node} could not be powered off: ${failures.join('; ') || 'it has no fence driver'}`,
     {
-      hint: byHand(place),
+      hint: manualFenceAdvice(place),
     },
   );
 }
 
 /** Whether an order was given in this outage whose result nobody has read back. */
-function isOrdered({ fenced, lastSeenOnline }: State, place: string): boolean {
+function hasUnconfirmedCommand({ fenced, lastSeenOnline }: State, place: string): boolean {
   const last = fenced[place];
   return last !== undefined && last.offAt === undefined && (lastSeenOnline[place] ?? 0) <= last.at;
 }
 
-async function noteOff({ state, runtime }: ActContext, place: string): Promise<void> {
+async function recordPoweredOff({ state, runtime }: ActContext, place: string): Promise<void> {
   await state.update((s) => {
     const record = s.fenced[place];
     if (record === undefined) return;
@@ -119,17 +121,17 @@ async function noteOff({ state, runtime }: ActContext, place: string): Promise<v
  * Checks whether rule 5 allows the fence now, and whether somebody is at work on the node. Returns the other nodes that are
  * online. Throws BlockedError.
  */
-async function mayFence(
+async function assertMayFence(
   context: ActContext,
-  container: Container,
+  guest: ProtectedGuest,
   { cluster, node }: Target,
 ): Promise<string[]> {
   const { inventory, runtime, signal, silences, state } = context;
   const startedAt = runtime.clock.now();
-  const observation = await observeClosely(context, container, { neighbours: true, backups: false });
+  const observation = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
   // A fence device that doesn't respond delays the observation by seconds, in which the node may have returned.
   if (runtime.clock.now() - startedAt > SLOW_MS && silences !== undefined)
-    observation.probes = await listenAgain(observation.probes, inventory.containers, {
+    observation.probes = await repeatUnansweredChecks(observation.probes, inventory.guests, {
       runtime,
       signal,
       silences,
@@ -139,8 +141,8 @@ async function mayFence(
   const forbidden =
     view === undefined
       ? `cluster ${cluster} can't be seen`
-      : (doubtOf(state.read(), view, node)?.why ??
-        fenceable({ inventory, observation, state: state.read() }, view, node) ??
+      : (fenceDoubt(state.read(), view, node)?.why ??
+        whyNotFence({ inventory, observation, state: state.read() }, view, node) ??
         nodeInMaintenance({ state: state.read(), observation, now }, { cluster, node })?.why);
   if (forbidden !== undefined || view === undefined)
     throw new BlockedError(`${node} is not powered off: ${forbidden ?? ''}`);

@@ -1,13 +1,13 @@
 /** Makes the last of two nodes writable. This is done only while the other one is proven off, by fresh reads. */
-import { whyNotAlone } from '../../decide/nodes/left-alone.ts';
+import { whyNotContinueAlone } from '../../decide/nodes/left-alone.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { proofText } from '../../decide/proof/words.ts';
 import { BlockedError, FailedError, PveError } from '../../errors.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import type { LeftAlone } from '../../model/left-alone.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { SurvivingNode } from '../../model/left-alone.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
-import { orderShell, shellOf } from '../operation/shell.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
 /** On genuine clusters this takes a second. */
@@ -23,12 +23,12 @@ const PROVEN_OFF = 3;
  */
 export async function lowerVotes(
   context: OperationContext,
-  from: Incarnation,
-  { node, other, bootedAt }: LeftAlone,
+  from: Copy,
+  { node, other, bootedAt }: SurvivingNode,
 ): Promise<string> {
-  const { container, inventory, runtime, state, apis } = context;
+  const { guest, inventory, runtime, state, apis } = context;
   const { cluster } = from;
-  const observation = await observeClosely(context, container, {
+  const observation = await observeGuestFresh(context, guest, {
     neighbours: true,
     backups: false,
     suspects: [from],
@@ -39,24 +39,24 @@ export async function lowerVotes(
     throw new BlockedError(
       `${node} is not made writable: ${view?.problems.join('; ') ?? `${cluster} can't be seen`}`,
     );
-  const not = whyNotAlone(view, { inventory, observation, state: state.read() });
+  const not = whyNotContinueAlone(view, { inventory, observation, state: state.read() });
   if (not !== null) throw new BlockedError(`${node} is not made writable: ${not.why}`, { hint: not.flip });
   const proof = proofOf({
-    incarnation: from,
+    copy: from,
     observation,
-    probes: observation.probes[container.name] ?? [],
+    probes: observation.probes[guest.name] ?? [],
     inventory,
     state: state.read(),
     now: runtime.clock.now(),
   });
   if (proof.level < PROVEN_OFF)
-    throw new BlockedError(`${node} is not made writable: ${proofText(proof, from, container.cluster)}`, {
+    throw new BlockedError(`${node} is not made writable: ${proofText(proof, from, guest.cluster)}`, {
       hint: proof.raise.join('; '),
     });
   const api = apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
   try {
-    await orderShell(context, api, {
+    await runShellCommand(context, api, {
       shell: shellOf(context, cluster, 'lowerVotes: after-fence'),
       nodes: [node],
       what: `lowering the votes that ${node} expects`,
@@ -66,12 +66,12 @@ export async function lowerVotes(
     // A lost answer says nothing; it counts whether there is quorum.
     if (!(error instanceof PveError) || error.outcome !== 'unknown') throw error;
   }
-  await untilQuorate(context, api, node);
+  await waitForQuorum(context, api, node);
   return `${node} has quorum without ${other}: pvecm expected 1`;
 }
 
 /** Throws FailedError when the node still has no quorum long after its votes were lowered. */
-export async function untilQuorate(
+export async function waitForQuorum(
   { runtime, signal }: Pick<OperationContext, 'runtime' | 'signal'>,
   api: PveApi,
   node: string,

@@ -3,20 +3,20 @@
  * others wait.
  */
 import { BlockedError } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import type { ActContext } from '../operation/context.ts';
-import { SKEW_MS } from '../../model/clock-skew.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
 
 const POLL_MS = 1_000;
 /** The longest time that a driver takes. If the failover that began the try has not ended it by then, its runner is dead. */
-const TRY_MS = 120_000;
+const ATTEMPT_TIMEOUT_MS = 120_000;
 /** Fences of a node that are less than this apart belong to one run. */
 const ROUND_MS = 50_000;
 
-interface Try {
+interface FenceAttempt {
   readonly context: ActContext;
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   /** `cluster/node`. */
   readonly place: string;
   readonly drivers: number;
@@ -27,48 +27,52 @@ interface Try {
 }
 
 /**
- * Resolves to null when this failover has to give the order (the state notes that, and `endTry` must be called), or to a
+ * Resolves to null when this failover has to give the order (the state notes that, and `endFenceAttempt` must be called), or to a
  * sentence when the node is off. Throws BlockedError when rule 5 forbids it, or when the failover that it waited for did not
  * get the node off.
  */
-export async function beginTry(one: Try): Promise<string | null> {
-  const { context, container, place } = one;
+export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string | null> {
+  const { context, guest, place } = attempt;
   const { runtime, state, signal } = context;
   let waitedFor: string | null = null;
   for (;;) {
-    const off = await one.isOff();
+    const off = await attempt.isOff();
     if (off !== null) return off;
-    const other = anothers(state.read().fenced[place], container.name, runtime.clock.now());
+    const other = currentAttemptOwner(state.read().fenced[place], guest.name, runtime.clock.now());
     if (other === null) {
       const record = state.read().fenced[place];
       // A runner that has died has left its note, but has proven nothing.
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
           `${place} is still on after the failover of ${waitedFor} has tried to power it off: it is not tried again at once`,
-          { hint: byHand(place) },
+          { hint: manualFenceAdvice(place) },
         );
-      if (await claim(one, await one.allowed())) return null;
+      if (await claim(attempt, await attempt.allowed())) return null;
     } else waitedFor = other;
     await runtime.clock.sleep(POLL_MS, signal);
   }
 }
 
 /** Says what a person can do when no fence gets a node off. The fences may go on saying that it has power. */
-export function byHand(place: string): string {
+export function manualFenceAdvice(place: string): string {
   return `pull its power cord, then type \`proxwarden fence confirm ${place} --despite-power\``;
 }
 
 /** Ends the try, so that the other failovers go on. */
-export async function endTry({ state }: ActContext, container: Container, place: string): Promise<void> {
+export async function endFenceAttempt(
+  { state }: ActContext,
+  guest: ProtectedGuest,
+  place: string,
+): Promise<void> {
   await state.update((s) => {
     const record = s.fenced[place];
-    if (record?.trying?.container === container.name) delete record.trying;
+    if (record?.trying?.container === guest.name) delete record.trying;
   });
 }
 
 /** Notes the try, unless another failover has just begun one. */
 async function claim(
-  { context, container, place, drivers }: Try,
+  { context, guest, place, drivers }: FenceAttempt,
   othersOnline: readonly string[],
 ): Promise<boolean> {
   const { clock } = context.runtime;
@@ -76,7 +80,7 @@ async function claim(
   await context.state.update((s) => {
     const now = clock.now();
     const last = s.fenced[place];
-    ours = anothers(last, container.name, now) === null;
+    ours = currentAttemptOwner(last, guest.name, now) === null;
     if (!ours) return;
     // Each container of that node may try; together they count as one try.
     const again = last !== undefined && (s.lastSeenOnline[place] ?? 0) <= last.at ? (last.failed ?? 0) : 0;
@@ -84,15 +88,19 @@ async function claim(
       at: now,
       othersOnline: [...othersOnline],
       failed: last !== undefined && now - last.at < ROUND_MS ? Math.max(again, 1) : again + 1,
-      trying: { container: container.name, until: now + drivers * TRY_MS },
+      trying: { container: guest.name, until: now + drivers * ATTEMPT_TIMEOUT_MS },
     };
   });
   return ours;
 }
 
 /** The container whose failover is trying now; null: there is none. A time far ahead was written before the clock was set back. */
-function anothers(record: State['fenced'][string] | undefined, own: string, now: number): string | null {
+function currentAttemptOwner(
+  record: State['fenced'][string] | undefined,
+  own: string,
+  now: number,
+): string | null {
   const trying = record?.trying;
-  const over = trying === undefined || now >= trying.until || now < (record?.at ?? 0) - SKEW_MS;
+  const over = trying === undefined || now >= trying.until || now < (record?.at ?? 0) - MAX_CLOCK_SKEW_MS;
   return over || trying.container === own ? null : trying.container;
 }

@@ -2,7 +2,7 @@
 import type { ClusterView, FenceStatus } from '../../model/observation.ts';
 import { fenceName, switchesPower } from '../../model/fence.ts';
 import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
-import { wordOn } from '../../decide/nodes/confirmed-off.ts';
+import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
 import type { FenceConfig } from '../../model/fence.ts';
 import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -11,10 +11,10 @@ import { formatAgo, formatUntil } from '../../units.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
-import type { Place, WordContext } from './word.ts';
+import type { NodeRef, ConfirmContext } from './word.ts';
 import { fencesOf } from '../../model/node.ts';
 
-export interface FenceRow extends Place {
+export interface FenceRow extends NodeRef {
   readonly driver: string;
   readonly power: FenceStatus['power'];
   readonly detail: string;
@@ -25,7 +25,7 @@ export interface FenceRow extends Place {
 }
 
 /** Makes a row for each driver, in the inventory's order, and one for a person's word if there is one. */
-export async function fenceRows(context: WordContext, places: readonly Place[]): Promise<FenceRow[]> {
+export async function fenceRows(context: ConfirmContext, places: readonly NodeRef[]): Promise<FenceRow[]> {
   const clusters = [...new Set(places.map((place) => place.cluster))];
   const views = new Map(
     await Promise.all(clusters.map(async (name) => [name, await viewOf(context, name)] as const)),
@@ -40,7 +40,7 @@ export async function fenceRows(context: WordContext, places: readonly Place[]):
 
 /** The cluster as it is now; null: the inventory has no such cluster. */
 export async function viewOf(
-  { inventory, apis, runtime, signal }: WordContext,
+  { inventory, apis, runtime, signal }: ConfirmContext,
   name: string,
 ): Promise<ClusterView | null> {
   const cluster = inventory.clusters[name];
@@ -49,8 +49,8 @@ export async function viewOf(
 }
 
 async function rowsOf(
-  context: WordContext,
-  place: Place,
+  context: ConfirmContext,
+  place: NodeRef,
   config: FenceConfig,
   view: ClusterView | null,
 ): Promise<FenceRow[]> {
@@ -83,7 +83,7 @@ async function rowsOf(
       const api = apis.get(place.cluster);
       if (api === undefined || view?.via == null) return [row('unknown', 'no node with quorum answers')];
       const { power, detail } = await createPveFence(api, place.node).status(signal);
-      return [row(power, detail, await mayShutDown(api, place.node, signal))];
+      return [row(power, detail, await missingShutdownPrivilege(api, place.node, signal))];
     }
     case 'ssh': {
       const api = apis.get(place.cluster);
@@ -103,27 +103,27 @@ async function rowsOf(
     }
     case 'manual': {
       const now = runtime.clock.now();
-      const word = wordOn(key, fencesOf(context.inventory, place), state.read(), now);
-      if (word === null) return [];
-      const said = `confirmed by ${word.by} ${formatAgo(word.at, now)}`;
+      const confirmation = confirmationStatus(key, fencesOf(context.inventory, place), state.read(), now);
+      if (confirmation === null) return [];
+      const message = `confirmed by ${confirmation.by} ${formatAgo(confirmation.at, now)}`;
       return [
-        word.leftMs > 0
-          ? row('off', `${said}, holds for ${formatUntil(now + word.leftMs, now)}`)
-          : row('unknown', `${said}, void: ${word.void}`),
+        confirmation.leftMs > 0
+          ? row('off', `${message}, holds for ${formatUntil(now + confirmation.leftMs, now)}`)
+          : row('unknown', `${message}, void: ${confirmation.void}`),
       ];
     }
   }
 }
 
 /** The privilege that the token lacks to shut the node down; null: none, or nobody could be asked. */
-async function mayShutDown(
+async function missingShutdownPrivilege(
   api: PveApi,
   node: string,
   signal: AbortSignal | undefined,
 ): Promise<string | null> {
   try {
-    const held = await api.permissions({ signal });
-    const here = held[`/nodes/${node}`] ?? held['/nodes'] ?? held['/'] ?? [];
+    const privileges = await api.permissions({ signal });
+    const here = privileges[`/nodes/${node}`] ?? privileges['/nodes'] ?? privileges['/'] ?? [];
     return here.includes('Sys.PowerMgmt') ? null : `the token lacks Sys.PowerMgmt on /nodes/${node}`;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

@@ -7,7 +7,7 @@ import type { ActContext } from '../operation/context.ts';
 import { lostQuorum } from '../operation/steps.ts';
 
 /** The running operations that move a guest away from this node because the node has failed. */
-export function restingOn(
+export function operationsRelyingOnFence(
   { operations }: Pick<ActContext, 'operations'>,
   { cluster, node }: Target,
 ): Operation[] {
@@ -26,10 +26,10 @@ export function restingOn(
  * The operations to cancel before the node gets power: those that wait for quorum, which may need this very node. Throws
  * BlockedError if one can continue, or has requested the start of a copy.
  */
-export async function toCancel(context: ActContext, place: Target): Promise<Operation[]> {
-  const resting = restingOn(context, place);
-  for (const op of resting) refuseIfStarted(op, place);
-  const forward = resting.filter((op) => phaseOf(op) !== 'rolling-back');
+export async function operationsToCancel(context: ActContext, place: Target): Promise<Operation[]> {
+  const dependent = operationsRelyingOnFence(context, place);
+  for (const op of dependent) refuseIfStarted(op, place);
+  const forward = dependent.filter((op) => phaseOf(op) !== 'rolling-back');
   for (const { id, container, data, action } of forward) {
     const { cluster } = data.target ?? action?.target ?? place;
     if ((await lostQuorum(context, cluster)) === null)
@@ -44,7 +44,7 @@ export async function toCancel(context: ActContext, place: Target): Promise<Oper
  * Turns the operations into rollbacks, which the next run with quorum carries out, and voids an operator's confirmation that the
  * node is off. That confirmation would outweigh the fence's "on" while the node boots. Returns the cancelled operations.
  */
-export async function voidProof(
+export async function revokeFenceProof(
   { operations, state }: ActContext,
   place: Target,
   waiting: readonly Operation[],

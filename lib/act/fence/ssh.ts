@@ -5,20 +5,23 @@
 import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { ShellConfig } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { Runtime, ShellOrder, ShellResult } from '../../model/runtime.ts';
-import { addressOf } from '../operation/shell.ts';
+import type { Runtime, ShellCommand, ShellResult } from '../../model/runtime.ts';
+import { resolveNodeAddress } from '../operation/shell.ts';
 import type { PowerSwitch } from '../../fence/switch.ts';
 
-interface Way {
+interface SshFenceOptions {
   readonly api: PveApi;
   readonly shell: ShellConfig;
   readonly node: string;
 }
 
-export function createSshFence({ api, shell, node }: Way, runtime: Pick<Runtime, 'shell'>): PowerSwitch {
-  async function ask(order: ShellOrder, signal: AbortSignal | undefined): Promise<ShellResult> {
+export function createSshFence(
+  { api, shell, node }: SshFenceOptions,
+  runtime: Pick<Runtime, 'shell'>,
+): PowerSwitch {
+  async function runCommand(order: ShellCommand, signal: AbortSignal | undefined): Promise<ShellResult> {
     try {
-      const host = await addressOf(api, node, signal);
+      const host = await resolveNodeAddress(api, node, signal);
       return await runtime.shell({ shell, node, host, order, signal });
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
@@ -29,13 +32,13 @@ export function createSshFence({ api, shell, node }: Way, runtime: Pick<Runtime,
   return {
     name: 'ssh',
     async status(signal) {
-      const result = await ask({ kind: 'greet' }, signal);
+      const result = await runCommand({ kind: 'greet' }, signal);
       if (result.kind === 'ended' || result.kind === 'begun')
         return { power: 'on', detail: 'it gives a root shell' };
       return { power: 'unknown', detail: `${result.why}, which proves nothing` };
     },
     async off(signal) {
-      const result = await ask({ kind: 'power-off' }, signal);
+      const result = await runCommand({ kind: 'power-off' }, signal);
       if (result.kind === 'ended' && result.exitCode === 0) return;
       const why = result.kind === 'ended' ? result.output : result.kind === 'begun' ? '' : result.why;
       throw new FailedError(`${node} is not powered off over ssh: ${why}`, {

@@ -7,8 +7,8 @@ import type { ActContext } from '../operation/context.ts';
 const SWITCHED_WITHIN_MS = 30_000;
 const POLL_MS = 1_000;
 
-interface Order {
-  readonly give: () => Promise<void>;
+interface PowerCommand {
+  readonly send: () => Promise<void>;
   readonly isDone: (power: PowerRead['power']) => boolean;
   readonly withinMs?: number;
 }
@@ -17,11 +17,11 @@ interface Order {
 export async function switchPower(
   { runtime: { clock }, signal }: Pick<ActContext, 'runtime' | 'signal'>,
   driver: Pick<FenceDriver, 'status'>,
-  { give, isDone, withinMs = SWITCHED_WITHIN_MS }: Order,
+  { send, isDone, withinMs = SWITCHED_WITHIN_MS }: PowerCommand,
 ): Promise<{ readonly trouble: string | null; readonly read: PowerRead }> {
   let trouble: string | null = null;
   try {
-    await give();
+    await send();
   } catch (error) {
     if (signal?.aborted === true) throw error;
     trouble = messageOf(error);

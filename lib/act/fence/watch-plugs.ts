@@ -2,22 +2,22 @@
  * Reads the plugs of nodes that respond. A plug that reports "off" while its node keeps running does not feed that node, and
  * would later prove a disconnected node off.
  */
-import { distrust, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
+import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
 import { rethrowUnlessRequestFailed } from '../../errors.ts';
-import { fenceDrivers, readAll } from '../../fence/driver.ts';
+import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { Target } from '../../model/inventory.ts';
 import { fencesOf } from '../../model/node.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** A node outlives its power for a moment, and a plug's status can lag behind its relay. */
-const APART_MS = 15_000;
-const EVERY_MS = 60_000;
+const CONFIRM_DELAY_MS = 15_000;
+const READ_INTERVAL_MS = 60_000;
 
 /** Reads once a minute, however often polls run. Call it after the poll's actions, which must not wait for a slow plug. */
 export async function watchPlugs(context: ActContext, { clusters }: Observation): Promise<void> {
   const state = context.state.read();
-  const [before, latest] = state.recentRuns.slice(-2).map((at) => Math.floor(at / EVERY_MS));
+  const [before, latest] = state.recentRuns.slice(-2).map((at) => Math.floor(at / READ_INTERVAL_MS));
   if (before === latest) return;
   const online = Object.values(clusters).flatMap(({ cluster, via, nodes }) =>
     nodes.flatMap(({ name, online: isOnline }) =>
@@ -28,9 +28,9 @@ export async function watchPlugs(context: ActContext, { clusters }: Observation)
     online.map(async (target) => {
       const place = `${target.cluster}/${target.node}`;
       if (waitsForRehearsal(state, place) || !(await misreports(context, target))) return;
-      await context.state.update((s) => distrust(s, place, context.runtime.clock.now()));
+      await context.state.update((s) => distrustFences(s, place, context.runtime.clock.now()));
       const text = `the fence of ${target.node} reports off while ${target.node} responds, and is distrusted until \`proxwarden rehearse ${target.node}\` passes`;
-      context.teller.tell({ kind: 'note', level: 'warn', container: null, text });
+      context.reporter.report({ kind: 'note', level: 'warn', container: null, text });
     }),
   );
 }
@@ -41,7 +41,7 @@ async function misreports(
 ): Promise<boolean> {
   const drivers = fenceDrivers(fencesOf(inventory, target), runtime);
   const readsOff = async (): Promise<boolean> =>
-    (await readAll(drivers, runtime, signal)).some(({ power }) => power === 'off');
+    (await readAllPower(drivers, runtime, signal)).some(({ power }) => power === 'off');
   const responds = async (): Promise<boolean> => {
     try {
       return (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true;
@@ -53,6 +53,6 @@ async function misreports(
   };
   // The first question spares the wait if the node has just lost its power.
   if (!(await readsOff()) || !(await responds())) return false;
-  await runtime.clock.sleep(APART_MS, signal);
+  await runtime.clock.sleep(CONFIRM_DELAY_MS, signal);
   return (await responds()) && (await readsOff());
 }

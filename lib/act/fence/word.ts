@@ -3,16 +3,16 @@ import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from 
 import type { Inventory } from '../../model/inventory.ts';
 import { formatUntil } from '../../units.ts';
 import type { ActContext } from '../operation/context.ts';
-import { fenceDrivers, readAll } from '../../fence/driver.ts';
-import { noteWord, toldTogether } from '../../decide/nodes/wrong-plug.ts';
+import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
+import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
 import { fencesOf } from '../../model/node.ts';
 
-export interface Place {
+export interface NodeRef {
   readonly cluster: string;
   readonly node: string;
 }
 
-export interface Word extends Place {
+export interface FenceConfirmation extends NodeRef {
   readonly at: number;
   readonly by: string;
   readonly validUntil: number;
@@ -20,14 +20,14 @@ export interface Word extends Place {
   readonly notes: readonly string[];
 }
 
-export type WordContext = Pick<ActContext, 'inventory' | 'runtime' | 'state' | 'apis' | 'signal'>;
+export type ConfirmContext = Pick<ActContext, 'inventory' | 'runtime' | 'state' | 'apis' | 'signal'>;
 
 /** Finds a node by its name. Throws InputError when there is none, or when several clusters have one. */
-export function nodeNamed(inventory: Inventory, named: string): Place {
+export function resolveNode(inventory: Inventory, named: string): NodeRef {
   const found = Object.values(inventory.clusters).flatMap((cluster) =>
     Object.keys(cluster.nodes)
       .filter((node) => named === node || named === `${cluster.name}/${node}`)
-      .map((node): Place => ({ cluster: cluster.name, node })),
+      .map((node): NodeRef => ({ cluster: cluster.name, node })),
   );
   const [only, second] = found;
   if (only === undefined) {
@@ -45,11 +45,11 @@ export function nodeNamed(inventory: Inventory, named: string): Place {
  * Notes the word of `by`. `despitePower`: a plug or BMC that says "on" is wrong. Throws InputError if the inventory accepts no
  * such word, and BlockedError when the node answers, or a fence of it says that it is on.
  */
-export async function takeWord(
-  context: WordContext,
-  place: Place,
+export async function confirmNodeOff(
+  context: ConfirmContext,
+  place: NodeRef,
   { by, despitePower }: { readonly by: string; readonly despitePower: boolean },
-): Promise<Word> {
+): Promise<FenceConfirmation> {
   const { inventory, runtime, state } = context;
   const { cluster, node } = place;
   const fences = fencesOf(inventory, place);
@@ -58,21 +58,21 @@ export async function takeWord(
     throw new InputError(
       `the inventory does not take a person's word for ${node}: add \`- manual\` to its fence`,
     );
-  const notes = await mustBeSilent(context, place);
-  if (!despitePower) await mustNotBeOn(context, place);
+  const notes = await assertNotResponding(context, place);
+  if (!despitePower) await assertNotPoweredOn(context, place);
   const at = runtime.clock.now();
   const key = `${cluster}/${node}`;
-  const before = toldTogether(state.read(), key);
+  const before = nodesToConfirmTogether(state.read(), key);
   const after = await state.update((s) => {
     s.fenceConfirmed[key] = { at, by };
-    noteWord(s, key);
+    clearAlarmIfConfirmed(s, key);
   });
-  notes.push(...ofAlarm(before, toldTogether(after, key)));
+  notes.push(...wrongPlugAdvice(before, nodesToConfirmTogether(after, key)));
   return { cluster, node, at, by, validUntil: at + manual.validMs, notes };
 }
 
 /** The remaining steps when another node has gone down together with this one, after a fence of either. */
-function ofAlarm(before: readonly string[], left: readonly string[]): string[] {
+function wrongPlugAdvice(before: readonly string[], left: readonly string[]): string[] {
   if (before.length === 0) return [];
   return left.length > 0
     ? [
@@ -82,39 +82,44 @@ function ofAlarm(before: readonly string[], left: readonly string[]): string[] {
 }
 
 /** Makes sure that the node does not answer, in case of a slip in its name. Returns what could not be asked. */
-async function mustBeSilent({ apis, signal }: WordContext, { cluster, node }: Place): Promise<string[]> {
+async function assertNotResponding(
+  { apis, signal }: ConfirmContext,
+  { cluster, node }: NodeRef,
+): Promise<string[]> {
   const api = apis.get(cluster);
   if (api === undefined) return [`ProxWarden could not ask whether ${node} answers`];
   const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
   const own = views.find((view) => view.ok && view.node === node);
-  if (own !== undefined) throw alive({ cluster, node }, `its API answers at ${own.endpoint}`);
+  if (own !== undefined) throw stillOnlineError({ cluster, node }, `its API answers at ${own.endpoint}`);
   const quorate = views.find((view) => view.ok && view.quorate);
   if (quorate === undefined)
     return [`ProxWarden could not ask whether ${node} answers: no quorate node of ${cluster} does`];
   api.useEndpoint(quorate.endpoint);
-  let answers: boolean;
+  let responds: boolean;
   try {
-    answers = await api.nodeAnswers(node, { signal });
+    responds = await api.nodeAnswers(node, { signal });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return [`ProxWarden could not ask whether ${node} answers: ${messageOf(error)}`];
   }
-  if (answers) throw alive({ cluster, node }, `its API answers through ${quorate.endpoint}`);
+  if (responds) throw stillOnlineError({ cluster, node }, `its API answers through ${quorate.endpoint}`);
   return quorate.online.includes(node)
     ? [`${cluster} still lists ${node} as online: your word counts once it does not, within ten seconds`]
     : [];
 }
 
-function alive({ cluster, node }: Place, sign: string): BlockedError {
+function stillOnlineError({ cluster, node }: NodeRef, sign: string): BlockedError {
   return new BlockedError(`${cluster}/${node} is not off: ${sign}`, {
     hint: 'is it another node that is dead? `proxwarden check` shows what ProxWarden sees of them',
   });
 }
 
-async function mustNotBeOn(context: WordContext, place: Place): Promise<void> {
+async function assertNotPoweredOn(context: ConfirmContext, place: NodeRef): Promise<void> {
   const { cluster, node } = place;
   const drivers = fenceDrivers(fencesOf(context.inventory, place), context.runtime);
-  const on = (await readAll(drivers, context.runtime, context.signal)).find((read) => read.power === 'on');
+  const on = (await readAllPower(drivers, context.runtime, context.signal)).find(
+    (read) => read.power === 'on',
+  );
   if (on === undefined) return;
   throw new BlockedError(`${cluster}/${node} has power: its ${on.driver} fence says on (${on.detail})`, {
     hint: `switch it off first: \`proxwarden fence off ${node} --yes ${node}\`; if you have seen that it is off all the same, repeat with --despite-power`,
@@ -122,7 +127,7 @@ async function mustNotBeOn(context: WordContext, place: Place): Promise<void> {
 }
 
 /** Writes the word for people: `noted: …`. */
-export function wordText({ by, node, at, validUntil, notes }: Word): string {
+export function confirmationText({ by, node, at, validUntil, notes }: FenceConfirmation): string {
   return [
     `noted: ${by} says that ${node} is off; it holds for ${formatUntil(validUntil, at)}, and only while ${node} is silent`,
     ...notes.map((note) => `note: ${note}`),

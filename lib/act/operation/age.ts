@@ -8,19 +8,19 @@ import type { Operation } from '../../model/operation.ts';
 const GAP_MS = 15 * 60_000;
 
 /** Notes that the operation has only waited since the last note, or since this run went on with it (`begunAt`). */
-export function noteWait({ steps, data }: Waiting, begunAt: number, now: number): void {
-  const { ms, at } = data.waited ?? { ms: waitedIn(steps, 0, begunAt), at: begunAt };
-  const since = Math.max(Math.min(now - at, GAP_MS), waitedIn(steps, at, now));
+export function recordWait({ steps, data }: Waiting, begunAt: number, now: number): void {
+  const { ms, at } = data.waited ?? { ms: waitedBetweenMs(steps, 0, begunAt), at: begunAt };
+  const since = Math.max(Math.min(now - at, GAP_MS), waitedBetweenMs(steps, at, now));
   data.waited = { ms: ms + since, at: now };
 }
 
 /** The operation's age in ms, without its waits. */
-export function ageOf(
+export function operationAgeMs(
   { createdAt, steps, data }: Waiting & Pick<Operation, 'createdAt'>,
   now: number,
 ): number {
   const { ms, at } = data.waited ?? { ms: 0, at: 0 };
-  return now - createdAt - ms - waitedIn(steps, at, now);
+  return now - createdAt - ms - waitedBetweenMs(steps, at, now);
 }
 
 interface Waiting {
@@ -29,7 +29,7 @@ interface Waiting {
 }
 
 /** The time (ms) between two moments in which steps waited for a turn, for another backup, or for other containers. */
-function waitedIn(steps: Operation['steps'], from: number, until: number): number {
+function waitedBetweenMs(steps: Operation['steps'], from: number, until: number): number {
   return steps
     .filter(({ name }) => name.startsWith('wait for '))
     .map(({ startedAt, endedAt }) => Math.min(endedAt ?? startedAt, until) - Math.max(startedAt, from))

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { DeadlineError, withDeadline } from '../../clock.ts';
 import { FailedError } from '../../errors.ts';
-import { createSilences } from '../../observe/silences.ts';
+import { createTimeoutCache } from '../../observe/silences.ts';
 import { formatDuration } from '../../units.ts';
 import type { OperationContext } from './steps.ts';
 
@@ -14,7 +14,7 @@ const LIMIT_MS = 30 * 60_000;
  * everything that listens to it gives up at once, above all the looks that a start needs. A second Ctrl-C ends the process, and
  * the next run goes on. Rejects as `work` does, and with FailedError when its time is up.
  */
-export async function clearingUp<T>(
+export async function withCleanupSignal<T>(
   context: OperationContext,
   work: (own: OperationContext) => Promise<T>,
   limitMs = LIMIT_MS,
@@ -24,7 +24,7 @@ export async function clearingUp<T>(
     return await withDeadline(clock, limitMs, undefined, async (signal) => {
       // Every request and every probe in flight listens to this signal.
       setMaxListeners(0, signal);
-      const silences = createSilences(clock, signal);
+      const silences = createTimeoutCache(clock, signal);
       try {
         return await work({ ...context, signal, silences });
       } finally {

@@ -7,29 +7,29 @@ import { PveError } from '../../errors.ts';
 import type { ActContext } from './context.ts';
 
 /** A shutdown that somebody asks for in the web interface has a minute. */
-const HELD_MS = 75_000;
-const AGAIN_MS = 1_000;
+const LOCK_TIMEOUT_MS = 75_000;
+const RETRY_MS = 1_000;
 
 /**
  * Repeats `ask` while it is refused because of that lock, for up to 75 s. Then it throws the error of `ask`, as it does at once
  * for any other error.
  */
-export async function onceUnlocked<T>(
+export async function retryWhileConfigLocked<T>(
   { runtime, signal }: Pick<ActContext, 'runtime' | 'signal'>,
-  ask: () => Promise<T>,
+  request: () => Promise<T>,
 ): Promise<T> {
   const { clock } = runtime;
-  const until = clock.now() + HELD_MS;
+  const until = clock.now() + LOCK_TIMEOUT_MS;
   for (;;)
     try {
-      return await ask();
+      return await request();
     } catch (error) {
-      if (!isHeld(error) || clock.now() >= until) throw error;
-      await clock.sleep(AGAIN_MS, signal);
+      if (!isConfigLockError(error) || clock.now() >= until) throw error;
+      await clock.sleep(RETRY_MS, signal);
     }
 }
 
-function isHeld(error: unknown): boolean {
+function isConfigLockError(error: unknown): boolean {
   return (
     error instanceof PveError &&
     error.outcome === 'refused' &&

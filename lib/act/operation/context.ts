@@ -1,11 +1,11 @@
 import type { Inventory } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { Silences } from '../../observe/silences.ts';
+import type { TimeoutCache } from '../../observe/silences.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import type { StateStore } from '../../state/store.ts';
-import type { Teller } from '../../model/events.ts';
-import type { Turns } from './wake-up.ts';
+import type { Reporter } from '../../model/events.ts';
+import type { SlotSignal } from './wake-up.ts';
 
 /** The tools of all code that changes the world. */
 export interface ActContext {
@@ -14,9 +14,9 @@ export interface ActContext {
   readonly apis: ReadonlyMap<string, PveApi>;
   readonly state: StateStore;
   readonly operations: OperationStore;
-  readonly teller: Teller;
-  readonly turns: Turns;
+  readonly reporter: Reporter;
+  readonly turns: SlotSignal;
   readonly signal: AbortSignal | undefined;
   /** Silences that are remembered from one look to the next. Default: each look finds them anew. */
-  readonly silences?: Silences | undefined;
+  readonly silences?: TimeoutCache | undefined;
 }

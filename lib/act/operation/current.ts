@@ -1,25 +1,25 @@
 /** Finds the current copy of a container for a person's request, and the backup to use. */
-import { incarnationsOf, type Incarnations } from '../../decide/copies/incarnations.ts';
+import { copiesOf, type Copies } from '../../decide/copies/incarnations.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { BackupView } from '../../model/storage.ts';
 import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../errors.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { ActContext } from './context.ts';
 import { outdatedGate } from '../../decide/copies/outdated.ts';
 
 /** Throws InconclusiveError when the container's cluster can't be seen now, FailedError when the container is not there. */
-export function findCurrent(
+export function findCurrentCopy(
   { state }: Pick<ActContext, 'state'>,
-  container: Container,
+  guest: ProtectedGuest,
   observation: Observation,
-): Incarnations & { readonly current: Incarnation } {
-  const { name, vmid } = container;
-  const seen = incarnationsOf(container, observation, state.read().containers[name]);
+): Copies & { readonly current: Copy } {
+  const { name, vmid } = guest;
+  const seen = copiesOf(guest, observation, state.read().containers[name]);
   const { current } = seen;
-  const cluster = current?.cluster ?? container.cluster;
+  const cluster = current?.cluster ?? guest.cluster;
   const view = observation.clusters[cluster];
   if (view?.via == null)
     throw new InconclusiveError(
@@ -35,9 +35,9 @@ export function findCurrent(
 
 /** Throws BlockedError if the guest, or its whole cluster, is seen through an outdated config database. */
 export function refuseOutdated(
-  { name }: Container,
+  { name }: ProtectedGuest,
   observation: Observation,
-  current: Incarnation | null,
+  current: Copy | null,
 ): void {
   const gate = outdatedGate(observation, current);
   if (gate !== null)
@@ -48,22 +48,22 @@ export function refuseOutdated(
 export function usableBackup(
   { runtime, state }: Pick<ActContext, 'runtime' | 'state'>,
   {
-    container,
+    guest,
     current,
     observation,
     named,
   }: {
-    readonly container: Container;
-    readonly current: Incarnation;
+    readonly guest: ProtectedGuest;
+    readonly current: Copy;
     readonly observation: Observation;
     readonly named: string | undefined;
   },
 ): BackupView {
-  const { name, backup } = container;
+  const { name, backup } = guest;
   const { chosen, rejected } = chooseBackup(observation.backups, {
-    container,
+    guest,
     current,
-    macs: knownMacs(container, current, observation, state.read().containers[name]),
+    macs: knownMacs(guest, current, observation, state.read().containers[name]),
     now: runtime.clock.now(),
     named: named === undefined ? undefined : { volid: named, acceptAgeMs: Number.POSITIVE_INFINITY },
   });

@@ -1,12 +1,12 @@
 /** Reads the inventory's entry from a journal. */
 import { StateError } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import { ResolvedContainer } from '../../model/resolved-container.ts';
+import { StoredGuest } from '../../model/resolved-container.ts';
 
 /** The container's entry from the time when the operation began. Throws StateError: a journal without it is useless. */
-export function entryOf(op: Operation): Container {
-  const entry = ResolvedContainer.safeParse(op.entry);
+export function guestFromJournal(op: Operation): ProtectedGuest {
+  const entry = StoredGuest.safeParse(op.entry);
   if (entry.success) return entry.data;
   throw new StateError(
     `${op.id} (${op.container}) can't be gone on with: its journal does not hold the inventory's entry any more — ${op.container} is not touched meanwhile`,

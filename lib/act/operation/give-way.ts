@@ -1,16 +1,16 @@
 /** Ends a restore that nobody needs yet as soon as a failover begins, since that needs the node, the storage and the time. */
 import { ProxwardenError } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { Cancelled } from './outcome.ts';
+import { CancelledError } from './outcome.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
-const LOOK_EVERY_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 /**
  * Runs `work`, which waits for the task of `record`, and stops that task when `failover` names a failover. Throws the error of
  * `work`, or Cancelled if the task was stopped.
  */
-export async function givingWay<T>(
+export async function yieldingToFailover<T>(
   context: OperationContext,
   record: StepRecord,
   cluster: string,
@@ -26,7 +26,7 @@ export async function givingWay<T>(
       real = failover();
       if (real !== null && upid !== null)
         return (await quorateApi(context, cluster)).stopTask(upid, { signal: over.signal });
-      await clock.sleep(LOOK_EVERY_MS, over.signal);
+      await clock.sleep(POLL_INTERVAL_MS, over.signal);
     }
   };
   const watching = watch().catch((error: unknown) => {
@@ -36,7 +36,7 @@ export async function givingWay<T>(
   try {
     return await work();
   } catch (error) {
-    throw real === null ? error : new Cancelled(real);
+    throw real === null ? error : new CancelledError(real);
   } finally {
     over.abort();
     await watching;

@@ -3,21 +3,21 @@ import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 
 /** After this many processes without progress, another one would not help. */
-const IN_VAIN = 2;
+const MAX_STALLED_HANDOVERS = 2;
 
 /**
  * Notes in the journal that the operation is handed over now. false: earlier processes were ended before they made any
  * progress, so this run has to carry it out itself. Throws StateError.
  */
-export function noteHandOver({ operations, teller }: ActContext, op: Operation): boolean {
+export function recordHandOver({ operations, reporter }: ActContext, op: Operation): boolean {
   const done = op.steps.filter((step) => step.status === 'done').length;
   const before = op.handedOver?.done === done ? op.handedOver.times : 0;
-  if (before < IN_VAIN) {
+  if (before < MAX_STALLED_HANDOVERS) {
     op.handedOver = { times: before + 1, done };
     operations.save(op);
     return true;
   }
-  teller.tell({
+  reporter.report({
     kind: 'note',
     level: 'warn',
     container: op.container,
@@ -27,7 +27,7 @@ export function noteHandOver({ operations, teller }: ActContext, op: Operation):
 }
 
 /** Notes that the operation's process has ended by itself, and was not cut off. Throws StateError. */
-export function forgetHandOver({ operations }: ActContext, op: Operation): void {
+export function clearHandOver({ operations }: ActContext, op: Operation): void {
   if (op.handedOver === undefined) return;
   delete op.handedOver;
   operations.save(op);

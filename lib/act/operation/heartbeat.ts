@@ -14,7 +14,7 @@ const HEARTBEAT_MS = 30_000;
  * Runs `work`, and renews the lease meanwhile, even during long waits for a task, a hook or a fence. If a heartbeat can't be
  * written, it is tried again: requests to the cluster are journalled first anyway, and fail by themselves.
  */
-export async function keepingLease<T>(
+export async function withHeartbeat<T>(
   { op, operations, runtime }: Pick<ActContext, 'operations' | 'runtime'> & { readonly op: Operation },
   work: () => Promise<T>,
 ): Promise<T> {
@@ -47,8 +47,11 @@ export async function keepingLease<T>(
  * Waits before an operation is taken over from an owner that can't be seen and seems to have fallen silent. A living owner
  * writes a heartbeat in that time, whatever its clock and ours say. `claim` then looks for it.
  */
-export async function watchOwner({ operations, runtime, signal }: ActContext, op: Operation): Promise<void> {
-  if (operations.isUnheard(op))
+export async function waitForOwnerHeartbeat(
+  { operations, runtime, signal }: ActContext,
+  op: Operation,
+): Promise<void> {
+  if (operations.isRemoteLeaseExpired(op))
     await waitingFor(`a sign of life from the runner of ${op.id}`, runtime.clock.sleep(WATCH_MS, signal));
 }
 

@@ -1,6 +1,6 @@
 /** Runs hooks: a person's own executables around a failover. They get an argument array, no shell, and inherit nothing. */
 import { FailedError } from '../../errors.ts';
-import { hindrance } from '../../inventory/programs.ts';
+import { whyUnsafeToRun } from '../../inventory/programs.ts';
 import type { Hook } from '../../model/references.ts';
 import { redact } from '../../redact.ts';
 import { plainText } from '../../text.ts';
@@ -17,12 +17,12 @@ export async function runHooks(
   when: 'before' | 'after',
   hooks: readonly Hook[],
 ): Promise<StepNote> {
-  const { op, runtime, container, signal } = context;
+  const { op, runtime, guest, signal } = context;
   const facts = {
     PROXWARDEN_HOOK: when,
     PROXWARDEN_OPERATION: op.id,
     PROXWARDEN_CONTAINER: op.container,
-    PROXWARDEN_CLUSTER: container.cluster,
+    PROXWARDEN_CLUSTER: guest.cluster,
     PROXWARDEN_FROM_CLUSTER: op.action?.from.cluster ?? '',
     PROXWARDEN_FROM_NODE: op.action?.from.node ?? '',
     PROXWARDEN_FROM_VMID: String(op.action?.from.vmid ?? ''),
@@ -34,7 +34,7 @@ export async function runHooks(
     PROXWARDEN_REASON: op.reason,
   };
   for (const hook of hooks) {
-    const why = hindrance(hook.path, runtime.env);
+    const why = whyUnsafeToRun(hook.path, runtime.env);
     if (why !== null) throw new FailedError(`hook ${hook.path} ${why}`);
     const result = await runtime.exec({
       file: hook.path,
@@ -50,9 +50,9 @@ export async function runHooks(
     });
     if (result.exitCode === 0) continue;
     // Secrets are masked before the text is cut short, since half a secret would not be recognised.
-    const said = plainText(redact(result.stderr.trim() || result.stdout.trim()).split('\n')[0] ?? '', 200);
+    const message = plainText(redact(result.stderr.trim() || result.stdout.trim()).split('\n')[0] ?? '', 200);
     throw new FailedError(
-      `hook ${hook.path} ${result.failure ?? `ended with ${result.exitCode ?? 'a signal'}`}${said === '' ? '' : `: ${said}`}`,
+      `hook ${hook.path} ${result.failure ?? `ended with ${result.exitCode ?? 'a signal'}`}${message === '' ? '' : `: ${message}`}`,
     );
   }
   return hooks.length === 0 ? { note: 'none', result: 'skipped' } : `${hooks.length} ended well`;

@@ -2,48 +2,48 @@
  * Handles operations that a person begins and interrupts (backup, restore). PVE goes on with a task even if nobody waits for
  * it. The task is stopped if that is safe; else it goes on, the journal says so, and the next run waits for its end.
  */
-import { ctOrVm, pctOrQm } from '../../model/guest-kind.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestLabel, guestCommand } from '../../model/guest-kind.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { createdArchive } from '../../pve/task.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
-import { clearingUp } from './clear-up.ts';
+import { withCleanupSignal } from './clear-up.ts';
 import type { ActContext } from './context.ts';
-import { newOperation } from './new.ts';
+import { createOperation } from './new.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from './steps.ts';
-import type { Outcome } from './outcome.ts';
+import type { OperationOutcome } from './outcome.ts';
 import { adoptTask, awaitTask } from './task.ts';
 
 /** Journals an operation by hand, and tells what it will do. Throws LockedError or BlockedError when the container has one. */
-export function beginByHand(
+export function beginManualOperation(
   context: ActContext,
-  container: Container,
-  given: Parameters<typeof newOperation>[2],
+  guest: ProtectedGuest,
+  given: Parameters<typeof createOperation>[2],
   { what, steps }: { readonly what: string; readonly steps: readonly string[] },
 ): OperationContext {
-  const op = newOperation(context, container, given);
-  context.teller.tell({
+  const op = createOperation(context, guest, given);
+  context.reporter.report({
     kind: 'operation-started',
     operation: op.id,
     of: op.kind,
-    container: container.name,
+    container: guest.name,
     what,
     steps,
   });
-  return { ...context, op, container };
+  return { ...context, op, guest };
 }
 
 /** Notes how an operation by hand has ended, and tells people. */
-export function endByHand(
-  { op, operations, runtime, teller }: OperationContext,
-  status: Outcome['status'],
+export function endManualOperation(
+  { op, operations, runtime, reporter }: OperationContext,
+  status: OperationOutcome['status'],
   text: string,
 ): void {
   endOperation(op, status, runtime.clock.now());
   operations.save(op);
-  teller.tell({
+  reporter.report({
     kind: 'operation-ended',
     operation: op.id,
     of: op.kind,
@@ -54,15 +54,15 @@ export function endByHand(
 }
 
 /** The step that was cut, and the task that PVE may still be carrying out for it. */
-function underWay({ op }: OperationContext): { record: StepRecord; task: TaskRecord } | null {
+function interruptedStep({ op }: OperationContext): { record: StepRecord; task: TaskRecord } | null {
   const record = op.steps.findLast((s) => s.status === 'started');
   const task = record?.task ?? null;
   return record === undefined || task === null || task.exitstatus !== null ? null : { record, task };
 }
 
 /** Names the task that PVE is still carrying out for an interrupted operation, as a sentence; null: there is none. */
-export function goingOn(context: OperationContext): string | null {
-  const cut = underWay(context);
+export function runningTaskText(context: OperationContext): string | null {
+  const cut = interruptedStep(context);
   return cut === null ? null : `the ${taskName(cut.task)} goes on meanwhile`;
 }
 
@@ -72,10 +72,10 @@ export function goingOn(context: OperationContext): string | null {
  */
 export function leaveToNextRun(context: OperationContext): never {
   const { op, operations } = context;
-  const cut = underWay(context);
+  const cut = interruptedStep(context);
   if (cut === null) {
     const text = `${op.id} (${op.container}) was interrupted; nothing of it goes on`;
-    endByHand(context, 'cancelled', text);
+    endManualOperation(context, 'cancelled', text);
     throw new FailedError(text);
   }
   operations.save(op);
@@ -91,41 +91,45 @@ export function leaveToNextRun(context: OperationContext): never {
  * after mode `stop` the container would have to be started again, which is not left to a worker that is being killed). Returns
  * the step's result when its task had ended well before. Else throws FailedError.
  */
-export async function stopTask(context: OperationContext, step: Step, cluster: string): Promise<string> {
-  const cut = underWay(context);
+export async function cancelInterruptedTask(
+  context: OperationContext,
+  step: Step,
+  cluster: string,
+): Promise<string> {
+  const cut = interruptedStep(context);
   if (cut === null) return leaveToNextRun(context);
-  const { op, teller } = context;
-  teller.tell({
+  const { op, reporter } = context;
+  reporter.report({
     kind: 'note',
     level: 'warn',
     container: op.container,
     text: `interrupted: the ${taskName(cut.task)} is being stopped; Ctrl-C once more leaves it running`,
   });
-  return clearingUp(context, (own) => stopCut(own, cut, { step, cluster }));
+  return withCleanupSignal(context, (own) => stopInterruptedTask(own, cut, { step, cluster }));
 }
 
-async function stopCut(
+async function stopInterruptedTask(
   context: OperationContext,
-  cut: NonNullable<ReturnType<typeof underWay>>,
+  cut: NonNullable<ReturnType<typeof interruptedStep>>,
   { step, cluster }: { readonly step: Step; readonly cluster: string },
 ): Promise<string> {
-  const { op, teller, signal } = context;
+  const { op, reporter, signal } = context;
   try {
     const task = await adoptTask(context, cut.record, { cluster });
     if (task !== null) await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
     else cut.record.task = null;
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
-    teller.tell({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
     return leaveToNextRun(context);
   }
-  if (underWay(context) === null) return leaveToNextRun(context);
+  if (interruptedStep(context) === null) return leaveToNextRun(context);
   try {
     await runStep(context, step);
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
-    const text = `the ${taskName(cut.task)} was stopped${await lockLeft(context, cut.task, cluster)}`;
-    endByHand(context, 'cancelled', text);
+    const text = `the ${taskName(cut.task)} was stopped${await leftoverLockText(context, cut.task, cluster)}`;
+    endManualOperation(context, 'cancelled', text);
     throw new FailedError(`${op.id} (${op.container}) was interrupted; ${text}`, { cause: error });
   }
   return op.steps.at(-1)?.note ?? '';
@@ -135,7 +139,7 @@ async function stopCut(
  * Whether the lock is still there. A worker that was killed hard leaves it, and no API call can remove it (PROXMOX.md, “What
  * can cost you data”).
  */
-async function lockLeft(
+async function leftoverLockText(
   context: OperationContext,
   { node, vmid, guest: type }: TaskRecord,
   cluster: string,
@@ -144,10 +148,10 @@ async function lockLeft(
     const { lock } = await (await quorateApi(context, cluster)).guestDetail(node, vmid);
     return lock === null
       ? ''
-      : `, and ${ctOrVm({ vmid, type })} is still locked (${lock}): \`${pctOrQm({ vmid, type }, 'unlock')}\` on ${node}`;
+      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}): \`${guestCommand({ vmid, type }, 'unlock')}\` on ${node}`;
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
-    return `; whether ${ctOrVm({ vmid, type })} is still locked can't be read: ${messageOf(error)}`;
+    return `; whether ${guestLabel({ vmid, type })} is still locked can't be read: ${messageOf(error)}`;
   }
 }
 
@@ -155,12 +159,12 @@ async function lockLeft(
  * Ends a cut operation by hand in the next run: waits for the task that PVE is still carrying out, so that the journal says how
  * it ended. It asks for nothing new: the cluster shows the result, and the next look finds the remaining work.
  */
-export async function finishCut(context: OperationContext): Promise<Outcome> {
-  const { op, operations, container, signal } = context;
-  const cut = underWay(context);
+export async function finishInterrupted(context: OperationContext): Promise<OperationOutcome> {
+  const { op, operations, guest, signal } = context;
+  const cut = interruptedStep(context);
   const notRepeated = `a cut ${op.kind} is not repeated`;
   if (cut === null) return { status: 'cancelled', text: notRepeated };
-  const cluster = op.data.target?.cluster ?? op.data.inPlace?.cluster ?? container.cluster;
+  const cluster = op.data.target?.cluster ?? op.data.inPlace?.cluster ?? guest.cluster;
   const name = taskName(cut.task);
   try {
     const task = await adoptTask(context, cut.record, { cluster, endsWithNode: true });
@@ -169,7 +173,7 @@ export async function finishCut(context: OperationContext): Promise<Outcome> {
     const log = await (await quorateApi(context, cluster)).taskLog(task.upid, { signal });
     cut.record.status = 'done';
     cut.record.note =
-      createdArchive(log, containerIn(container, cluster).backup.storage) ?? `the ${name} has ended well`;
+      createdArchive(log, guestForCluster(guest, cluster).backup.storage) ?? `the ${name} has ended well`;
     operations.save(op);
     const whole = op.kind === 'backup' || (op.kind === 'restore' && op.action === null);
     return whole

@@ -2,49 +2,55 @@
 import { FailedError } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
-import { timesOf, type Times } from '../../decide/times/expected.ts';
+import { createEstimator, type DurationEstimator } from '../../decide/times/expected.ts';
 import { openOperations, type OperationStore } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
 
-type Kept = Pick<ActContext, 'state' | 'runtime'>;
+type JournalContext = Pick<ActContext, 'state' | 'runtime'>;
 
-export function drillsOf(context: Kept): OperationStore {
-  return journalsIn(context, 'drills');
+export function drillJournals(context: JournalContext): OperationStore {
+  return openJournals(context, 'drills');
 }
 
-export function standbysOf(context: Kept): OperationStore {
-  return journalsIn(context, 'standbys');
+export function standbyJournals(context: JournalContext): OperationStore {
+  return openJournals(context, 'standbys');
 }
 
 /** How long operations take, by all journals of failovers, tests and standbys. Throws StateError. */
-export function knownTimes(context: Kept): Times {
-  return timesOf(
+export function estimatorFromJournals(context: JournalContext): DurationEstimator {
+  return createEstimator(
     (['operations', 'drills', 'standbys'] as const).flatMap(
-      (folder) => journalsIn(context, folder).list().operations,
+      (folder) => openJournals(context, folder).list().operations,
     ),
   );
 }
 
-function journalsIn({ state, runtime }: Kept, folder: 'operations' | 'drills' | 'standbys'): OperationStore {
+function openJournals(
+  { state, runtime }: JournalContext,
+  folder: 'operations' | 'drills' | 'standbys',
+): OperationStore {
   return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder });
 }
 
 /** Journals of rehearsals. No run resumes them as it resumes failovers. */
-export function rehearsalsOf({ state, runtime }: Pick<ActContext, 'state' | 'runtime'>): OperationStore {
+export function rehearsalJournals({ state, runtime }: Pick<ActContext, 'state' | 'runtime'>): OperationStore {
   return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder: 'rehearsals' });
 }
 
 /** All operations under way: failovers, tests, standbys and rehearsals. */
-export function allRunning(
+export function allRunningOperations(
   context: Pick<ActContext, 'state' | 'runtime' | 'operations'>,
 ): readonly Operation[] {
-  return [context.operations, drillsOf(context), standbysOf(context), rehearsalsOf(context)].flatMap(
-    (store) => store.running(),
-  );
+  return [
+    context.operations,
+    drillJournals(context),
+    standbyJournals(context),
+    rehearsalJournals(context),
+  ].flatMap((store) => store.running());
 }
 
 /** The data of a rehearsal, with everything that has to be put back. Every journal of one has it. */
-export function dataOf({ id, data }: Operation): Rehearsal {
+export function rehearsalDataOf({ id, data }: Operation): Rehearsal {
   if (data.rehearsal === undefined) throw new FailedError(`the journal of ${id} is not that of a rehearsal`);
   return data.rehearsal;
 }

@@ -1,9 +1,9 @@
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
 
-type Given = Pick<Operation, 'kind' | 'reason' | 'action'> & {
+type OperationFields = Pick<Operation, 'kind' | 'reason' | 'action'> & {
   readonly data?: Partial<Operation['data']>;
   /** For an operation whose journal was lost: its known parts. */
   readonly lost?: Pick<Operation, 'id' | 'steps'>;
@@ -13,27 +13,27 @@ type Given = Pick<Operation, 'kind' | 'reason' | 'action'> & {
  * Journals a new operation of a container. Throws LockedError or BlockedError when the container has one already. `admit` gets
  * the running operations while no other can begin, and its errors are thrown, too.
  */
-export function newOperation(
+export function createOperation(
   { operations, runtime, inventory, state }: ActContext,
-  container: Container,
-  given: Given,
+  guest: ProtectedGuest,
+  given: OperationFields,
   admit?: (running: readonly Operation[]) => void,
 ): Operation {
   const now = runtime.clock.now();
-  const { current = null } = state.read().containers[container.name] ?? {};
+  const { current = null } = state.read().containers[guest.name] ?? {};
   const known = [given.data, given.action?.from, given.data?.inPlace, current];
   const ofVm = known.some((one) => one?.type === 'qemu');
   const draft: OperationDraft = {
     version: ofVm ? 2 : 1,
     id: given.lost?.id ?? newOperationId(now, (bytes) => runtime.randomHex(bytes)),
     kind: given.kind,
-    container: container.name,
+    container: guest.name,
     createdAt: now,
     endedAt: null,
     status: 'running',
     reason: given.reason,
     inventory: inventory.digest,
-    entry: container,
+    entry: guest,
     action: given.action,
     attempt: 0,
     steps: given.lost?.steps ?? [],

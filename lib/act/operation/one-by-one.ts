@@ -1,11 +1,11 @@
 /** Removes several things one by one, in one journalled operation. If one removal fails, the others go on. */
 import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { ActContext } from './context.ts';
-import { beginByHand, endByHand } from './interrupted.ts';
+import { beginManualOperation, endManualOperation } from './interrupted.ts';
 import { runStep, type Step } from './steps.ts';
 
-export interface Removals {
+export interface RemovalBatch {
   readonly kind: 'cleanup' | 'prune';
   readonly reason: string;
   /** The whole operation in a few words, for people. */
@@ -17,7 +17,7 @@ export interface Removals {
   readonly each: readonly { readonly name: string; readonly run: Step['run'] }[];
 }
 
-export interface Removed {
+export interface RemovalResult {
   /** Names, in the order of their removal. */
   readonly removed: readonly string[];
   /** Sentences, one for each that could not be removed. */
@@ -25,16 +25,16 @@ export interface Removed {
 }
 
 /** Throws errors that keep the operation from beginning at all, and those that only end this process's part (outcome.ts). */
-export async function removeOneByOne(
+export async function removeEach(
   context: ActContext,
-  container: Container,
-  { kind, reason, what, verb, first, each }: Removals,
-): Promise<Removed> {
+  guest: ProtectedGuest,
+  { kind, reason, what, verb, first, each }: RemovalBatch,
+): Promise<RemovalResult> {
   const removed: string[] = [];
   const failures: string[] = [];
   const steps = [...(first === undefined ? [] : [first.name]), ...each.map(({ name }) => `${verb} ${name}`)];
-  const own = beginByHand(context, container, { kind, reason, action: null }, { what, steps });
-  const said = (): string => [`${removed.length} of ${each.length} ${verb}d`, ...failures].join('; ');
+  const own = beginManualOperation(context, guest, { kind, reason, action: null }, { what, steps });
+  const message = (): string => [`${removed.length} of ${each.length} ${verb}d`, ...failures].join('; ');
   try {
     if (first !== undefined) await runStep(own, first);
     for (const { name, run } of each)
@@ -46,9 +46,9 @@ export async function removeOneByOne(
         failures.push(`${name}: ${messageOf(error)}`);
       }
   } catch (error) {
-    if (context.signal?.aborted === true) endByHand(own, 'cancelled', said());
+    if (context.signal?.aborted === true) endManualOperation(own, 'cancelled', message());
     throw error;
   }
-  endByHand(own, failures.length > 0 ? 'failed' : 'done', said());
+  endManualOperation(own, failures.length > 0 ? 'failed' : 'done', message());
   return { removed, failures };
 }

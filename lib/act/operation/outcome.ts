@@ -1,14 +1,14 @@
 import { BlockedError, FailedError, messageOf } from '../../errors.ts';
-import type { Cause, Operation } from '../../model/operation.ts';
+import type { RollbackCause, Operation } from '../../model/operation.ts';
 
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */
-export class Cancelled extends Error {}
+export class CancelledError extends Error {}
 
 /**
  * How an operation has ended, with one sentence. `cancelled`: everything is as it was. `failed`: not all of it could be put
  * back. After both, the next run decides anew. `error`: a person has to decide, and ProxWarden does nothing until `ack`.
  */
-export interface Outcome {
+export interface OperationOutcome {
   readonly status: Exclude<Operation['status'], 'running'>;
   readonly text: string;
   /** The next step for a person. */
@@ -23,34 +23,34 @@ export interface Outcome {
 }
 
 /** Only a person can decide how to go on. Until then everything is put back. */
-export class NeedsPerson extends FailedError {}
+export class ActionRequiredError extends FailedError {}
 
 /** A started copy answers, but not as its checks want. It may have served people, so it stays. */
-export class AnswersOtherwise extends FailedError {}
+export class UnexpectedResponseError extends FailedError {}
 
 /** The part of an error that goes into the journal. */
-export function asCause(error: unknown): Cause {
-  return { cause: messageOf(error), kind: kindOf(error) };
+export function errorToCause(error: unknown): RollbackCause {
+  return { cause: messageOf(error), kind: causeKindOf(error) };
 }
 
-function kindOf(error: unknown): Cause['kind'] {
-  if (error instanceof Cancelled) return 'cancelled';
+function causeKindOf(error: unknown): RollbackCause['kind'] {
+  if (error instanceof CancelledError) return 'cancelled';
   if (error instanceof BlockedError) return 'blocked';
-  if (error instanceof AnswersOtherwise) return 'answers';
-  return error instanceof NeedsPerson ? 'person' : 'failed';
+  if (error instanceof UnexpectedResponseError) return 'answers';
+  return error instanceof ActionRequiredError ? 'person' : 'failed';
 }
 
 /** Makes an error from a journalled cause, so that after a cut the operation ends as it would have without one. */
-export function causeOf({ cause, kind }: Cause): Error {
+export function causeToError({ cause, kind }: RollbackCause): Error {
   switch (kind) {
     case 'cancelled':
-      return new Cancelled(cause);
+      return new CancelledError(cause);
     case 'blocked':
       return new BlockedError(cause);
     case 'answers':
-      return new AnswersOtherwise(cause);
+      return new UnexpectedResponseError(cause);
     case 'person':
-      return new NeedsPerson(cause);
+      return new ActionRequiredError(cause);
     case 'failed':
       return new FailedError(cause);
   }

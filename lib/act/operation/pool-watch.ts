@@ -2,15 +2,15 @@
  * Watches the storages that a restore writes to, and stops the restore before one is full. Proxmox VE does not: a full thin pool
  * makes the file systems of its other guests read-only, and shows nothing of it once the failed restore has removed its disks.
  */
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { stopLevelOf } from '../../decide/target/disk-space.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { abortThreshold } from '../../decide/target/disk-space.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { isTask } from '../../model/guest-kind.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { StorageStatus } from '../../model/storage.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { formatSize } from '../../units.ts';
-import { orderShell, shellOf } from './shell.ts';
+import { runShellCommand, shellOf } from './shell.ts';
 import type { OperationContext } from './steps.ts';
 
 /** The next read comes before even a very fast restore could reach the stop level. */
@@ -20,7 +20,7 @@ const POLL_MAX_MS = 10_000;
 const RETRY_MS = 1_000;
 const READ_TIMEOUT_MS = 10_000;
 /** A storage whose status is unreadable for this long is reported. */
-const UNREAD_MS = 10_000;
+const UNREADABLE_REPORT_MS = 10_000;
 /** LVM reports a pool's use in steps of this share. */
 const PRECISION = 0.0001;
 /** The errors with which mkfs, tar, vma and the backup client fail to write to a full thin pool. */
@@ -35,17 +35,17 @@ interface Restore {
 }
 
 /** Returns the result of `ended`, the wait for a task. If the task is a restore, its storages are watched meanwhile. */
-export async function watchingPools<T>(
+export async function withFreeSpaceWatch<T>(
   context: OperationContext,
   restore: Restore,
   ended: Promise<T>,
 ): Promise<T> {
   if (!isTask(restore.task, 'restore')) return ended;
-  const { restoreStorage, mountStorage } = containerIn(context.container, restore.cluster).failover;
+  const { restoreStorage, mountStorage } = guestForCluster(context.guest, restore.cluster).failover;
   const over = new AbortController();
   const signal = AbortSignal.any([over.signal, ...(context.signal === undefined ? [] : [context.signal])]);
   const watches = [...new Set([restoreStorage, ...Object.values(mountStorage)])].map(
-    (storage) => new PoolWatch(context, restore, storage),
+    (storage) => new FreeSpaceWatch(context, restore, storage),
   );
   try {
     const [result] = await Promise.all([
@@ -65,7 +65,7 @@ export async function watchingPools<T>(
   }
 }
 
-class PoolWatch {
+class FreeSpaceWatch {
   /** Why the restore was asked to stop; null: it was not. */
   stoppedFor: string | null = null;
   readonly #context: OperationContext;
@@ -98,7 +98,7 @@ class PoolWatch {
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
           // If the node is unreachable, the wait for the task reports that.
-          if (error.outcome === 'refused' && clock.now() - readAt >= UNREAD_MS)
+          if (error.outcome === 'refused' && clock.now() - readAt >= UNREADABLE_REPORT_MS)
             this.#report(
               'unread',
               `the restore can't be stopped before ${this.#place()} is full: ${error.message}`,
@@ -131,12 +131,12 @@ class PoolWatch {
     const before = this.#last;
     this.#last = status;
     if (status.type === 'lvm') return 0;
-    const free = freeOf(status);
+    const free = freeBytes(status);
     const isFull = free <= status.total * PRECISION;
-    const margin = free - stopLevelOf(status);
+    const margin = free - abortThreshold(status);
     if (isFull) this.#alert('ran full');
     // A restore whose disks were reserved at its start takes no more space.
-    if (isFull || (margin < 0 && before !== null && free < freeOf(before))) await this.#stop(free);
+    if (isFull || (margin < 0 && before !== null && free < freeBytes(before))) await this.#stop(free);
     return Math.min(Math.max(margin / FASTEST_BYTES_PER_MS, POLL_MIN_MS), POLL_MAX_MS);
   }
 
@@ -149,7 +149,7 @@ class PoolWatch {
       // A token may stop only its own tasks.
       if (task.owner === undefined) await api.stopTask(upid, { signal: context.signal });
       else
-        await orderShell(context, api, {
+        await runShellCommand(context, api, {
           shell: shellOf(context, cluster, 'restoreVia: shell'),
           nodes: [task.node],
           what: `stopping the ${taskName(task)}`,
@@ -165,11 +165,11 @@ class PoolWatch {
   }
 
   #alert(what: string): void {
-    const { op, teller } = this.#context;
+    const { op, reporter } = this.#context;
     if (this.#reported.has('full')) return;
     this.#reported.add('full');
     const title = `${this.#place()} ${what}`;
-    teller.tell({
+    reporter.report({
       kind: 'note',
       level: 'warn',
       container: op.container,
@@ -180,10 +180,10 @@ class PoolWatch {
   }
 
   #report(subject: 'unread' | 'unstoppable', text: string): void {
-    const { op, teller } = this.#context;
+    const { op, reporter } = this.#context;
     if (this.#reported.has(subject)) return;
     this.#reported.add(subject);
-    teller.tell({ kind: 'note', level: 'warn', container: op.container, text });
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
   }
 
   #place(): string {
@@ -191,6 +191,6 @@ class PoolWatch {
   }
 }
 
-function freeOf({ total, used }: StorageStatus): number {
+function freeBytes({ total, used }: StorageStatus): number {
   return Math.max(total - used, 0);
 }

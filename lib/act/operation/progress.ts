@@ -23,7 +23,7 @@ export function progressOf(given: {
 }): Progress {
   const { elapsedMs, percent: said = null, bytes = null, doing = null, waiting = false } = given;
   const expectedMs = waiting ? null : given.expectedMs;
-  const words = [
+  const parts = [
     formatDuration(elapsedMs),
     ...(doing === null ? [] : [doing]),
     ...(bytes === null ? [] : [`${formatSize(bytes)} read${rateOf(bytes, elapsedMs)}`]),
@@ -34,13 +34,13 @@ export function progressOf(given: {
       percent: Math.min(said, 99),
       remainingMs,
       estimated: false,
-      text: [...words, ...(remainingMs === null ? [] : [`about ${formatDuration(remainingMs)} left`])].join(
+      text: [...parts, ...(remainingMs === null ? [] : [`about ${formatDuration(remainingMs)} left`])].join(
         ', ',
       ),
     };
   }
   if (expectedMs === null)
-    return { percent: null, remainingMs: null, estimated: false, text: words.join(', ') };
+    return { percent: null, remainingMs: null, estimated: false, text: parts.join(', ') };
   const remainingMs = expectedMs - elapsedMs;
   const rest =
     remainingMs > 0
@@ -50,7 +50,7 @@ export function progressOf(given: {
     percent: Math.min(Math.floor((elapsedMs / expectedMs) * 100), 99),
     remainingMs: Math.max(remainingMs, 0),
     estimated: true,
-    text: [...words, rest].join(', '),
+    text: [...parts, rest].join(', '),
   };
 }
 

@@ -1,11 +1,11 @@
 /** Reads the world back after a write whose result is not known, before anything else is done. */
-import { ctOrVm, type Guest } from '../../model/guest-kind.ts';
+import { guestLabel, type GuestRef } from '../../model/guest-kind.ts';
 import { FailedError, messageOf, PveError, StateError } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/failure.ts';
 import type { ActContext } from './context.ts';
-import { onceUnlocked } from './config-lock.ts';
+import { retryWhileConfigLocked } from './config-lock.ts';
 import { quorateApi } from './steps.ts';
 
 /**
@@ -13,14 +13,14 @@ import { quorateApi } from './steps.ts';
  * after 30 s, and a write waits some 8 s for the cluster's file system (PROXMOX.md, “Errors”). If there is no effect after
  * twice as long, there won't be one.
  */
-const ARRIVED_MS = 60_000;
-const LOOK_EVERY_MS = 2_000;
+const MAX_IN_FLIGHT_MS = 60_000;
+const POLL_INTERVAL_MS = 2_000;
 /** A single look could come right before the task is listed. */
-const LOOKS_MIN = 2;
+const MIN_POLLS = 2;
 /** Failed reads prove nothing. After this time without a successful one, the wait ends. */
-const SILENT_MS = 60_000;
+const UNREACHABLE_TIMEOUT_MS = 60_000;
 
-interface Look<T> {
+interface EffectPoll<T> {
   /** When the write was sent, epoch ms of the runner. */
   readonly sentAt: number;
   /** The effect that the write would have: `vzstart of CT 101 on pve1`. */
@@ -28,57 +28,57 @@ interface Look<T> {
   /** Why the write's result is not known. */
   readonly cause?: unknown;
   /** Reads the world; null: there is no sign of the effect. */
-  readonly look: () => Promise<T | null>;
+  readonly poll: () => Promise<T | null>;
 }
 
 /**
  * Waits for the effect of a write, and returns it, or null when it is proven that there is none. Throws PveError (`unknown`)
  * when the world could not be read for a minute, the error of `look` when it is refused, and at once when the signal aborts.
  */
-export async function lookUntil<T>(
+export async function pollForEffect<T>(
   { runtime, signal }: Pick<ActContext, 'runtime' | 'signal'>,
-  { sentAt, what, cause, look }: Look<T>,
+  { sentAt, what, cause, poll }: EffectPoll<T>,
 ): Promise<T | null> {
   const { clock } = runtime;
   const begun = clock.now();
   // If the clock was set back meanwhile, the wait must not be longer than after a fresh request.
-  const until = Math.min(sentAt + ARRIVED_MS, begun + ARRIVED_MS);
-  let answered = begun;
-  for (let looks = 0; ;) {
+  const until = Math.min(sentAt + MAX_IN_FLIGHT_MS, begun + MAX_IN_FLIGHT_MS);
+  let lastResponseAt = begun;
+  for (let polls = 0; ;) {
     try {
-      const found = await look();
+      const found = await poll();
       if (found !== null) return found;
-      looks += 1;
-      answered = clock.now();
-      if (looks >= LOOKS_MIN && clock.now() >= until) return null;
+      polls += 1;
+      lastResponseAt = clock.now();
+      if (polls >= MIN_POLLS && clock.now() >= until) return null;
     } catch (error) {
-      if (signal?.aborted === true || !isSilence(error)) throw error;
-      if (clock.now() - answered >= SILENT_MS)
+      if (signal?.aborted === true || !isUnreachableError(error)) throw error;
+      if (clock.now() - lastResponseAt >= UNREACHABLE_TIMEOUT_MS)
         throw new PveError(
           `ProxWarden does not know whether the ${what} was carried out${cause === undefined ? '' : ` (${messageOf(cause)})`}: ${messageOf(error)}`,
           { outcome: 'unknown', hint: 'look there before anything else is done', cause: error },
         );
     }
-    await clock.sleep(LOOK_EVERY_MS, signal);
+    await clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }
 
 /** Whether the error means that nothing was learnt: there was no answer, or nobody with quorum to ask. */
-function isSilence(error: unknown): boolean {
+function isUnreachableError(error: unknown): boolean {
   if (error instanceof PveError) return error.outcome !== 'refused';
   return error instanceof FailedError && !(error instanceof StateError);
 }
 
-interface Setting {
+interface VerifiedWrite {
   readonly api: PveApi;
   readonly what: string;
   readonly write: () => Promise<void>;
   /** Whether the world is as the write makes it. */
-  readonly holds: () => Promise<boolean>;
+  readonly isApplied: () => Promise<boolean>;
 }
 
 /** The sender of a write: an operation, whose lease is read right before each request, or a person's single step. */
-export type Writer = ActContext & { readonly op?: Operation };
+export type WriteContext = ActContext & { readonly op?: Operation };
 
 /**
  * Sends a write that starts no task, and reads its effect back when the answer is lost. If it is proven that there was none,
@@ -86,7 +86,10 @@ export type Writer = ActContext & { readonly op?: Operation };
  * sets a state, or is refused if that is there already. Throws PveError with the server's answer, or when the result can't be
  * learnt; LockedError when another process has taken over the operation meanwhile.
  */
-export async function settle(context: Writer, { api, what, write, holds }: Setting): Promise<void> {
+export async function writeAndVerify(
+  context: WriteContext,
+  { api, what, write, isApplied }: VerifiedWrite,
+): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     const sentAt = context.runtime.clock.now();
     if (context.op !== undefined) context.operations.assertLease(context.op);
@@ -94,9 +97,9 @@ export async function settle(context: Writer, { api, what, write, holds }: Setti
       return await write();
     } catch (error) {
       if (!(error instanceof PveError) || error.outcome === 'refused') throw error;
-      const look = async (): Promise<true | null> => ((await holds()) ? true : null);
+      const poll = async (): Promise<true | null> => ((await isApplied()) ? true : null);
       const found =
-        error.outcome === 'unknown' && (await lookUntil(context, { sentAt, what, cause: error, look }));
+        error.outcome === 'unknown' && (await pollForEffect(context, { sentAt, what, cause: error, poll }));
       if (found === true) return;
       if (attempt > 1) throw error;
     }
@@ -107,23 +110,23 @@ export async function settle(context: Writer, { api, what, write, holds }: Setti
 
 /** Changes a container's configuration, and reads it back when the answer is lost. Throws PveError. */
 export async function setConfig(
-  context: Writer,
+  context: WriteContext,
   api: PveApi,
-  { node, ...guest }: Guest & { readonly node: string },
+  { node, ...guest }: GuestRef & { readonly node: string },
   changes: Parameters<PveApi['setConfig']>[2],
 ): Promise<void> {
   const { signal } = context;
   const { vmid } = guest;
-  await settle(context, {
+  await writeAndVerify(context, {
     api,
-    what: `change of the configuration of ${ctOrVm(guest)} on ${node}`,
-    write: () => onceUnlocked(context, () => api.setConfig(node, vmid, changes, { signal })),
-    holds: async () => {
+    what: `change of the configuration of ${guestLabel(guest)} on ${node}`,
+    write: () => retryWhileConfigLocked(context, () => api.setConfig(node, vmid, changes, { signal })),
+    isApplied: async () => {
       const now = await api.guestDetail(node, vmid, { signal });
       return (
         (changes.onboot === undefined || changes.onboot === now.onboot) &&
         (changes.protection === undefined || changes.protection === now.protection) &&
-        (changes.tags === undefined || tagsOf(changes.tags) === tagsOf(now.tags)) &&
+        (changes.tags === undefined || normalizeTags(changes.tags) === normalizeTags(now.tags)) &&
         // PVE adds a line break at the end.
         (changes.description === undefined || changes.description.trimEnd() === now.description.trimEnd())
       );
@@ -136,9 +139,9 @@ export async function setConfig(
  * other reason.
  */
 export async function setTags(
-  context: Writer,
+  context: WriteContext,
   api: PveApi,
-  at: Guest & { readonly node: string },
+  at: GuestRef & { readonly node: string },
   tags: string[],
 ): Promise<void> {
   try {
@@ -149,23 +152,23 @@ export async function setTags(
 }
 
 /** Normalises tags as PVE does: sorted, and in small letters. */
-function tagsOf(tags: readonly string[]): string {
+function normalizeTags(tags: readonly string[]): string {
   return [...new Set(tags.map((tag) => tag.toLowerCase()))].toSorted().join(';');
 }
 
 /** Protects a backup or lifts its protection, and reads it back when the answer is lost. Throws PveError. */
 export async function setProtection(
-  context: Writer,
+  context: WriteContext,
   api: PveApi,
   { node, storage, volid }: { readonly node: string; readonly storage: string; readonly volid: string },
   on: boolean,
 ): Promise<void> {
   const { signal } = context;
-  await settle(context, {
+  await writeAndVerify(context, {
     api,
     what: `${on ? 'protection' : 'release'} of ${volid}`,
     write: () => api.protectBackup(node, volid, on, { signal }),
-    holds: async () =>
+    isApplied: async () =>
       (await api.backups(node, storage, { signal })).some((b) => b.volid === volid && b.protected === on),
   });
 }

@@ -1,20 +1,20 @@
 /** Finds operations under way, here or in other processes, by their journals. */
-import { takenByGroup } from '../../decide/target/keep-apart.ts';
+import { nodesOccupiedByGroup } from '../../decide/target/keep-apart.ts';
 import type { PlacementInput } from '../../decide/target/placement.ts';
-import { promised } from '../../decide/target/reservations.ts';
-import { underWayOf } from '../../decide/target/restore-slots.ts';
-import type { UnderWay } from '../../model/under-way.ts';
-import type { Container } from '../../model/inventory.ts';
+import { existingReservations } from '../../decide/target/reservations.ts';
+import { pendingCopyOf } from '../../decide/target/restore-slots.ts';
+import type { PendingCopy } from '../../model/under-way.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { LockedError, withSubject } from '../../errors.ts';
-import { rehearsalsOf } from './journals.ts';
+import { rehearsalJournals } from './journals.ts';
 
 /** Containers with an operation under way, or with a journal that can't be read, and the copies that are being made. */
-export function busyContainers(context: Pick<ActContext, 'operations' | 'inventory'>): {
+export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>): {
   busy: Map<string, string>;
-  underWay: UnderWay[];
+  underWay: PendingCopy[];
   cut: Operation[];
   problems: string[];
 } {
@@ -23,29 +23,29 @@ export function busyContainers(context: Pick<ActContext, 'operations' | 'invento
   const busy = new Map(running.map((op) => [op.container, op.id]));
   for (const problem of problems)
     for (const name of problem.container === null
-      ? Object.keys(context.inventory.containers)
+      ? Object.keys(context.inventory.guests)
       : [problem.container])
       busy.set(name, `in ${problem.path} (which can't be read)`);
-  const underWay = running.map(underWayOf).filter((one) => one !== null);
+  const underWay = running.map(pendingCopyOf).filter((copy) => copy !== null);
   return { busy, underWay, cut: running, problems: problems.map((p) => p.message) };
 }
 
 /** Throws LockedError while an operation of the container is under way. `hint`: the next step for a person. */
 export function refuseBusy(
   context: Pick<ActContext, 'operations' | 'inventory'>,
-  { name }: Pick<Container, 'name'>,
+  { name }: Pick<ProtectedGuest, 'name'>,
   hint = `\`proxwarden status ${name}\``,
 ): void {
-  const inHand = busyContainers(context).busy.get(name);
-  if (inHand !== undefined)
-    throw new LockedError(...withSubject(name, `operation ${inHand} is under way`, { hint }));
+  const runningId = busyGuests(context).busy.get(name);
+  if (runningId !== undefined)
+    throw new LockedError(...withSubject(name, `operation ${runningId} is under way`, { hint }));
 }
 
 /** Names the container that is being failed over now, or the node whose death is rehearsed, in a sentence; null: there is none. */
 export function failoverUnderWay(context: ActContext): string | null {
   const real = context.operations.running().find(({ kind }) => kind === 'failover');
   if (real !== undefined) return `${real.container} is being failed over (${real.id})`;
-  const rehearsal = rehearsalsOf(context)
+  const rehearsal = rehearsalJournals(context)
     .running()
     .find(({ kind, data }) => kind === 'rehearsal' && data.left !== true);
   return rehearsal === undefined
@@ -54,23 +54,23 @@ export function failoverUnderWay(context: ActContext): string | null {
 }
 
 /** For a placement: the space that others have reserved, the nodes of its `keepApart` groups, and the guest's recorded use. */
-export function promisedToOthers(
+export function reservationsOfOthers(
   context: ActContext,
-  { container, observation, but }: { container: Container; observation: Observation; but?: string },
+  { guest, observation, but }: { guest: ProtectedGuest; observation: Observation; but?: string },
 ): Pick<PlacementInput, 'reserved' | 'apart' | 'diskUsed'> {
-  const { keepApart, containers } = context.inventory;
-  const underWay = busyContainers(context).underWay.filter((one) => one.operation !== but);
+  const { keepApart, guests } = context.inventory;
+  const underWay = busyGuests(context).underWay.filter((copy) => copy.operation !== but);
   const state = context.state.read();
   return {
-    reserved: promised(observation, underWay),
-    diskUsed: state.containers[container.name]?.identity?.diskUsed,
-    apart: takenByGroup({
-      container,
+    reserved: existingReservations(observation, underWay),
+    diskUsed: state.containers[guest.name]?.identity?.diskUsed,
+    apart: nodesOccupiedByGroup({
+      guest,
       keepApart,
-      containers,
+      guests,
       observation,
       state,
-      underWay,
+      pendingCopies,
       chosen: new Map(),
     }),
   };

@@ -4,7 +4,7 @@ import type { ShellConfig, Target } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
-import type { ShellOrder } from '../../model/runtime.ts';
+import type { ShellCommand } from '../../model/runtime.ts';
 import { plainText } from '../../text.ts';
 import type { ActContext } from './context.ts';
 import { hostIn } from '../../url.ts';
@@ -19,30 +19,30 @@ export function shellOf({ inventory }: ActContext, cluster: string, purpose: str
   return shell;
 }
 
-interface Ordered {
+interface ShellCall {
   readonly shell: ShellConfig;
   /** Nodes in the order in which they are tried. If one certainly did nothing, the next one gets the order. */
   readonly nodes: readonly string[];
   /** The order in words: `move of the configuration of CT 101`. */
   readonly what: string;
-  readonly order: ShellOrder;
+  readonly order: ShellCommand;
 }
 
 /**
  * Sends an order that is over at once, and returns its output. Throws PveError: `not-sent` when it was certainly not done,
  * `refused` when it was tried and failed, `unknown` when it may have been done.
  */
-export async function orderShell(
+export async function runShellCommand(
   { runtime, signal }: ActContext,
   api: PveApi,
-  { shell, nodes, what, order }: Ordered,
+  { shell, nodes, what, order }: ShellCall,
 ): Promise<string> {
   const reasons: string[] = [];
   let hint: string | undefined;
   for (const node of nodes) {
     let host: string;
     try {
-      host = await addressOf(api, node, signal);
+      host = await resolveNodeAddress(api, node, signal);
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);
       reasons.push(messageOf(error));
@@ -70,11 +70,11 @@ export async function orderShell(
 }
 
 /** A node's address in the cluster; for a stand-alone node, that of its endpoint. Throws PveError. */
-export async function addressOf(api: PveApi, node: string, signal?: AbortSignal): Promise<string> {
-  const asked = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
-  const quorate = await firstQuorate(asked);
+export async function resolveNodeAddress(api: PveApi, node: string, signal?: AbortSignal): Promise<string> {
+  const viewRequests = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
+  const quorate = await firstQuorate(viewRequests);
   // Any answering endpoint usually lists every node, so don't wait for the silent ones.
-  for (const views of [quorate === undefined ? [] : [Promise.resolve(quorate)], asked])
+  for (const views of [quorate === undefined ? [] : [Promise.resolve(quorate)], viewRequests])
     for (const view of await Promise.all(views)) {
       const ip = view.nodes.find(({ name }) => name === node)?.ip ?? null;
       if (ip !== null) return ip;

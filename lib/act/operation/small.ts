@@ -1,36 +1,36 @@
 /** Runs a small operation of reconcile: its steps are journalled, and people are told. */
 import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type Step } from './steps.ts';
-import { newOperation } from './new.ts';
+import { createOperation } from './new.ts';
 
 /**
  * Runs the operation and returns whether it has worked. People are told of a failure, and the next run tries again. Throws
  * errors that say nothing about the world.
  */
-export async function journalled(
+export async function runReconcileOperation(
   context: ActContext,
-  container: Container,
+  guest: ProtectedGuest,
   reason: string,
   steps: (op: Operation) => Step[],
   data: Partial<Operation['data']> = {},
 ): Promise<boolean> {
-  const { operations, runtime, teller } = context;
-  const op = newOperation(context, container, { kind: 'reconcile', reason, action: null, data });
+  const { operations, runtime, reporter } = context;
+  const op = createOperation(context, guest, { kind: 'reconcile', reason, action: null, data });
   try {
-    for (const step of steps(op)) await runStep({ ...context, op, container }, step);
+    for (const step of steps(op)) await runStep({ ...context, op, guest }, step);
     endOperation(op, 'done', runtime.clock.now());
-    teller.tell({ kind: 'reconciled', container: container.name, text: reason });
+    reporter.report({ kind: 'reconciled', container: guest.name, text: reason });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     endOperation(op, 'failed', runtime.clock.now());
-    teller.tell({
+    reporter.report({
       kind: 'note',
       level: 'warn',
-      container: container.name,
+      container: guest.name,
       text: `${reason}: ${messageOf(error)}; the next run tries again`,
     });
   }

@@ -3,19 +3,19 @@
  * of it is asked for, and the result comes last. If a run is killed at any instant, the operation is resumed from here. For
  * PVE's tasks see task.ts.
  */
-import { FailedError, messageOf, staysInHand } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import { FailedError, messageOf, isResumable } from '../../errors.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
-import { keepingLease } from './heartbeat.ts';
+import { withHeartbeat } from './heartbeat.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 export interface OperationContext extends ActContext {
   readonly op: Operation;
   /** The entry that the operation started with, whatever the inventory says now. */
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
 }
 
 /**
@@ -29,7 +29,7 @@ export interface Step {
 
 /** Runs one step unless the journal says that it is done. */
 export async function runStep(context: OperationContext, step: Step): Promise<void> {
-  const { op, operations, runtime, teller, signal } = context;
+  const { op, operations, runtime, reporter, signal } = context;
   let record = op.steps.find((s) => s.name === step.name);
   if (record?.status === 'done') return;
   signal?.throwIfAborted();
@@ -48,20 +48,20 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
     delete record.result;
   }
   operations.save(op);
-  teller.tell({ kind: 'step-started', operation: op.id, container: op.container, step: step.name });
+  reporter.report({ kind: 'step-started', operation: op.id, container: op.container, step: step.name });
   try {
-    const run = (): Promise<StepNote> => keepingLease(context, () => step.run(context, record));
+    const run = (): Promise<StepNote> => withHeartbeat(context, () => step.run(context, record));
     // Silent addresses are asked again and again until the copy's start has been asked for.
     const { silences } = context;
     const reported = await (silences === undefined || op.data.startAsked ? run() : silences.during(run));
     Object.assign(record, notedAs(reported));
   } catch (error) {
-    if (staysInHand(error, context)) throw error;
+    if (isResumable(error, context)) throw error;
     record.status = 'failed';
     record.note = messageOf(error);
     record.endedAt = runtime.clock.now();
     operations.save(op);
-    teller.tell({
+    reporter.report({
       kind: 'step-failed',
       operation: op.id,
       container: op.container,
@@ -73,7 +73,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
   record.status = 'done';
   record.endedAt = runtime.clock.now();
   operations.save(op);
-  teller.tell({
+  reporter.report({
     kind: 'step-done',
     operation: op.id,
     container: op.container,
@@ -84,23 +84,23 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
 }
 
 /** Thrown when no endpoint has quorum. Nothing is written to such a cluster. */
-export class NoQuorum extends FailedError {}
+export class NoQuorumError extends FailedError {}
 
 /** The API of the cluster, with writes going to an endpoint whose view is quorate now (rule 4). */
 export async function quorateApi(context: ActContext, cluster: string): Promise<PveApi> {
   const api = context.apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
-  const ask = () => api.endpoints.map((e) => api.endpointView(e, { signal: context.signal }));
-  let asked = ask();
-  let quorate = await firstQuorate(asked);
+  const requestViews = () => api.endpoints.map((e) => api.endpointView(e, { signal: context.signal }));
+  let viewRequests = requestViews();
+  let quorate = await firstQuorate(viewRequests);
   // If only one endpoint lives, it may be busy: one slow answer does not mean that quorum is lost.
-  if (quorate === undefined && (await Promise.all(asked)).every(({ ok }) => !ok)) {
-    asked = ask();
-    quorate = await firstQuorate(asked);
+  if (quorate === undefined && (await Promise.all(viewRequests)).every(({ ok }) => !ok)) {
+    viewRequests = requestViews();
+    quorate = await firstQuorate(viewRequests);
   }
   if (quorate === undefined)
-    throw new NoQuorum(
-      `no endpoint of cluster ${cluster} has quorum: ${(await Promise.all(asked)).map((v) => `${v.endpoint} ${v.error ?? 'has none'}`).join('; ')}`,
+    throw new NoQuorumError(
+      `no endpoint of cluster ${cluster} has quorum: ${(await Promise.all(viewRequests)).map((v) => `${v.endpoint} ${v.error ?? 'has none'}`).join('; ')}`,
       {
         hint: 'nothing is written without quorum; the operation goes on when it is back',
       },
@@ -110,12 +110,12 @@ export async function quorateApi(context: ActContext, cluster: string): Promise<
 }
 
 /** Why a cluster has no quorum; null: it has. */
-export async function lostQuorum(context: ActContext, cluster: string): Promise<NoQuorum | null> {
+export async function lostQuorum(context: ActContext, cluster: string): Promise<NoQuorumError | null> {
   try {
     await quorateApi(context, cluster);
     return null;
   } catch (error) {
-    if (!(error instanceof NoQuorum)) throw error;
+    if (!(error instanceof NoQuorumError)) throw error;
     return error;
   }
 }

@@ -2,20 +2,20 @@
  * Runs a PVE task for a step: asks for it once, waits for it, and adopts it after a cut or a lost answer. Journal first: the
  * request is on disk before it is sent, the UPID as soon as it is known.
  */
-import { ctOrVm, isTask, taskType, type GuestKind, type TaskVerb } from '../../model/guest-kind.ts';
+import { guestLabel, isTask, taskType, type GuestKind, type TaskVerb } from '../../model/guest-kind.ts';
 import { messageOf, PveError } from '../../errors.ts';
 import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
-import { watchingPools } from './pool-watch.ts';
+import { withFreeSpaceWatch } from './pool-watch.ts';
 import { progressOf } from './progress.ts';
-import type { Work } from '../../decide/times/expected.ts';
-import { knownTimes } from './journals.ts';
-import { onceUnlocked } from './config-lock.ts';
-import { lookUntil } from './read-back.ts';
+import type { ArchiveTask } from '../../decide/times/expected.ts';
+import { estimatorFromJournals } from './journals.ts';
+import { retryWhileConfigLocked } from './config-lock.ts';
+import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
-import { storageWatch } from './storage-watch.ts';
+import { watchBackupStorage } from './storage-watch.ts';
 
 /** A task may take as long as a restore of a large container. The journal's own limit on operations is two hours. */
 const TASK_LIMIT_MS = 4 * 3_600_000;
@@ -36,7 +36,7 @@ export interface TaskRequest {
   /** The task is given up as soon as the cluster says that its node is offline, since only its answer is needed. */
   readonly endsWithNode?: boolean;
   /** The storage and the size, to estimate the task's length: PVE's logs of containers show no percentage. */
-  readonly work?: Pick<Work, 'storage' | 'bytes'>;
+  readonly work?: Pick<ArchiveTask, 'storage' | 'bytes'>;
 }
 
 /**
@@ -50,17 +50,17 @@ export async function runTask(
   request: TaskRequest,
 ): Promise<void> {
   const { op, operations } = context;
-  let askedAt: number | undefined;
-  return onceUnlocked(context, async () => {
+  let checkedAt: number | undefined;
+  return retryWhileConfigLocked(context, async () => {
     // The refused task has done nothing, so it must not be waited for again.
-    if (askedAt !== undefined) record.task = null;
-    const cut = record.task;
+    if (checkedAt !== undefined) record.task = null;
+    const interrupted = record.task;
     record.task =
       (await adoptTask(context, record, { cluster: request.cluster })) ??
-      (await ask(context, record, request, cut));
+      (await requestTask(context, record, request, interrupted));
     operations.save(op);
-    askedAt ??= record.task.requestedAt;
-    return awaitTask(context, record, { ...request, askedAt });
+    checkedAt ??= record.task.requestedAt;
+    return awaitTask(context, record, { ...request, askedAt: checkedAt });
   });
 }
 
@@ -90,13 +90,17 @@ export async function awaitTask(
   if (task?.upid == null) throw new Error(`bug: step ${record.name} of ${op.id} has no task to wait for`);
   const api = await quorateApi(context, request.cluster);
   const { clock } = context.runtime;
-  const expected = expectedOf(context, task, request.work);
+  const expected = expectedDurationMs(context, task, request.work);
   // For a task that was cut, or refused at first: how long it has taken already.
   const sinceMs = Math.max(clock.now() - (request.askedAt ?? task.requestedAt), 0);
-  let said = NO_PROGRESS;
+  let message = NO_PROGRESS;
   const watch =
     isTask(task, 'restore') && request.work !== undefined
-      ? storageWatch(context, { cluster: request.cluster, node: task.node, storage: request.work.storage })
+      ? watchBackupStorage(context, {
+          cluster: request.cluster,
+          node: task.node,
+          storage: request.work.storage,
+        })
       : undefined;
   const ended = waitForTask(api, task.upid, {
     clock,
@@ -106,26 +110,26 @@ export async function awaitTask(
       ? { isDown: () => isOffline(context, request.cluster, task.node) }
       : {}),
     onLog: (lines) => {
-      said = readProgress(said, lines);
+      message = readProgress(message, lines);
     },
     onProgress: ({ elapsedMs, silent }) => {
       if (silent === null && isTask(task, 'restore')) task.ran = true;
       watch?.();
-      context.teller.tell({
+      context.reporter.report({
         kind: 'step-progress',
         operation: op.id,
         container: op.container,
         step: record.name,
         ...progressOf({
-          ...said,
+          ...message,
           elapsedMs: sinceMs + elapsedMs,
           expectedMs: expected,
-          doing: silent === null ? said.phase : `no answer about it: ${silent}`,
+          doing: silent === null ? message.phase : `no answer about it: ${silent}`,
         }),
       });
     },
   });
-  const result = await watchingPools(
+  const result = await withFreeSpaceWatch(
     context,
     { api, cluster: request.cluster, task, upid: task.upid },
     ended,
@@ -150,11 +154,15 @@ async function isOffline(
   return quorate.length > 0 && quorate.every((view) => !view.online.includes(node));
 }
 
-function expectedOf(context: OperationContext, task: TaskRecord, work: TaskRequest['work']): number | null {
+function expectedDurationMs(
+  context: OperationContext,
+  task: TaskRecord,
+  work: TaskRequest['work'],
+): number | null {
   const verb = (['dump', 'restore'] as const).find((one) => isTask(task, one));
   if (work === undefined || verb === undefined) return null;
   const { node, guest: type } = task;
-  return knownTimes(context).task({ ...work, verb, node, type, container: context.op.container });
+  return estimatorFromJournals(context).task({ ...work, verb, node, type, container: context.op.container });
 }
 
 /**
@@ -162,16 +170,16 @@ function expectedOf(context: OperationContext, task: TaskRecord, work: TaskReque
  * proven, and it is asked for a second time, but not a third. If the first request arrives after all, PVE refuses one of the
  * two: each type works on one vmid and finds its work done. Throws PveError.
  */
-async function ask(
+async function requestTask(
   context: OperationContext,
   record: StepRecord,
   request: TaskRequest,
-  cut: TaskRecord | null,
+  interrupted: TaskRecord | null,
 ): Promise<TaskRecord & { upid: string }> {
   const { op, operations, runtime, signal } = context;
   const type = taskType(request, request.verb);
-  const what = `${type} of ${ctOrVm(request)} on ${request.node}`;
-  let doubtful = cut;
+  const what = `${type} of ${guestLabel(request)} on ${request.node}`;
+  let unconfirmed = interrupted;
   for (let attempt = 1; ; attempt += 1) {
     const api = await quorateApi(context, request.cluster);
     const before = await api.tasks(request.node, { vmid: request.vmid, since: 0, type }, { signal });
@@ -182,7 +190,7 @@ async function ask(
       vmid: request.vmid,
       ...(request.type === 'qemu' ? { guest: request.type } : {}),
       requestedAt: runtime.clock.now(),
-      before: doubtful?.before ?? before.map((t) => t.upid),
+      before: unconfirmed?.before ?? before.map((t) => t.upid),
       upid: null,
       exitstatus: null,
       ...(request.owner === undefined ? {} : { owner: request.owner }),
@@ -190,15 +198,15 @@ async function ask(
     record.task = task;
     operations.save(op);
     try {
-      return { ...task, upid: await issue(context, api, request) };
+      return { ...task, upid: await sendWithFallback(context, api, request) };
     } catch (error) {
       // The run was stopped while it asked for the task. The journal keeps the request, and the next run finds out what came of
       // it.
       if (signal?.aborted === true && !(error instanceof PveError)) throw error;
       const lost = error instanceof PveError && error.outcome === 'unknown';
-      if (lost) doubtful = task;
+      if (lost) unconfirmed = task;
       // If the second request is refused, the first one may have arrived.
-      const upid = doubtful === null ? null : await findTask(context, record, request, doubtful, error);
+      const upid = unconfirmed === null ? null : await findTask(context, record, request, unconfirmed, error);
       if (upid !== null) return { ...task, upid };
       record.task = null;
       if (!lost || attempt > 1)
@@ -208,7 +216,7 @@ async function ask(
               cause: error,
             })
           : error;
-      context.teller.tell({
+      context.reporter.report({
         kind: 'note',
         level: 'info',
         container: op.container,
@@ -219,7 +227,11 @@ async function ask(
 }
 
 /** Sends a request. If it was certainly not sent, because its endpoint has just died, it is sent once more through another endpoint. */
-async function issue(context: OperationContext, api: PveApi, request: TaskRequest): Promise<string> {
+async function sendWithFallback(
+  context: OperationContext,
+  api: PveApi,
+  request: TaskRequest,
+): Promise<string> {
   try {
     return await request.issue(api);
   } catch (error) {
@@ -243,12 +255,12 @@ async function findTask(
   task: TaskRecord,
   cause?: unknown,
 ): Promise<string | null> {
-  const { op, operations, teller } = context;
-  const found = await lookUntil(context, {
+  const { op, operations, reporter } = context;
+  const found = await pollForEffect(context, {
     sentAt: task.requestedAt,
     what: taskName(task),
     cause,
-    look: async () => {
+    poll: async () => {
       const api = await quorateApi(context, request.cluster);
       if (request.endsWithNode === true && (await isOffline(context, request.cluster, task.node)))
         throw new PveError(`${task.node} is offline, and the task has ended with it`, {
@@ -261,7 +273,7 @@ async function findTask(
       );
       return (
         listed
-          .filter((t) => isOurs(t, task) && !task.before.includes(t.upid))
+          .filter((t) => isOwnTask(t, task) && !task.before.includes(t.upid))
           .toSorted((a, b) => a.startedAt - b.startedAt)[0]?.upid ?? null
       );
     },
@@ -269,7 +281,7 @@ async function findTask(
   if (found === null) return null;
   task.upid = found;
   operations.save(op);
-  teller.tell({
+  reporter.report({
     kind: 'note',
     level: 'info',
     container: op.container,
@@ -278,6 +290,6 @@ async function findTask(
   return found;
 }
 
-function isOurs(listed: TaskListEntry, { owner }: TaskRecord): boolean {
+function isOwnTask(listed: TaskListEntry, { owner }: TaskRecord): boolean {
   return owner === undefined ? listed.ours : listed.user === owner;
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../clock.ts';
 
 const WOKEN = new Error('a restore is over');
 
-export class Turns {
+export class SlotSignal {
   readonly #waiting = new Set<AbortController>();
   readonly #carried = new Set<string>();
 
@@ -28,7 +28,7 @@ export class Turns {
 
   /** Wakes up the waiting operations, since a turn may have become free. */
   over(): void {
-    for (const one of this.#waiting) one.abort(WOKEN);
+    for (const controller of this.#waiting) controller.abort(WOKEN);
   }
 
   /** Resolves at the next `over`, or after `ms` on `clock`. Rejects with the signal's reason when that aborts. */

@@ -4,42 +4,42 @@
  */
 import { probesPass } from '../../decide/health/verdict.ts';
 import { FailedError } from '../../errors.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import { formatDuration } from '../../units.ts';
 import { probeOnce } from '../copy/verify.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** Bytes per second. A system that has nothing to do reads and writes less. */
-const WORK_RATE = 500_000;
-const LOOK_EVERY_MS = 30_000;
+const BUSY_BYTES_PER_SECOND = 500_000;
+const POLL_INTERVAL_MS = 30_000;
 
 /**
  * Waits until the system has come to rest, at most for the time that a boot may take (rebootGrace). `before`: the machine before
  * its shutdown was asked for. Throws FailedError when its service answers again.
  */
-export async function whileAtWork(
+export async function waitUntilVmIdle(
   context: OperationContext,
   cluster: string,
   before: GuestDetail,
 ): Promise<void> {
-  const { container, op, runtime, signal, teller } = context;
+  const { guest, op, runtime, signal, reporter } = context;
   const { node, vmid } = before;
   const api = await quorateApi(context, cluster);
   for (let last = before; ;) {
     const now = await api.guestDetail(node, vmid, { signal });
     const rate = ((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1);
-    if (rate * 1000 < WORK_RATE || now.readAt - before.readAt >= container.rebootGraceMs) return;
-    if (probesPass(container, await probeOnce(context)))
-      throw new FailedError(`${ctOrVm(now)} on ${node} answers again, and is not switched off`);
+    if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - before.readAt >= guest.rebootGraceMs) return;
+    if (probesPass(guest, await probeOnce(context)))
+      throw new FailedError(`${guestLabel(now)} on ${node} answers again, and is not switched off`);
     if (last === before)
-      teller.tell({
+      reporter.report({
         kind: 'note',
         level: 'warn',
         container: op.container,
-        text: `${ctOrVm(now)} does not shut down, and is at work on its disks, as when it installs updates: it is not switched off before it has come to rest, or for ${formatDuration(container.rebootGraceMs)} (rebootGrace)`,
+        text: `${guestLabel(now)} does not shut down, and is at work on its disks, as when it installs updates: it is not switched off before it has come to rest, or for ${formatDuration(guest.rebootGraceMs)} (rebootGrace)`,
       });
     last = now;
-    await runtime.clock.sleep(LOOK_EVERY_MS, signal);
+    await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
   }
 }

@@ -3,20 +3,20 @@
  * so the original gets an epoch above theirs, and with it a line of its own: every runner then keeps them down as superseded
  * ones.
  */
-import { incarnationKey } from '../../decide/copies/names.ts';
-import type { FailoverAction, Incarnation } from '../../model/decision.ts';
-import { composeDescription, parseLineage, TAG } from '../../model/lineage.ts';
+import { copyKey } from '../../decide/copies/names.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { composeDescription, parseLineage, PROXWARDEN_TAG } from '../../model/lineage.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
 
 /** The incarnation as which the original runs on: itself, unless copies were started. Idempotent. */
-export async function takeBack(
+export async function reinstateOriginal(
   context: OperationContext,
   api: PveApi,
   { from, epoch: first }: FailoverAction,
-): Promise<Incarnation> {
-  const { container, op, operations, runtime, signal } = context;
+): Promise<Copy> {
+  const { guest, op, operations, runtime, signal } = context;
   const copies = op.data.started;
   const last = copies.at(-1);
   if (last === undefined) return from;
@@ -29,11 +29,11 @@ export async function takeBack(
   const detail = await api.guestDetail(node, vmid, { signal });
   const before = parseLineage(detail.description);
   if (before?.epoch === epoch) return back;
-  const supersedes = incarnationKey({ ...(op.data.target ?? from), vmid: last, epoch: epoch - 1 }, cluster);
+  const supersedes = copyKey({ ...(op.data.target ?? from), vmid: last, epoch: epoch - 1 }, cluster);
   const description = composeDescription({
-    sentence: `${container.name} runs here again: ${op.id} has given up its copies, which never answered.`,
+    sentence: `${guest.name} runs here again: ${op.id} has given up its copies, which never answered.`,
     line: {
-      container: container.name,
+      container: guest.name,
       cluster,
       node,
       vmid,
@@ -48,7 +48,7 @@ export async function takeBack(
     },
     previous: detail.description,
   });
-  const tags = [...new Set([...detail.tags, TAG])];
+  const tags = [...new Set([...detail.tags, PROXWARDEN_TAG])];
   await setConfig(context, api, from, { description, tags });
   return back;
 }

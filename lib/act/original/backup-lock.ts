@@ -2,82 +2,82 @@
  * Clears up after a backup that was cut short. It leaves a lock, with which nobody can stop or back up the container. For a
  * stopped virtual machine it also leaves a QEMU without a guest, which Proxmox VE calls running.
  */
-import { ctOrVm, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, guestCommand } from '../../model/guest-kind.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { BlockedError } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
-import { orderShell, shellOf } from '../operation/shell.ts';
-import { journalled } from '../operation/small.ts';
+import { runShellCommand, shellOf } from '../operation/shell.ts';
+import { runReconcileOperation } from '../operation/small.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import type { Finding } from './finding.ts';
+import type { ReconcileFinding } from './finding.ts';
 
-type Place = Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>;
+type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 
 /** The finding about such a lock or QEMU. A root shell can remove the lock, but no token may. Null: there is neither. */
-export function lockLeft(
+export function staleLockFinding(
   { inventory }: Pick<ActContext, 'inventory'>,
-  container: Container,
-  copy: Place,
+  guest: ProtectedGuest,
+  copy: CopyLocation,
   observation: Observation,
-): Finding | null {
+): ReconcileFinding | null {
   const { cluster, node, vmid } = copy;
   const locks = observation.clusters[cluster]?.backupLocks ?? [];
   const detail = detailOfCopy(observation, copy);
-  const isLocked = locks.some((one) => one.cut && one.node === node && one.vmid === vmid);
+  const isLocked = locks.some((lock) => lock.cut && lock.node === node && lock.vmid === vmid);
   const isEmpty = detail?.savedStopped === true && (isLocked || detail.lock === null);
   if (!isLocked && !isEmpty) return null;
-  const key = copyName(copy, container.cluster);
+  const key = copyName(copy, guest.cluster);
   const empty = `${key} is stopped; a backup that was cut short makes it look as if it ran`;
   const what = `${key} is still locked by a backup that was cut short`;
-  const unlocking = `on ${node}, \`${pctOrQm(copy, 'unlock')}\``;
+  const unlocking = `on ${node}, \`${guestCommand(copy, 'unlock')}\``;
   if (isLocked && inventory.clusters[cluster]?.shell == null)
     return {
-      container: container.name,
+      container: guest.name,
       text: isEmpty
         ? `${empty}, and keeps it locked: ${unlocking}, then ProxWarden switches it off`
         : `${what}, so it can be neither ${copy.type === 'qemu' ? '' : 'started, '}stopped nor backed up: ${unlocking}`,
       act: null,
     };
   const steps: Step[] = [
-    ...(isLocked ? [{ name: 'unlock', run: (c) => unlock(c, copy) } satisfies Step] : []),
-    ...(isEmpty ? [{ name: 'switch off', run: (c, r) => switchOff(c, r, copy) } satisfies Step] : []),
+    ...(isLocked ? [{ name: 'unlock', run: (c) => removeBackupLock(c, copy) } satisfies Step] : []),
+    ...(isEmpty ? [{ name: 'switch off', run: (c, r) => stopLeftoverQemu(c, r, copy) } satisfies Step] : []),
   ];
   return {
-    container: container.name,
+    container: guest.name,
     text: isEmpty
       ? `${empty}: it is ${isLocked ? 'unlocked and ' : ''}switched off`
       : `${what}, and none runs on ${node} now: it is unlocked`,
     act: (context) =>
-      journalled(context, container, `${isLocked ? 'unlock' : 'switch off'} ${key}`, () => steps),
+      runReconcileOperation(context, guest, `${isLocked ? 'unlock' : 'switch off'} ${key}`, () => steps),
   };
 }
 
 /** Removes the lock. Idempotent. The node refuses while a backup or a task of this guest runs there. */
-export async function unlock(
+export async function removeBackupLock(
   context: OperationContext,
-  { cluster, node, vmid, type }: Place,
+  { cluster, node, vmid, type }: CopyLocation,
 ): Promise<string> {
   const api = await quorateApi(context, cluster);
-  await orderShell(context, api, {
+  await runShellCommand(context, api, {
     shell: shellOf(context, cluster, 'the lock'),
     nodes: [node],
-    what: pctOrQm({ vmid, type }, 'unlock'),
+    what: guestCommand({ vmid, type }, 'unlock'),
     order: { kind: 'unlock', vmid },
   });
-  return `${ctOrVm({ vmid, type })} on ${node} is locked no more`;
+  return `${guestLabel({ vmid, type })} on ${node} is locked no more`;
 }
 
 /** Ends the QEMU, unless somebody has started the virtual machine meanwhile, so that the QEMU has a guest. */
-async function switchOff(
+async function stopLeftoverQemu(
   context: OperationContext,
   record: StepRecord,
-  { cluster, node, vmid, type }: Place,
+  { cluster, node, vmid, type }: CopyLocation,
 ): Promise<string> {
   const { signal } = context;
   await runTask(context, record, {
@@ -89,9 +89,11 @@ async function switchOff(
     prepare: async (api) => {
       const { status } = await api.guestDetail(node, vmid, { signal });
       if (status !== 'stopped')
-        throw new BlockedError(`${ctOrVm({ vmid, type })} on ${node} is ${status ?? 'of unknown state'} now`);
+        throw new BlockedError(
+          `${guestLabel({ vmid, type })} on ${node} is ${status ?? 'of unknown state'} now`,
+        );
     },
     issue: (api) => api.stop(node, vmid, { signal }),
   });
-  return `${ctOrVm({ vmid, type })} on ${node} is off`;
+  return `${guestLabel({ vmid, type })} on ${node} is off`;
 }

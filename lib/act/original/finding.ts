@@ -1,7 +1,7 @@
 /** A problem with an older copy, and the way to solve it. */
 import type { ActContext } from '../operation/context.ts';
 
-export interface Finding {
+export interface ReconcileFinding {
   readonly container: string;
   readonly text: string;
   /** Two copies run, or are about to. People have to hear of that, even if it is being solved. */

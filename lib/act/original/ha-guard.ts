@@ -7,38 +7,38 @@
  * A cluster that was upgraded to 9.x refuses rules until its groups have been migrated, and a dead node holds that up. There
  * the guard uses a group, which the migration turns into a strict rule.
  */
-import { ctOrVm, haSid } from '../../model/guest-kind.ts';
+import { guestLabel, haSid } from '../../model/guest-kind.ts';
 import {
   guardComment,
   guardGroup,
   guardRule,
-  hasRules,
-  isMarked,
+  supportsHaRules,
+  hasGuardComment,
   isStrictRule,
-  ourGuard,
+  findGuard,
 } from '../../decide/nodes/ha-guard.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/ha.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { FailedError, PveError } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { isAlreadyExists, isGroupsGone, isGroupsInForce } from '../../pve/failure.ts';
 import type { ActContext } from '../operation/context.ts';
-import { settle } from '../operation/read-back.ts';
+import { writeAndVerify } from '../operation/read-back.ts';
 
-type Original = Pick<Incarnation, 'node' | 'vmid' | 'type'>;
+type Original = Pick<Copy, 'node' | 'vmid' | 'type'>;
 
 /**
  * Sends a write, unless its result exists already. Another runner may have been faster, or the answer been lost, so only the
  * state that is read back counts.
  */
-async function unlessThere(
+async function writeUnlessPresent(
   context: ActContext,
   api: PveApi,
   what: string,
   { write, holds }: { write: () => Promise<void>; holds: () => Promise<boolean> },
 ): Promise<void> {
   try {
-    await settle(context, { api, what: `creation of ${what}`, write, holds });
+    await writeAndVerify(context, { api, what: `creation of ${what}`, write, isApplied: holds });
   } catch (error) {
     if (!isAlreadyExists(error)) throw error;
   }
@@ -55,9 +55,9 @@ export async function setGuard(
   operation: string,
 ): Promise<string> {
   const { node } = original;
-  const rules = hasRules(await api.version({ signal: context.signal }));
-  await (rules ? ruleGuard : groupGuard)(context, api, original, operation);
-  return `guard ${haSid(original)} is in place: ${ctOrVm(original)} will not start when ${node} returns`;
+  const rules = supportsHaRules(await api.version({ signal: context.signal }));
+  await (rules ? setRuleGuard : setGroupGuard)(context, api, original, operation);
+  return `guard ${haSid(original)} is in place: ${guestLabel(original)} will not start when ${node} returns`;
 }
 
 /** Makes another runner's guard this operation's own, so that it stays when that runner gives way and reverts its changes. Idempotent. */
@@ -69,19 +69,19 @@ export async function takeOverGuard(
 ): Promise<void> {
   const sid = haSid({ vmid, type });
   const isOwn = async (): Promise<boolean> => {
-    const entry = await entryOf(context, api, sid);
+    const entry = await findHaEntry(context, api, sid);
     return entry === undefined || entry.comment.includes(operation);
   };
   if (await isOwn()) return;
-  await settle(context, {
+  await writeAndVerify(context, {
     api,
     what: `change of the comment of the HA entry ${sid}`,
     write: () => api.setHaComment(sid, guardComment(operation), { signal: context.signal }),
-    holds: isOwn,
+    isApplied: isOwn,
   });
 }
 
-async function groupGuard(
+async function setGroupGuard(
   context: ActContext,
   api: PveApi,
   { node, vmid, type }: Original,
@@ -92,7 +92,7 @@ async function groupGuard(
   const sid = haSid({ vmid, type });
   const findGroup = async () => (await api.haGroups({ signal })).find((g) => g.group === group);
   if ((await findGroup()) === undefined)
-    await unlessThere(context, api, `HA group ${group}`, {
+    await writeUnlessPresent(context, api, `HA group ${group}`, {
       write: () => api.createHaGroup(group, [node], { signal }),
       holds: async () => (await findGroup()) !== undefined,
     });
@@ -100,19 +100,19 @@ async function groupGuard(
   if (existing === undefined) throw new FailedError(`HA group ${group} has gone again`);
   if (!existing.restricted || existing.nodes.length !== 1 || existing.nodes[0] !== node)
     throw new FailedError(`HA group ${group} is not restricted to ${node} alone: the guard could start it`);
-  const findEntry = () => entryOf(context, api, sid);
+  const findEntry = () => findHaEntry(context, api, sid);
   if ((await findEntry()) === undefined)
-    await unlessThere(context, api, `the HA entry ${sid}`, {
+    await writeUnlessPresent(context, api, `the HA entry ${sid}`, {
       write: () =>
         api.createHaResource(sid, { state: 'disabled', group, comment: guardComment(operation) }, { signal }),
       holds: async () => (await findEntry()) !== undefined,
     });
   const after = await findEntry();
   if (after === undefined || after.state !== 'disabled' || after.group !== group)
-    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${described(after)}`);
+    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(after)}`);
 }
 
-async function ruleGuard(
+async function setRuleGuard(
   context: ActContext,
   api: PveApi,
   original: Original,
@@ -122,24 +122,24 @@ async function ruleGuard(
   const { node } = original;
   const sid = haSid(original);
   const comment = guardComment(operation);
-  const findEntry = () => entryOf(context, api, sid);
+  const findEntry = () => findHaEntry(context, api, sid);
   const findRule = () => ruleOf(context, api, original);
   const before = await findEntry();
-  if (before !== undefined && before.group !== null) return groupGuard(context, api, original, operation);
+  if (before !== undefined && before.group !== null) return setGroupGuard(context, api, original, operation);
   if (before === undefined)
-    await unlessThere(context, api, `the HA entry ${sid}`, {
+    await writeUnlessPresent(context, api, `the HA entry ${sid}`, {
       write: () => api.createHaResource(sid, { state: 'ignored', comment }, { signal }),
       holds: async () => (await findEntry()) !== undefined,
     });
   const entry = await findEntry();
-  if (entry === undefined || !isMarked(entry) || !['ignored', 'disabled'].includes(entry.state))
-    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${described(entry)}`);
+  if (entry === undefined || !hasGuardComment(entry) || !['ignored', 'disabled'].includes(entry.state))
+    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(entry)}`);
   if ((await findRule()) === undefined) {
     // The entry is disabled already, so somebody has removed its rule.
     await setState(context, api, entry, 'ignored');
     const rule = guardRule(original);
     try {
-      await unlessThere(context, api, `HA rule ${rule}`, {
+      await writeUnlessPresent(context, api, `HA rule ${rule}`, {
         write: () => api.createHaRule(rule, { nodes: [node], resources: [sid], comment }, { signal }),
         holds: async () => (await findRule()) !== undefined,
       });
@@ -147,7 +147,7 @@ async function ruleGuard(
       if (!isGroupsInForce(error)) throw error;
       // An entry can only be put into a group when it is made.
       await removeEntry(context, api, sid);
-      return groupGuard(context, api, original, operation);
+      return setGroupGuard(context, api, original, operation);
     }
   }
   assertStrict(await findRule(), original);
@@ -155,7 +155,7 @@ async function ruleGuard(
   if (now !== undefined) await setState(context, api, now, 'disabled');
   const [after, bound] = [await findEntry(), await findRule()];
   if (after === undefined || after.state !== 'disabled')
-    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${described(after)}`);
+    throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(after)}`);
   if (bound === undefined || !isStrictRule(bound, original)) await setState(context, api, after, 'ignored');
   assertStrict(bound, original);
 }
@@ -177,11 +177,11 @@ function assertStrict(rule: HaRule | undefined, original: Original): asserts rul
     );
 }
 
-function described(entry: HaEntry | undefined): string {
+function describeEntry(entry: HaEntry | undefined): string {
   return entry === undefined ? 'absent' : `${entry.state} in ${entry.group ?? 'no group'}`;
 }
 
-async function entryOf({ signal }: ActContext, api: PveApi, sid: string): Promise<HaEntry | undefined> {
+async function findHaEntry({ signal }: ActContext, api: PveApi, sid: string): Promise<HaEntry | undefined> {
   return (await api.haResources({ signal })).find((e) => e.sid === sid);
 }
 
@@ -192,11 +192,11 @@ async function setState(
   state: 'ignored' | 'disabled',
 ): Promise<void> {
   if (before === state) return;
-  await settle(context, {
+  await writeAndVerify(context, {
     api,
     what: `change of the HA entry ${sid} to ${state}`,
     write: () => api.setHaState(sid, state, { signal: context.signal }),
-    holds: async () => (await entryOf(context, api, sid))?.state === state,
+    isApplied: async () => (await findHaEntry(context, api, sid))?.state === state,
   });
 }
 
@@ -214,13 +214,13 @@ export async function removeGuard(
   setBy?: string,
 ): Promise<boolean> {
   const { signal } = context;
-  const rules = hasRules(await api.version({ signal }));
+  const rules = supportsHaRules(await api.version({ signal }));
   const [ha, haRules, haGroups] = await Promise.all([
     api.haResources({ signal }),
     rules ? api.haRules({ signal }) : [],
     groupsOf(context, api),
   ]);
-  const found = ourGuard({ ha, haRules, haGroups }, original);
+  const found = findGuard({ ha, haRules, haGroups }, original);
   if (found === null) return false;
   const { entry, rule, group } = found;
   if (entry !== null && setBy !== undefined && !entry.comment.includes(setBy)) return false;
@@ -241,37 +241,37 @@ async function groupsOf({ signal }: ActContext, api: PveApi): Promise<HaGroup[]>
 }
 
 async function removeEntry(context: ActContext, api: PveApi, sid: string): Promise<void> {
-  await settle(context, {
+  await writeAndVerify(context, {
     api,
     what: `removal of the HA entry ${sid}`,
     write: () => api.deleteHaResource(sid, { signal: context.signal }),
-    holds: async () => (await entryOf(context, api, sid)) === undefined,
+    isApplied: async () => (await findHaEntry(context, api, sid)) === undefined,
   });
 }
 
 async function removeRule(context: ActContext, api: PveApi, rule: string): Promise<void> {
   const { signal } = context;
-  await settle(context, {
+  await writeAndVerify(context, {
     api,
     what: `removal of HA rule ${rule}`,
     write: () => api.deleteHaRule(rule, { signal }),
-    holds: async () => !(await api.haRules({ signal })).some((r) => r.rule === rule),
+    isApplied: async () => !(await api.haRules({ signal })).some((r) => r.rule === rule),
   });
 }
 
 async function removeGroup(context: ActContext, api: PveApi, group: string): Promise<void> {
   const { signal } = context;
   try {
-    await settle(context, {
+    await writeAndVerify(context, {
       api,
       what: `removal of HA group ${group}`,
       write: () => api.deleteHaGroup(group, { signal }),
-      holds: async () => !(await api.haGroups({ signal })).some((g) => g.group === group),
+      isApplied: async () => !(await api.haGroups({ signal })).some((g) => g.group === group),
     });
   } catch (error) {
     // Somebody has put another entry into the group meanwhile. An empty group that stays does no harm.
     if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
-    context.teller.tell({
+    context.reporter.report({
       kind: 'note',
       level: 'debug',
       container: null,

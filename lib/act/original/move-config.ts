@@ -3,13 +3,13 @@
  * (PROXMOX.md, “What can cost you data”), so that nothing can start the original and the copy can have its vmid. The disks
  * stay. An undo moves the config back. The file's name explains it to people, and lets a cut operation recognise its own file.
  */
-import { configPath, ctOrVm } from '../../model/guest-kind.ts';
-import { incarnationKey } from '../../decide/copies/names.ts';
-import { isAtHome, parseLineage } from '../../model/lineage.ts';
-import type { FailoverAction, Incarnation } from '../../model/decision.ts';
+import { configPath, guestLabel } from '../../model/guest-kind.ts';
+import { copyKey } from '../../decide/copies/names.ts';
+import { lineageMatchesGuest, parseLineage } from '../../model/lineage.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
-import { movingObstacles, RETIRED_FOLDER } from '../../decide/copies/same-vmid.ts';
-import { knownMacs, NO_MACS, otherMacs } from '../../decide/backups/identity.ts';
+import { configMoveObstacles, RETIRED_CONFIG_DIRECTORY } from '../../decide/copies/same-vmid.ts';
+import { knownMacs, NO_MACS, macMismatch } from '../../decide/backups/identity.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/parse.ts';
@@ -17,20 +17,20 @@ import type { Operation } from '../../model/operation.ts';
 import { addDetails } from '../../observe/additions.ts';
 import { clusterView } from '../../observe/view.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { lookUntil } from '../operation/read-back.ts';
-import { proofOfSource } from './prove.ts';
-import { orderShell, shellNodes, shellOf } from '../operation/shell.ts';
+import { pollForEffect } from '../operation/read-back.ts';
+import { proveOtherCopiesOff } from './prove.ts';
+import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 
 /** The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`. */
-function places(op: Operation, { cluster, node, vmid, epoch }: Incarnation): { from: string; to: string } {
+function configPaths(op: Operation, { cluster, node, vmid, epoch }: Copy): { from: string; to: string } {
   return {
     from: configPath(node, { vmid }),
-    to: `${RETIRED_FOLDER}/CT${vmid}-of-${op.container}-epoch${epoch}-from-${cluster}-${node}-by-${op.id}.conf`,
+    to: `${RETIRED_CONFIG_DIRECTORY}/CT${vmid}-of-${op.container}-epoch${epoch}-from-${cluster}-${node}-by-${op.id}.conf`,
   };
 }
 
 /** Tells a person where the config is that was moved aside. */
-export function asideAt({ op }: Pick<OperationContext, 'op'>): string {
+export function movedConfigText({ op }: Pick<OperationContext, 'op'>): string {
   return `/etc/pve/${op.data.moved?.to ?? ''}`;
 }
 
@@ -38,8 +38,8 @@ export function asideAt({ op }: Pick<OperationContext, 'op'>): string {
  * Checks, before anything is stopped, fenced or moved, that there is a root shell, and that the config belongs to the
  * container. Throws BlockedError.
  */
-export async function checkConfig(context: OperationContext, action: FailoverAction): Promise<string> {
-  const { key } = await lookInto(context, action);
+export async function checkConfigMovable(context: OperationContext, action: FailoverAction): Promise<string> {
+  const { key } = await readConfigByShell(context, action);
   return `${key} is where it is believed to be, and can be moved aside`;
 }
 
@@ -53,10 +53,10 @@ export async function moveConfig(context: OperationContext, action: FailoverActi
   if (at !== null || op.data.moved === null) {
     if (at !== from.node)
       throw new BlockedError(
-        `${ctOrVm(from)} is ${at === null ? 'in no list' : `on ${at}`} and not on ${from.node}: nothing is moved`,
+        `${guestLabel(from)} is ${at === null ? 'in no list' : `on ${at}`} and not on ${from.node}: nothing is moved`,
       );
-    const { sha1 } = await lookInto(context, action);
-    const proven = await proofOfSource(context, action);
+    const { sha1 } = await readConfigByShell(context, action);
+    const proven = await proveOtherCopiesOff(context, action);
     proof = proven.said;
     if (!action.sourceAlive && proven.answers)
       throw new BlockedError(
@@ -64,24 +64,24 @@ export async function moveConfig(context: OperationContext, action: FailoverActi
       );
     if (!isFresh(proven.at, runtime.clock.now()))
       throw new BlockedError('the proof has grown old before the config could be moved');
-    op.data.moved = { ...places(op, from), sha1, askedAt: runtime.clock.now() };
+    op.data.moved = { ...configPaths(op, from), sha1, askedAt: runtime.clock.now() };
     operations.save(op);
   }
-  await settleMove(context, action, api);
-  return `${proof}; the config of ${ctOrVm(from)} is in ${asideAt(context)} now, its disks are untouched on ${from.node}`;
+  await moveAndVerify(context, action, api);
+  return `${proof}; the config of ${guestLabel(from)} is in ${movedConfigText(context)} now, its disks are untouched on ${from.node}`;
 }
 
 /** Asks for the move in the journal, and reads back that no list has the vmid any more. */
-async function settleMove(context: OperationContext, action: FailoverAction, api: PveApi): Promise<void> {
+async function moveAndVerify(context: OperationContext, action: FailoverAction, api: PveApi): Promise<void> {
   const { op } = context;
   const { moved } = op.data;
   if (moved === null) throw new Error(`bug: ${op.id} has no move in its journal`);
   const { vmid, node } = action.from;
-  const what = `move of the config of ${ctOrVm(action.from)}`;
+  const what = `move of the config of ${guestLabel(action.from)}`;
   const forget = (): void => void (op.data.moved = null);
   let cause: unknown;
   try {
-    await orderShell(context, api, {
+    await runShellCommand(context, api, {
       shell: shellOf(context, action.from.cluster, 'failover.identity: same-vmid'),
       nodes: await shellNodes(context, api, action.from),
       what,
@@ -96,16 +96,16 @@ async function settleMove(context: OperationContext, action: FailoverAction, api
     }
     cause = error;
   }
-  const gone = await lookUntil(context, {
+  const gone = await pollForEffect(context, {
     sentAt: moved.askedAt,
     what,
     cause,
-    look: async () => ((await nodeOf(api, vmid, context)) === node ? null : true),
+    poll: async () => ((await nodeOf(api, vmid, context)) === node ? null : true),
   });
   if (gone === true) return;
   forget();
   throw new BlockedError(
-    `${ctOrVm(action.from)} is still on ${node}${cause === undefined ? '' : `: ${messageOf(cause)}`}`,
+    `${guestLabel(action.from)} is still on ${node}${cause === undefined ? '' : `: ${messageOf(cause)}`}`,
     { cause },
   );
 }
@@ -116,14 +116,14 @@ async function settleMove(context: OperationContext, action: FailoverAction, api
  */
 export async function moveConfigBack(
   context: OperationContext,
-  from: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>,
+  from: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
 ): Promise<string> {
   const { op, operations } = context;
   const { moved } = op.data;
   if (moved === null) return 'nothing was moved';
   const { cluster, node, vmid } = from;
   const api = await quorateApi(context, cluster);
-  const what = `move of the config of ${ctOrVm(from)} back to ${node}`;
+  const what = `move of the config of ${guestLabel(from)} back to ${node}`;
   const isBack = async (): Promise<true | null> =>
     (await nodeOf(api, vmid, context)) === node ? true : null;
   const done = (text: string): string => {
@@ -132,24 +132,26 @@ export async function moveConfigBack(
   };
   if ((await isBack()) === true) {
     // The move may still be under way.
-    const gone = await lookUntil(context, {
+    const gone = await pollForEffect(context, {
       sentAt: moved.askedAt,
-      what: `move of the config of ${ctOrVm(from)}`,
-      look: async () => ((await isBack()) === true ? null : true),
+      what: `move of the config of ${guestLabel(from)}`,
+      poll: async () => ((await isBack()) === true ? null : true),
     });
-    if (gone === null) return done(`the config of ${ctOrVm(from)} is on ${node}`);
+    if (gone === null) return done(`the config of ${guestLabel(from)} is on ${node}`);
   }
   const at = await nodeOf(api, vmid, context);
   if (at !== null)
     throw new BlockedError(
-      `vmid ${vmid} is taken on ${at}: the config of ${op.container} stays in ${asideAt(context)}`,
-      { hint: `when that vmid is free again, on a node: \`mv ${asideAt(context)} /etc/pve/${moved.from}\`` },
+      `vmid ${vmid} is taken on ${at}: the config of ${op.container} stays in ${movedConfigText(context)}`,
+      {
+        hint: `when that vmid is free again, on a node: \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\``,
+      },
     );
   operations.assertLease(op);
   const sentAt = context.runtime.clock.now();
   let cause: unknown;
   try {
-    await orderShell(context, api, {
+    await runShellCommand(context, api, {
       shell: shellOf(context, cluster, 'failover.identity: same-vmid'),
       nodes: await shellNodes(context, api, from),
       what,
@@ -159,25 +161,25 @@ export async function moveConfigBack(
     rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'not-sent')
       throw new BlockedError(
-        `${messageOf(error)}; the config of ${op.container} stays in ${asideAt(context)}`,
-        { hint: `on a node: \`mv ${asideAt(context)} /etc/pve/${moved.from}\``, cause: error },
+        `${messageOf(error)}; the config of ${op.container} stays in ${movedConfigText(context)}`,
+        { hint: `on a node: \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\``, cause: error },
       );
     cause = error;
   }
-  if ((await lookUntil(context, { sentAt, what, cause, look: isBack })) === true)
-    return done(`the config of ${ctOrVm(from)} is on ${node} again`);
+  if ((await pollForEffect(context, { sentAt, what, cause, poll: isBack })) === true)
+    return done(`the config of ${guestLabel(from)} is on ${node} again`);
   throw new FailedError(
-    `${ctOrVm(from)} is not on ${node} again${cause === undefined ? '' : ` (${messageOf(cause)})`}: its config is in ${asideAt(context)}`,
+    `${guestLabel(from)} is not on ${node} again${cause === undefined ? '' : ` (${messageOf(cause)})`}: its config is in ${movedConfigText(context)}`,
     { cause },
   );
 }
 
 /** Reads the present config through a root shell, since the API can't read that of a dead node. Throws BlockedError. */
-async function lookInto(
+async function readConfigByShell(
   context: OperationContext,
   action: FailoverAction,
 ): Promise<{ readonly key: string; readonly sha1: string }> {
-  const { op, container, inventory, runtime, signal, silences } = context;
+  const { op, guest, inventory, runtime, signal, silences } = context;
   const { from } = action;
   const api = await quorateApi(context, from.cluster);
   const cluster = inventory.clusters[from.cluster];
@@ -187,11 +189,11 @@ async function lookInto(
   await addDetails(view, [from], { api, cluster, runtime, signal });
   let text: string;
   try {
-    text = await orderShell(context, api, {
+    text = await runShellCommand(context, api, {
       shell: shellOf(context, from.cluster, 'failover.identity: same-vmid'),
       nodes: await shellNodes(context, api, from),
-      what: `reading the config of ${ctOrVm(from)}`,
-      order: { kind: 'read-config', path: places(op, from).from },
+      what: `reading the config of ${guestLabel(from)}`,
+      order: { kind: 'read-config', path: configPaths(op, from).from },
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
@@ -199,14 +201,14 @@ async function lookInto(
   }
   const [, sha1] = /^([0-9a-f]{40})\b/.exec(text) ?? [];
   const facts = configFacts(configFromText(text.slice(text.indexOf('\n') + 1)));
-  const record = context.state.read().containers[container.name];
-  const macs = knownMacs(container, from, { clusters: { [view.cluster]: view } }, record);
+  const record = context.state.read().containers[guest.name];
+  const macs = knownMacs(guest, from, { clusters: { [view.cluster]: view } }, record);
   const isReplicated = (await replicatedVmids(api, context)).includes(from.vmid);
   const obstacles = [
     ...(sha1 === undefined ? ['its checksum could not be read'] : []),
-    ...whatIsWrong(facts, { from, name: container.name, macs }),
-    ...movingObstacles({
-      container,
+    ...configMismatches(facts, { from, name: guest.name, macs }),
+    ...configMoveObstacles({
+      guest,
       current: from,
       view,
       cluster,
@@ -216,25 +218,25 @@ async function lookInto(
   ];
   if (sha1 === undefined || obstacles.length > 0)
     throw new BlockedError(
-      `the config of ${ctOrVm(from)} on ${from.node} is not moved aside: ${obstacles.join('; ')}`,
-      { hint: `set failover.identity: new-vmid for ${container.name}, or put that right` },
+      `the config of ${guestLabel(from)} on ${from.node} is not moved aside: ${obstacles.join('; ')}`,
+      { hint: `set failover.identity: new-vmid for ${guest.name}, or put that right` },
     );
-  return { key: incarnationKey(from), sha1 };
+  return { key: copyKey(from), sha1 };
 }
 
 /**
  * Why the file is not that of the copy in the decision; null: it is. Without a network interface netstat could never show the
  * copy running.
  */
-function whatIsWrong(
+function configMismatches(
   facts: ConfigFacts,
-  { from, name, macs }: { from: Incarnation; name: string; macs: readonly string[] },
+  { from, name, macs }: { from: Copy; name: string; macs: readonly string[] },
 ): string[] {
-  const other = macs.length === 0 ? NO_MACS : otherMacs(facts.macs, macs);
+  const other = macs.length === 0 ? NO_MACS : macMismatch(facts.macs, macs);
   const line = parseLineage(facts.description);
   // A line that was written for another place came with an archive that somebody has restored by hand, and says nothing about
   // this guest.
-  const own = line !== null && isAtHome(line, from) ? line : null;
+  const own = line !== null && lineageMatchesGuest(line, from) ? line : null;
   const fits = from.epoch === 0 ? own === null : own?.container === name && own.epoch === from.epoch;
   return [
     ...(other === null ? [] : [other]),

@@ -1,46 +1,47 @@
 /** Gives an original its onboot back that was turned off while its node was dead (kept-off.ts), if its failover has failed. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/onboot-note.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { BY_SHELL, readConfig, writeConfig } from '../copy/kept-off.ts';
-import { startHere } from './source.ts';
+import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/kept-off.ts';
+import { startCurrentCopy } from './source.ts';
 
 /**
  * Removes this operation from the note of an original that it has kept off. If no other operation relies on it, the container
  * gets its onboot back, and is started at once if its node answers by now. Returns a sentence; null: there is no note of ours.
  * Idempotent.
  */
-export async function giveOnbootBack(
+export async function restoreOnbootByShell(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,
-  original: Incarnation,
+  original: Copy,
 ): Promise<string | null> {
   const { op, signal } = context;
   const { node } = original;
-  if (op.data.guard?.group !== BY_SHELL) return null;
-  if (await api.nodeAnswers(node, { signal })) return startAsBefore(context, record, api, original, op.id);
+  if (op.data.guard?.group !== BLOCKED_BY_SHELL) return null;
+  if (await api.nodeAnswers(node, { signal }))
+    return restoreOnbootByApi(context, record, api, original, op.id);
   try {
-    const before = await readConfig(context, api, original);
+    const before = await readOnbootConfig(context, api, original);
     if (before.note?.by.includes(op.id) !== true) return null;
-    const after = without(before.note, op.id);
-    await writeConfig(context, api, original, before, {
+    const after = noteWithoutOperation(before.note, op.id);
+    await writeOnbootConfig(context, api, original, before, {
       onboot: after === null && before.note.was,
       note: after,
     });
     return after === null
-      ? `${ctOrVm(original)} on ${node} has its onboot=${Number(before.note.was)} back`
-      : `${ctOrVm(original)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
+      ? `${guestLabel(original)} on ${node} has its onboot=${Number(before.note.was)} back`
+      : `${guestLabel(original)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // `reconcile` finds the note later (leftovers.ts).
-    return `${ctOrVm(original)} gets its onboot back, and is started, when ${node} is back (${messageOf(error)})`;
+    return `${guestLabel(original)} gets its onboot back, and is started, when ${node} is back (${messageOf(error)})`;
   }
 }
 
@@ -48,11 +49,11 @@ export async function giveOnbootBack(
  * Does the same through the original's own node, which answers. `operation`: the one to remove from the note; undefined: all,
  * since none relies on it any more. Idempotent.
  */
-export async function startAsBefore(
+export async function restoreOnbootByApi(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,
-  current: Incarnation,
+  current: Copy,
   operation?: string,
 ): Promise<string | null> {
   const { node, vmid } = current;
@@ -60,21 +61,21 @@ export async function startAsBefore(
   const note = parseOnbootNote(detail.description);
   if (record.task === null) {
     if (note === null || (operation !== undefined && !note.by.includes(operation))) return null;
-    const after = operation === undefined ? null : without(note, operation);
+    const after = operation === undefined ? null : noteWithoutOperation(note, operation);
     const description = withOnbootNote(detail.description, after);
     if (after !== null) {
       await setConfig(context, api, current, { description });
-      return `${ctOrVm(current)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
+      return `${guestLabel(current)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
     }
     await setConfig(context, api, current, { description, onboot: note.was });
-    if (!note.was) return `${ctOrVm(current)} on ${node} had onboot=0 before, and keeps it`;
+    if (!note.was) return `${guestLabel(current)} on ${node} had onboot=0 before, and keeps it`;
   }
-  const said = `${ctOrVm(current)} on ${node} has its onboot=1 back`;
+  const message = `${guestLabel(current)} on ${node} has its onboot=1 back`;
   try {
-    return `${said}; ${await startHere(context, record, api, { copy: current, ranHere: false })}`;
+    return `${message}; ${await startCurrentCopy(context, record, api, { copy: current, ranHere: false })}`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    return `${said}; the next runs see to its start (${messageOf(error)})`;
+    return `${message}; the next runs see to its start (${messageOf(error)})`;
   }
 }
 
@@ -83,7 +84,7 @@ export async function startUnguarded(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,
-  original: Incarnation,
+  original: Copy,
 ): Promise<string | null> {
   const { node, vmid } = original;
   const { signal } = context;
@@ -93,15 +94,15 @@ export async function startUnguarded(
     if (view?.online.includes(node) !== true) return null;
     const { onboot, status } = await api.guestDetail(node, vmid, { signal });
     if (!onboot || status !== 'stopped') return null;
-    return await startHere(context, record, api, { copy: original, ranHere: false });
+    return await startCurrentCopy(context, record, api, { copy: original, ranHere: false });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    return `the next runs see to the start of ${ctOrVm(original)} (${messageOf(error)})`;
+    return `the next runs see to the start of ${guestLabel(original)} (${messageOf(error)})`;
   }
 }
 
 /** The note without this operation; null: no other operation relies on it. */
-function without({ was, by }: OnbootNote, operation: string): OnbootNote | null {
+function noteWithoutOperation({ was, by }: OnbootNote, operation: string): OnbootNote | null {
   const others = by.filter((one) => one !== operation);
   return others.length === 0 ? null : { was, by: others };
 }

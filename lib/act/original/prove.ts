@@ -1,20 +1,20 @@
 /** Proves that a container's other copies are off, right before a step that depends on it. */
-import { incarnationsOf } from '../../decide/copies/incarnations.ts';
+import { copiesOf } from '../../decide/copies/incarnations.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { FailoverAction, Incarnation } from '../../model/decision.ts';
-import { isEnough, proofOf, waysUp } from '../../decide/proof/proof.ts';
-import { doubtText, proofText } from '../../decide/proof/words.ts';
-import { samePlace } from '../../decide/copies/clusters-and-vmids.ts';
-import { apiAnswers, isAlive } from '../../model/alive.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { isProofSufficient, proofOf, stepsToRaiseProof } from '../../decide/proof/proof.ts';
+import { insufficientProofText, proofText } from '../../decide/proof/words.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { apiResponds, isNodeOnline } from '../../model/alive.ts';
 import { BlockedError } from '../../errors.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { observeClosely } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-closely.ts';
 
 /**
  * Proves, by fresh reads, that no other copy runs. Throws BlockedError with the missing parts. `at`: the time of the oldest
  * read (epoch ms); `answers`: whether the source's node answers now; `isOff`: it is proven off (P3).
  */
-export async function proofOfSource(
+export async function proveOtherCopiesOff(
   context: OperationContext,
   action: FailoverAction,
 ): Promise<{
@@ -23,45 +23,45 @@ export async function proofOfSource(
   readonly answers: boolean;
   readonly isOff: boolean;
 }> {
-  const { container, inventory, runtime, state } = context;
-  const look = { neighbours: true, backups: false };
+  const { guest, inventory, runtime, state } = context;
+  const observeOptions = { neighbours: true, backups: false };
   // The word of a living node needs no other sign. Meanwhile the container's addresses are listened to.
   const brief = action.sourceAlive
-    ? await observeClosely(context, container, { ...look, services: false })
+    ? await observeGuestFresh(context, guest, { ...observeOptions, services: false })
     : null;
-  const othersIn = (seen: Observation): Incarnation[] => {
-    const { superseded } = incarnationsOf(container, seen, state.read().containers[container.name]);
-    return [action.from, ...superseded.filter((i) => !samePlace(i, action.from))];
+  const othersIn = (seen: Observation): Copy[] => {
+    const { superseded } = copiesOf(guest, seen, state.read().containers[guest.name]);
+    return [action.from, ...superseded.filter((i) => !isSameLocation(i, action.from))];
   };
   const observation =
-    brief !== null && othersIn(brief).every((one) => apiAnswers(brief.clusters[one.cluster], one.node))
+    brief !== null && othersIn(brief).every((other) => apiResponds(brief.clusters[other.cluster], other.node))
       ? brief
-      : await observeClosely(context, container, look);
+      : await observeGuestFresh(context, guest, observeOptions);
   const now = runtime.clock.now();
-  const said: string[] = [];
+  const message: string[] = [];
   let isOff = false;
   for (const other of othersIn(observation)) {
     const proof = proofOf({
-      incarnation: other,
+      copy: other,
       observation,
-      probes: observation.probes[container.name] ?? [],
+      probes: observation.probes[guest.name] ?? [],
       inventory,
       state: state.read(),
       now,
     });
-    const text = proofText(proof, other, container.cluster);
-    if (!isEnough(proof, container.failover))
-      throw new BlockedError(doubtText(proof, other, container), {
-        hint: waysUp(proof, container.failover).join('; '),
+    const text = proofText(proof, other, guest.cluster);
+    if (!isProofSufficient(proof, guest.failover))
+      throw new BlockedError(insufficientProofText(proof, other, guest), {
+        hint: stepsToRaiseProof(proof, guest.failover).join('; '),
       });
-    said.push(text);
+    message.push(text);
     if (other === action.from) isOff = proof.level === 3;
   }
   const view = observation.clusters[action.from.cluster];
   return {
-    said: said.join('; '),
+    said: message.join('; '),
     at: view?.at ?? 0,
-    answers: view !== undefined && isAlive(view, action.from.node),
+    answers: view !== undefined && isNodeOnline(view, action.from.node),
     isOff,
   };
 }

@@ -1,25 +1,25 @@
 /** Notes which copies rest, and which one runs, as their own nodes have just said (decide/copies/resting.ts). */
-import { attemptsOf, withAttempts, type Attempt } from '../../model/attempt.ts';
-import { kindOnly } from '../../model/guest-kind.ts';
+import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/attempt.ts';
+import { storedKind } from '../../model/guest-kind.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Assessment } from '../../decide/case.ts';
 import { isListed } from '../../decide/copies/incarnations.ts';
-import { ourGuard } from '../../decide/nodes/ha-guard.ts';
+import { findGuard } from '../../decide/nodes/ha-guard.ts';
 import { detailOf, detailOfCopy } from '../../model/lookup.ts';
 import { isRetired, parseLineage } from '../../model/lineage.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { GuestState } from '../../model/state.ts';
 
 /** The copies that rest. For those that were not read again now, the earlier facts stay. */
-export function restingOf(
-  { resting: before }: Pick<ContainerState, 'resting'>,
-  { container, incarnations }: Pick<Assessment, 'container' | 'incarnations'>,
+export function cacheStoppedCopies(
+  { resting: before }: Pick<GuestState, 'resting'>,
+  { guest, copies }: Pick<Assessment, 'guest' | 'copies'>,
   { clusters }: Observation,
-): ContainerState['resting'] {
-  const after: ContainerState['resting'] = {};
+): GuestState['resting'] {
+  const after: GuestState['resting'] = {};
   // The last onboot=0 has to be known from right before a node dies.
-  if (container.failover.autostart === 'proxwarden') return after;
-  for (const old of incarnations.superseded) {
+  if (guest.failover.autostart === 'proxwarden') return after;
+  for (const old of copies.superseded) {
     const key = `${old.cluster}/${old.node}/${old.vmid}`;
     const detail = detailOf(clusters[old.cluster], old);
     const known = before[key];
@@ -30,17 +30,17 @@ export function restingOf(
     const { status, onboot, lock, readAt, tags, description } = detail;
     const view = clusters[old.cluster];
     // A copy with a guard is read each time, since a run that was cut off may have left a part of the guard.
-    const guarded = view !== undefined && ourGuard(view, old) !== null;
-    const rests = status === 'stopped' && !onboot && lock === null && isRetired(detail) && !guarded;
-    if (rests && mayHaveVmid(container, old.cluster, old.vmid))
-      after[key] = { readAt, ...kindOnly(detail), tags, line: parseLineage(description) };
+    const guarded = view !== undefined && findGuard(view, old) !== null;
+    const isCacheable = status === 'stopped' && !onboot && lock === null && isRetired(detail) && !guarded;
+    if (isCacheable && mayHaveVmid(guest, old.cluster, old.vmid))
+      after[key] = { readAt, ...storedKind(detail), tags, line: parseLineage(description) };
   }
   return after;
 }
 
 /** Forgets copies that were given up but not deleted, as soon as their cluster no longer has them. */
-export function forgetAttempt(record: ContainerState, observation: Observation): ContainerState {
-  const still = attemptsOf(record).flatMap((attempt): Attempt[] => {
+export function dropDeletedAttempts(record: GuestState, observation: Observation): GuestState {
+  const still = attemptsOf(record).flatMap((attempt): AbandonedCopy[] => {
     if (observation.clusters[attempt.cluster]?.quorate !== true) return [attempt];
     if (!isListed(attempt, observation)) return [];
     const detail = detailOfCopy(observation, attempt);
@@ -54,12 +54,12 @@ export function forgetAttempt(record: ContainerState, observation: Observation):
 }
 
 /** The current copy, while it runs and needs nothing. For an original the inventory says everything. */
-export function runningOf(
-  { running: before, onbootOwed }: Pick<ContainerState, 'running' | 'onbootOwed'>,
-  { container, incarnations: { current } }: Pick<Assessment, 'container' | 'incarnations'>,
+export function cacheRunningCopy(
+  { running: before, onbootOwed }: Pick<GuestState, 'running' | 'onbootOwed'>,
+  { guest, copies: { current } }: Pick<Assessment, 'guest' | 'copies'>,
   { clusters }: Observation,
-): ContainerState['running'] {
-  if (container.failover.autostart === 'proxwarden' || onbootOwed || current === null) return {};
+): GuestState['running'] {
+  if (guest.failover.autostart === 'proxwarden' || onbootOwed || current === null) return {};
   const key = `${current.cluster}/${current.node}/${current.vmid}`;
   const detail = detailOf(clusters[current.cluster], current);
   const known = before[key];
@@ -68,5 +68,5 @@ export function runningOf(
   const line = parseLineage(description);
   const settled =
     status === 'running' && lock === null && line?.phase === 'live' && line.stopped === undefined;
-  return settled ? { [key]: { readAt, ...kindOnly(detail), tags, line } } : {};
+  return settled ? { [key]: { readAt, ...storedKind(detail), tags, line } } : {};
 }

@@ -1,36 +1,36 @@
 /** Handles an older copy whose node is back: it is kept down, and loses its guard once it stays down by itself. */
-import { ctOrVm, isAbout, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, isHaSidOf, guestCommand } from '../../model/guest-kind.ts';
 import { detailOf } from '../../model/lookup.ts';
-import type { Incarnations } from '../../decide/copies/incarnations.ts';
+import type { Copies } from '../../decide/copies/incarnations.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { GuestDetail, Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { isRetired } from '../../model/lineage.ts';
-import { ourGuard, type OurGuard } from '../../decide/nodes/ha-guard.ts';
-import type { Container } from '../../model/inventory.ts';
+import { findGuard, type GuardParts } from '../../decide/nodes/ha-guard.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
-import { armedNodes, closeWatchdog } from '../fence/stand-down.ts';
+import { armedNodes, disarmWatchdog } from '../fence/stand-down.ts';
 import { removeGuard } from './ha-guard.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { journalled } from '../operation/small.ts';
+import { runReconcileOperation } from '../operation/small.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { retireAlive } from './retire.ts';
+import { retireOnline } from './retire.ts';
 import { stopSource } from './source.ts';
-import type { Finding } from './finding.ts';
-import { isToRun } from '../../decide/nodes/ha-guard.ts';
+import type { ReconcileFinding } from './finding.ts';
+import { isHaStartRequested } from '../../decide/nodes/ha-guard.ts';
 import { outdatedCopy } from '../../model/outdated.ts';
-import { stillRuns } from '../../decide/copies/outdated.ts';
+import { runsWithoutConfig } from '../../decide/copies/outdated.ts';
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 const STARTING_MS = 30_000;
 
-export function returned(
-  container: Container,
-  { current }: Incarnations,
-  old: Incarnation,
+export function returnedCopyFinding(
+  guest: ProtectedGuest,
+  { current }: Copies,
+  old: Copy,
   observation: Observation,
-): Finding | null {
+): ReconcileFinding | null {
   const view = observation.clusters[old.cluster];
   const detail = detailOf(view, old);
   if (view === undefined || detail === undefined || current === null) return null;
@@ -38,41 +38,41 @@ export function returned(
   if (old.epoch >= current.epoch) return null;
   // Only the state says that this copy is older, and it may be the only one that runs.
   const outdated = outdatedCopy(observation, current);
-  if (outdated !== undefined && !stillRuns(observation, outdated)) return null;
-  const guard = ourGuard(view, old);
-  const todo = whatToDo(detail, guard);
+  if (outdated !== undefined && !runsWithoutConfig(observation, outdated)) return null;
+  const guard = findGuard(view, old);
+  const todo = requiredActions(detail, guard);
   if (todo.length === 0) return null;
-  const what = `the older ${copyName(old, container.cluster)} is back (${copyName(current, container.cluster)} has taken over)`;
+  const what = `the older ${copyName(old, guest.cluster)} is back (${copyName(current, guest.cluster)} has taken over)`;
   const isSaved = view.backupLocks?.some(
     ({ node, vmid, cut }) => node === old.node && vmid === old.vmid && !cut,
   );
   if (isSaved === true)
     return {
-      container: container.name,
+      container: guest.name,
       text: `${what}, and a backup of it is being made: it is kept down when that is over`,
       act: null,
     };
   // The API can neither stop nor change a locked guest, nor remove the lock.
   if (detail.lock !== null)
     return {
-      container: container.name,
-      text: `${what}, it is ${detail.status ?? 'of unknown state'} and locked (${detail.lock}): on ${old.node}, \`${pctOrQm(old, 'unlock')}\`, then it is kept down`,
+      container: guest.name,
+      text: `${what}, it is ${detail.status ?? 'of unknown state'} and locked (${detail.lock}): on ${old.node}, \`${guestCommand(old, 'unlock')}\`, then it is kept down`,
       act: null,
     };
   return {
-    container: container.name,
+    container: guest.name,
     text: `${what}: ${todo.join(', ')}`,
     // A start of a guarded container turns into a request to the HA manager, which then keeps the container running
     // (PROXMOX.md, “Keep a dead node’s container from starting”).
-    loud: detail.status === 'running' || isToRun(guard?.entry),
-    act: (context) => keepDown(context, container, old, current),
+    loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
+    act: (context) => keepStopped(context, guest, old, current),
     neverTwo: true,
   };
 }
 
-function whatToDo(detail: GuestDetail, guard: OurGuard | null): string[] {
+function requiredActions(detail: GuestDetail, guard: GuardParts | null): string[] {
   return [
-    ...(isToRun(guard?.entry)
+    ...(isHaStartRequested(guard?.entry)
       ? ['somebody has started it in spite of its guard, and the HA manager now wants it to run']
       : []),
     ...(detail.status === 'running' ? ['it runs and is stopped at once'] : []),
@@ -84,26 +84,26 @@ function whatToDo(detail: GuestDetail, guard: OurGuard | null): string[] {
   ];
 }
 
-async function keepDown(
+async function keepStopped(
   context: ActContext,
-  container: Container,
-  old: Incarnation,
-  current: Incarnation,
+  guest: ProtectedGuest,
+  old: Copy,
+  current: Copy,
 ): Promise<boolean> {
   const { cluster } = old;
   const closes = context.inventory.clusters[cluster]?.lowerVotes !== undefined;
-  return journalled(context, container, `keep ${copyName(old, container.cluster)} down`, () => [
-    ...keepDownSteps(old, current),
-    ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => standDown(c, old) }] : []),
+  return runReconcileOperation(context, guest, `keep ${copyName(old, guest.cluster)} down`, () => [
+    ...keepStoppedSteps(old, current),
+    ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
   ]);
 }
 
 /** The steps that stop an older copy and keep it stopped. */
-export function keepDownSteps(old: Incarnation, current: Incarnation): Step[] {
+export function keepStoppedSteps(old: Copy, current: Copy): Step[] {
   return [
     // With a guard, a stop is answered with "OK" but the container runs on (PROXMOX.md, “Keep a dead node’s container from
     // starting”), so the guard is removed first.
-    { name: 'remove guard before the stop', run: (c) => liftForStop(c, old) },
+    { name: 'remove guard before the stop', run: (c) => removeGuardBeforeStop(c, old) },
     { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old) },
     { name: 'onboot off', run: (c) => markRetired(c, old, current) },
     { name: 'remove guard', run: (c) => dropGuard(c, old) },
@@ -114,62 +114,55 @@ export function keepDownSteps(old: Incarnation, current: Incarnation): Step[] {
  * Removes the guard of a copy that runs, or that the HA manager is about to start. Until the copy has onboot=0, only its guard
  * keeps it down when its node boots again, so the onboot comes first.
  */
-async function liftForStop(context: OperationContext, old: Incarnation): Promise<string> {
+async function removeGuardBeforeStop(context: OperationContext, old: Copy): Promise<string> {
   const { signal } = context;
   const api = await quorateApi(context, old.cluster);
   const detail = await api.guestDetail(old.node, old.vmid, { signal });
-  const entry = (await api.haResources({ signal })).find((e) => isAbout(e.sid, old.vmid));
-  if (detail.status !== 'running' && !isToRun(entry)) return 'not needed, the original is not running';
+  const entry = (await api.haResources({ signal })).find((e) => isHaSidOf(e.sid, old.vmid));
+  if (detail.status !== 'running' && !isHaStartRequested(entry))
+    return 'not needed, the original is not running';
   if (entry === undefined) return 'there is none';
   if (detail.onboot) await setConfig(context, api, old, { onboot: false });
   return (await removeGuard(context, api, old)) ? 'removed, so that the stop takes effect' : 'there is none';
 }
 
 /** Stops the copy. If a start is under way (autostart, the HA manager), it waits for that first. */
-async function stopReturned(
-  context: OperationContext,
-  record: StepRecord,
-  old: Incarnation,
-): Promise<string> {
+async function stopReturned(context: OperationContext, record: StepRecord, old: Copy): Promise<string> {
   const { runtime, signal } = context;
   const api = await quorateApi(context, old.cluster);
   const until = runtime.clock.now() + STARTING_MS;
   for (;;) {
     const { starting } = await api.guestDetail(old.node, old.vmid, { signal });
     if (starting === undefined || runtime.clock.now() >= until) break;
-    await runtime.clock.sleep(LOOK_EVERY_MS, signal);
+    await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
   }
   return stopSource(context, record, { from: old, hard: true });
 }
 
-async function markRetired(
-  context: OperationContext,
-  old: Incarnation,
-  current: Incarnation,
-): Promise<string> {
+async function markRetired(context: OperationContext, old: Copy, current: Copy): Promise<string> {
   const api = await quorateApi(context, old.cluster);
-  await retireAlive(
+  await retireOnline(
     context,
     api,
     old,
     `superseded by ${copyName(current, old.cluster)} (${current.operation ?? 'another run'}); it must not be started.`,
   );
-  return `${ctOrVm(old)} on ${old.node} has onboot=0`;
+  return `${guestLabel(old)} on ${old.node} has onboot=0`;
 }
 
 /**
  * Closes the node's watchdog, which a guard may have armed: with two nodes it would reset the one that is left. By itself it
  * closes after ten minutes.
  */
-async function standDown(context: OperationContext, { cluster, node }: Incarnation): Promise<string> {
+async function disarmNodeWatchdog(context: OperationContext, { cluster, node }: Copy): Promise<string> {
   if (!(await armedNodes(context, cluster)).includes(node)) return `that of ${node} is not armed`;
-  const why = await closeWatchdog(context, { cluster, node });
+  const why = await disarmWatchdog(context, { cluster, node });
   return why === null
     ? `that of ${node} is closed again`
     : `that of ${node} stays armed for some ten minutes: ${why}`;
 }
 
-async function dropGuard(context: OperationContext, old: Incarnation): Promise<string> {
+async function dropGuard(context: OperationContext, old: Copy): Promise<string> {
   const api = await quorateApi(context, old.cluster);
   return (await removeGuard(context, api, old)) ? 'removed' : 'there is none';
 }

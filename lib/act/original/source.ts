@@ -1,7 +1,7 @@
 /** Stops and backs up the source on a living node, and starts it again when the failover is undone. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import type { FailoverAction, Incarnation } from '../../model/decision.ts';
-import { targetName } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
 import {
   BlockedError,
   FailedError,
@@ -9,22 +9,22 @@ import {
   rethrowUnlessStepFailed,
 } from '../../errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { listenAhead } from '../../observe/services.ts';
-import { proveBackup } from '../backup/before-stop.ts';
-import { demandThatItIsNext, isBehindAnother } from '../backup/one-at-a-time.ts';
-import { makeBackup } from '../backup/vzdump.ts';
+import { prestartChecks } from '../../observe/services.ts';
+import { ensureBackupPossible } from '../backup/before-stop.ts';
+import { assertBackupSlotFree, isBackupBusyError } from '../backup/one-at-a-time.ts';
+import { createBackup } from '../backup/vzdump.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { whileAtWork } from './at-work.ts';
+import { waitUntilVmIdle } from './at-work.ts';
 import { unretire } from './retire.ts';
 import { runTask } from '../operation/task.ts';
 import { gatedStart, stopGate } from '../copy/start-gate.ts';
 import { probeOnce } from '../copy/verify.ts';
-import { anyAnswer } from '../../decide/health/answers.ts';
-import { fullStorage } from '../../decide/health/standstill.ts';
+import { anyServiceResponse } from '../../decide/health/answers.ts';
+import { fullStorageText } from '../../decide/health/standstill.ts';
 import { blockOlderCopies } from './silent-copies.ts';
-import { takeBack } from './back.ts';
-import { orNeedsPerson } from '../backup/last-backup.ts';
+import { reinstateOriginal } from './back.ts';
+import { withLastBackupAdvice } from '../backup/last-backup.ts';
 
 /** How long the guest's system has to shut down. A virtual machine may run more, and may be installing updates. */
 const SHUTDOWN_SECONDS = { lxc: 60, qemu: 180 } as const;
@@ -41,23 +41,23 @@ export async function stopSource(
     from,
     hard = false,
     hangs = false,
-  }: { from: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>; hard?: boolean; hangs?: boolean },
+  }: { from: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>; hard?: boolean; hangs?: boolean },
 ): Promise<string> {
   const { op, signal } = context;
   const { cluster, node, vmid } = from;
   const api = await quorateApi(context, cluster);
   const before = await api.guestDetail(node, vmid, { signal });
   if (!hard) op.data.onboot ??= before.onboot;
-  if (before.status === 'stopped' && record.task === null) return `${ctOrVm(from)} on ${node} is stopped`;
+  if (before.status === 'stopped' && record.task === null) return `${guestLabel(from)} on ${node} is stopped`;
   if (!hard) op.data.weStopped = true;
   const switchedOff = (why: string): Promise<string> => {
     record.task = null;
-    const text = `${ctOrVm(from)}: ${why}, so it is switched off`;
-    context.teller.tell({ kind: 'note', level: 'warn', container: op.container, text });
+    const text = `${guestLabel(from)}: ${why}, so it is switched off`;
+    context.reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
     return stopSource(context, record, { from, hard: true });
   };
   if (!hard && before.standstill === 'no-room' && record.task === null)
-    return switchedOff(`it stands still, since ${fullStorage(before)} has no room left`);
+    return switchedOff(`it stands still, since ${fullStorageText(before)} has no room left`);
   try {
     await runTask(context, record, {
       cluster,
@@ -74,17 +74,18 @@ export async function stopSource(
     // "CT 101 not running": somebody was faster. Only the node's next answer counts.
     rethrowUnlessRequestFailed(error, context.signal);
     const now = await api.guestDetail(node, vmid, { signal });
-    const isDeaf = from.type === 'qemu' && /powerdown failed/.test(error.message);
-    if (now.status !== 'stopped' && !hard && isDeaf) {
+    const ignoresShutdown = from.type === 'qemu' && /powerdown failed/.test(error.message);
+    if (now.status !== 'stopped' && !hard && ignoresShutdown) {
       if (
         now.standstill === 'silent' &&
         // A person's move can wait: a busy QEMU is silent for a moment, and a guest that installs updates serves nobody.
         (hangs ||
-          (before.standstill === 'silent' && anyAnswer(context.container, await probeOnce(context)) === null))
+          (before.standstill === 'silent' &&
+            anyServiceResponse(context.guest, await probeOnce(context)) === null))
       )
         return switchedOff('its QEMU does not answer');
       if (hangs) {
-        await whileAtWork(context, cluster, before);
+        await waitUntilVmIdle(context, cluster, before);
         return switchedOff('its system does not shut down');
       }
     }
@@ -93,11 +94,11 @@ export async function stopSource(
   const after = await api.guestDetail(node, vmid, { signal });
   if (after.status !== 'stopped')
     throw new FailedError(
-      `${ctOrVm(from)} on ${node} is ${after.status ?? 'of unknown state'} after it was stopped`,
+      `${guestLabel(from)} on ${node} is ${after.status ?? 'of unknown state'} after it was stopped`,
     );
   // The listening goes on during the backup and the restore.
-  if (context.silences !== undefined) listenAhead(context.container, context.runtime, context.silences);
-  return `${ctOrVm(from)} on ${node} is stopped`;
+  if (context.silences !== undefined) prestartChecks(context.guest, context.runtime, context.silences);
+  return `${guestLabel(from)} on ${node} is stopped`;
 }
 
 /**
@@ -111,39 +112,39 @@ export async function stopToMove(
   action: FailoverAction,
   look: () => Promise<unknown>,
 ): Promise<string> {
-  const { apis, container, signal } = context;
+  const { apis, guest, signal } = context;
   const { from, target } = action;
   if (record.task === null) {
     // This may take a while, so it comes first. Meanwhile the service may be back.
-    if (await proveBackup(context, action)) await look();
-    await demandThatItIsNext(context, action);
-    await stopGate(context, container, from);
-    const answers = await apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 });
-    if (answers !== true)
+    if (await ensureBackupPossible(context, action)) await look();
+    await assertBackupSlotFree(context, action);
+    await stopGate(context, guest, from);
+    const responds = await apis.get(target.cluster)?.nodeAnswers(target.node, { signal, timeoutMs: 3_000 });
+    if (responds !== true)
       throw new BlockedError(
-        `${ctOrVm(from)} on ${from.node} is not stopped, because ${targetName(target, from.cluster)}, where it was to go, does not answer any more`,
+        `${guestLabel(from)} on ${from.node} is not stopped, because ${targetLabel(target, from.cluster)}, where it was to go, does not answer any more`,
       );
   }
   try {
     return await stopSource(context, record, { from, hangs: action.mode !== 'planned' });
   } catch (error) {
-    throw await orNeedsPerson(context, action, error, 'stop');
+    throw await withLastBackupAdvice(context, action, error, 'stop');
   }
 }
 
 /** For a planned move of a stopped container: ProxWarden has not stopped it, so it must still be stopped. Throws BlockedError. */
-export async function stillStopped(context: OperationContext, action: FailoverAction): Promise<string> {
+export async function assertStillStopped(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, signal } = context;
   const { cluster, node, vmid } = action.from;
   const api = await quorateApi(context, cluster);
   const detail = await api.guestDetail(node, vmid, { signal });
   if (detail.status !== 'stopped')
     throw new BlockedError(
-      `${ctOrVm(action.from)} on ${node} is ${detail.status ?? 'of unknown state'}, and a stopped one was to be moved`,
+      `${guestLabel(action.from)} on ${node} is ${detail.status ?? 'of unknown state'}, and a stopped one was to be moved`,
     );
   // After it has been retired, its onboot is the one that we have set.
   op.data.onboot ??= detail.onboot;
-  return `${ctOrVm(action.from)} on ${node} is stopped, and so will be its copy`;
+  return `${guestLabel(action.from)} on ${node} is stopped, and so will be its copy`;
 }
 
 /** Backs the stopped source up (mode stop) and sets `data.volid` to exactly that backup. */
@@ -165,24 +166,24 @@ export async function backUpSource(
     now: true,
   } as const;
   try {
-    const made = await makeBackup(context, record, what);
+    const made = await createBackup(context, record, what);
     op.data.volid = made.volid;
     op.data.ownBackup = made.volid;
     op.data.backupAt = made.at;
   } catch (error) {
-    if (isBehindAnother(error))
+    if (isBackupBusyError(error))
       throw new BlockedError(
-        `${node} had begun another backup by then, which ${ctOrVm(action.from)} does not wait for${action.mode === 'automatic' ? '' : ': ask for the move again, and it waits before the stop'}`,
+        `${node} had begun another backup by then, which ${guestLabel(action.from)} does not wait for${action.mode === 'automatic' ? '' : ': ask for the move again, and it waits before the stop'}`,
         { cause: error },
       );
-    throw await orNeedsPerson(context, action, error, 'backup');
+    throw await withLastBackupAdvice(context, action, error, 'backup');
   }
-  const but = context.container.failover.acceptLoss.length > 0 ? ' but what the inventory accepts' : '';
+  const but = context.guest.failover.acceptLoss.length > 0 ? ' but what the inventory accepts' : '';
   return `${op.data.volid}, nothing is lost${but}`;
 }
 
 /** Puts the source back as it was, and starts it again if ProxWarden has stopped it. Rule 1 holds here, too. */
-export async function startSourceAgain(
+export async function restartSource(
   context: OperationContext,
   record: StepRecord,
   action: FailoverAction,
@@ -192,26 +193,26 @@ export async function startSourceAgain(
   const api = await quorateApi(context, cluster);
   const sentence = `the failover ${op.id} of ${op.container} was undone; this is the current copy.`;
   await unretire(context, api, action.from, { onboot: op.data.onboot, sentence });
-  if (!op.data.weStopped) return `${ctOrVm(action.from)} on ${node} is as it was`;
-  const copy = await takeBack(context, api, action);
+  if (!op.data.weStopped) return `${guestLabel(action.from)} on ${node} is as it was`;
+  const copy = await reinstateOriginal(context, api, action);
   await blockOlderCopies(context, copy);
-  return startHere(context, record, api, { copy, ranHere: true });
+  return startCurrentCopy(context, record, api, { copy, ranHere: true });
 }
 
 /**
  * Starts the current copy on its node, unless it runs. Rule 1 holds here, too. `ranHere`: it ran there until this very
  * operation stopped it.
  */
-export async function startHere(
+export async function startCurrentCopy(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,
-  { copy, ranHere }: { readonly copy: Incarnation; readonly ranHere: boolean },
+  { copy, ranHere }: { readonly copy: Copy; readonly ranHere: boolean },
 ): Promise<string> {
-  const { container, signal } = context;
+  const { guest, signal } = context;
   const { cluster, node, vmid } = copy;
   const before = await api.guestDetail(node, vmid, { signal });
-  if (before.status === 'running') return `${ctOrVm(copy)} runs on ${node}`;
+  if (before.status === 'running') return `${guestLabel(copy)} runs on ${node}`;
   try {
     await runTask(context, record, {
       cluster,
@@ -220,7 +221,7 @@ export async function startHere(
       type: copy.type,
       verb: 'start',
       ...gatedStart(context, {
-        container,
+        guest,
         copy,
         from: null,
         putBack: ranHere ? () => undefined : undefined,
@@ -231,7 +232,7 @@ export async function startHere(
     // Somebody was faster, and the copy runs as wanted.
     const now = await api.guestDetail(node, vmid, { signal });
     if (now.status !== 'running') throw error;
-    return `${ctOrVm(copy)} runs on ${node}`;
+    return `${guestLabel(copy)} runs on ${node}`;
   }
-  return `${ctOrVm(copy)} is started again on ${node}`;
+  return `${guestLabel(copy)} is started again on ${node}`;
 }

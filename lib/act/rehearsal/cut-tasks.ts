@@ -4,36 +4,36 @@
  */
 import { isTask } from '../../model/guest-kind.ts';
 import { rethrowUnlessRequestFailed } from '../../errors.ts';
-import { endByHand } from '../operation/interrupted.ts';
+import { endManualOperation } from '../operation/interrupted.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { adoptTask, awaitTask } from '../operation/task.ts';
-import { dataOf } from '../operation/journals.ts';
+import { rehearsalDataOf } from '../operation/journals.ts';
 
 /** A task takes some seconds to stop. */
 const LIMIT_MS = 5 * 60_000;
 
 /** Nobody needs the results of these tasks. */
-const STOPPED = ['create', 'restore', 'dump'] as const;
+const STOPPABLE_VERBS = ['create', 'restore', 'dump'] as const;
 
 /** Also ends the tasks of failovers of the rehearsal's own container, and their journals. */
-export async function endCutTasks(context: OperationContext): Promise<void> {
+export async function endInterruptedTasks(context: OperationContext): Promise<void> {
   const { op, operations } = context;
-  const { cluster } = dataOf(op);
+  const { cluster } = rehearsalDataOf(op);
   await endTasks(context, cluster);
   for (const other of operations.list().operations) {
     if (other.status !== 'running' || other.kind === 'rehearsal' || !operations.claim(other)) continue;
     const own = { ...context, op: other };
     await endTasks(own, cluster);
-    endByHand(own, 'cancelled', 'the rehearsal was cut off');
+    endManualOperation(own, 'cancelled', 'the rehearsal was cut off');
   }
 }
 
 async function endTasks(context: OperationContext, cluster: string): Promise<void> {
   const { op, operations, signal } = context;
-  const cut = op.steps.filter(
-    ({ status, task }) => status !== 'done' && task?.exitstatus === null && isTask(task, ...STOPPED),
+  const interrupted = op.steps.filter(
+    ({ status, task }) => status !== 'done' && task?.exitstatus === null && isTask(task, ...STOPPABLE_VERBS),
   );
-  for (const record of cut) {
+  for (const record of interrupted) {
     try {
       const task = await adoptTask(context, record, { cluster, endsWithNode: true });
       if (task === null) continue;

@@ -1,5 +1,5 @@
 /** Shuts down the node's other guests for the rehearsal, and starts them again after it. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import {
   BlockedError,
   messageOf,
@@ -8,24 +8,27 @@ import {
   rethrowUnlessStepFailed,
 } from '../../errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
+import { labelWithName, type RunningGuest } from '../../model/rehearsal.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { gatedStart } from '../copy/start-gate.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import { dataOf } from '../operation/journals.ts';
+import { rehearsalDataOf } from '../operation/journals.ts';
 
 /** Windows takes its time. A shutdown is never turned into a stop. */
 const SHUTDOWN_SECONDS = 180;
 
 /** Shuts the guests down, all at the same time. Throws BlockedError when one does not go down in time. */
-export async function shutDown(context: OperationContext, guests: readonly RunningGuest[]): Promise<void> {
+export async function shutDownGuests(
+  context: OperationContext,
+  guests: readonly RunningGuest[],
+): Promise<void> {
   const { signal } = context;
-  const { cluster } = dataOf(context.op);
+  const { cluster } = rehearsalDataOf(context.op);
   const steps = guests.map((guest): Step => {
     const { type, vmid, node } = guest;
     return {
-      name: shutdownOf(guest),
+      name: shutdownStepName(guest),
       run: async (c, record) => {
         try {
           await runTask(c, record, {
@@ -42,7 +45,7 @@ export async function shutDown(context: OperationContext, guests: readonly Runni
           const [down] = await stoppedAmong(c, await quorateApi(c, cluster), [guest]);
           if (down === undefined) throw error;
         }
-        return `${guestName(guest)} is down`;
+        return `${labelWithName(guest)} is down`;
       },
     };
   });
@@ -51,33 +54,33 @@ export async function shutDown(context: OperationContext, guests: readonly Runni
   const [end, guest] = [ends[failed], guests[failed]];
   if (end?.status !== 'rejected' || guest === undefined) return;
   rethrowUnlessStepFailed(end.reason, context.signal);
-  throw new BlockedError(`${guestName(guest)} does not shut down: ${messageOf(end.reason)}`, {
+  throw new BlockedError(`${labelWithName(guest)} does not shut down: ${messageOf(end.reason)}`, {
     hint: 'shut it down by hand, then rehearse again; a virtual machine needs its guest agent, or ACPI',
     cause: end.reason,
   });
 }
 
-type Guest = Pick<RunningGuest, 'type' | 'vmid' | 'node'>;
+type GuestOnNode = Pick<RunningGuest, 'type' | 'vmid' | 'node'>;
 
 /** The guests that don't run. Deleted ones are left out. */
-export function stoppedAmong<T extends Guest>(
+export function stoppedAmong<T extends GuestOnNode>(
   context: Pick<OperationContext, 'signal'>,
   api: PveApi,
   guests: readonly T[],
 ): Promise<readonly T[]> {
-  return those(context, api, guests, (status) => status !== null && status !== 'running');
+  return filterByStatus(context, api, guests, (status) => status !== null && status !== 'running');
 }
 
-export function runningAmong<T extends Guest>(
+export function runningAmong<T extends GuestOnNode>(
   context: Pick<OperationContext, 'signal'>,
   api: PveApi,
   guests: readonly T[],
 ): Promise<readonly T[]> {
-  return those(context, api, guests, (status) => status === 'running');
+  return filterByStatus(context, api, guests, (status) => status === 'running');
 }
 
 /** The guests as their own nodes see them, since the cluster's lists are some ten seconds old. `status` null: the guest is gone. */
-async function those<T extends Guest>(
+async function filterByStatus<T extends GuestOnNode>(
   { signal }: Pick<OperationContext, 'signal'>,
   api: PveApi,
   guests: readonly T[],
@@ -96,7 +99,7 @@ async function those<T extends Guest>(
   return guests.filter((_, index) => matches[index]);
 }
 
-export interface Restarted {
+export interface RestartResult {
   /** A sentence for each guest that does not start, or is on another node by now. */
   readonly problems: readonly string[];
   /** Guests that were too slow to shut down, and may still do so. */
@@ -104,13 +107,13 @@ export interface Restarted {
 }
 
 /** Starts the guests that don't run. If a person has stopped or started one since, it is left alone. */
-export async function startAgain(
+export async function restartGuests(
   context: OperationContext,
   guests: readonly RunningGuest[],
-): Promise<Restarted> {
-  const { cluster } = dataOf(context.op);
+): Promise<RestartResult> {
+  const { cluster } = rehearsalDataOf(context.op);
   const api = await quorateApi(context, cluster);
-  const states = await Promise.all(guests.map((guest) => slowness(context, api, guest)));
+  const states = await Promise.all(guests.map((guest) => pendingShutdown(context, api, guest)));
   const theirs = guests.filter((_, index) => states[index] === 'theirs');
   const slow = guests.filter((_, index) => states[index] === 'slow');
   const stopped = await stoppedAmong(
@@ -121,36 +124,37 @@ export async function startAgain(
   const problems: string[] = [];
   for (const guest of stopped)
     try {
-      await runStep(context, { name: startOf(guest), run: (c, r) => start(c, r, guest) });
+      await runStep(context, { name: startStepName(guest), run: (c, r) => start(c, r, guest) });
     } catch (error) {
       rethrowUnlessStepFailed(error, context.signal);
       const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [guest]);
-      if (still !== undefined) problems.push(`${guestName(guest)} does not run again: ${messageOf(error)}`);
+      if (still !== undefined)
+        problems.push(`${labelWithName(guest)} does not run again: ${messageOf(error)}`);
     }
   return { problems, late: slow.filter((guest) => !stopped.includes(guest)) };
 }
 
-function shutdownOf(guest: RunningGuest): string {
-  return `shut down ${guestName(guest)}`;
+function shutdownStepName(guest: RunningGuest): string {
+  return `shut down ${labelWithName(guest)}`;
 }
 
-function startOf(guest: RunningGuest): string {
-  return `start ${guestName(guest)}`;
+function startStepName(guest: RunningGuest): string {
+  return `start ${labelWithName(guest)}`;
 }
 
 /**
  * Whether a guest may still go down. `slow`: it was told to shut down and has not been seen down; Proxmox VE gives up waiting,
  * but the guest goes on with it. `theirs`: somebody else has stopped or started it since. Null: neither.
  */
-async function slowness(
+async function pendingShutdown(
   { op, signal }: OperationContext,
   api: PveApi,
   guest: RunningGuest,
 ): Promise<'slow' | 'theirs' | null> {
-  const told = op.steps.find(({ name }) => name === shutdownOf(guest));
-  const isBack = op.steps.some(({ name, status }) => name === startOf(guest) && status === 'done');
-  if (told === undefined || told.task === null || told.status === 'done' || isBack) return null;
-  const { before, type: shutdown } = told.task;
+  const reported = op.steps.find(({ name }) => name === shutdownStepName(guest));
+  const isBack = op.steps.some(({ name, status }) => name === startStepName(guest) && status === 'done');
+  if (reported === undefined || reported.task === null || reported.status === 'done' || isBack) return null;
+  const { before, type: shutdown } = reported.task;
   const tasks = (await api.tasks(guest.node, { vmid: guest.vmid, since: 0 }, { signal }))
     .filter(({ type }) => /^(vz|qm)(start|stop|shutdown|reboot|reset)$/.test(type))
     .toSorted((a, b) => b.startedAt - a.startedAt);
@@ -160,14 +164,14 @@ async function slowness(
   return tasks.slice(0, own).some(({ ours }) => !ours) ? 'theirs' : 'slow';
 }
 
-async function start(context: OperationContext, record: StepRecord, guest: RunningGuest): Promise<string> {
+async function start(context: OperationContext, record: StepRecord, ref: RunningGuest): Promise<string> {
   const { inventory, state, signal } = context;
-  const { cluster } = dataOf(context.op);
-  const { type, vmid, node, name } = guest;
-  const container = guest.container === null ? undefined : inventory.containers[guest.container];
-  const current = container === undefined ? null : (state.read().containers[container.name]?.current ?? null);
+  const { cluster } = rehearsalDataOf(context.op);
+  const { type, vmid, node, name } = ref;
+  const guest = ref.container === null ? undefined : inventory.guests[ref.container];
+  const current = guest === undefined ? null : (state.read().containers[guest.name]?.current ?? null);
   if (current !== null && (current.vmid !== vmid || current.node !== node))
-    return `${name} has been failed over, and runs as ${ctOrVm(current)} on ${current.node}`;
+    return `${name} has been failed over, and runs as ${guestLabel(current)} on ${current.node}`;
   // The last try may have failed. PVE refuses to start a guest that runs.
   if (record.task?.exitstatus != null) record.task = null;
   try {
@@ -177,14 +181,14 @@ async function start(context: OperationContext, record: StepRecord, guest: Runni
       vmid,
       type,
       verb: 'start',
-      ...(container === undefined || current === null
+      ...(guest === undefined || current === null
         ? { issue: (api: PveApi) => api.start(node, vmid, { signal }) }
-        : gatedStart(context, { container, copy: current, from: null, putBack: () => undefined })),
+        : gatedStart(context, { guest, copy: current, from: null, putBack: () => undefined })),
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
-    const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [guest]);
+    const [still] = await stoppedAmong(context, await quorateApi(context, cluster), [ref]);
     if (still !== undefined) throw error;
   }
-  return `${guestName(guest)} runs again`;
+  return `${labelWithName(ref)} runs again`;
 }

@@ -2,12 +2,12 @@
  * Makes a rehearsal's own virtual machine: a new one with an empty disk. A copy of somebody's machine would take as long and as
  * much room as that machine, and nobody asks it anything.
  */
-import { ownContainer, ownMachineNets } from '../../decide/rehearsal/container.ts';
+import { rehearsalGuest, rehearsalVmNets } from '../../decide/rehearsal/container.ts';
 import { FailedError } from '../../errors.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { DRILL_TAG, drillDescription } from '../../model/drill.ts';
-import { ctOrVm, diskContent } from '../../model/guest-kind.ts';
-import type { Container, Target } from '../../model/inventory.ts';
+import { guestLabel, diskContent } from '../../model/guest-kind.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -20,7 +20,7 @@ import { runTask } from '../operation/task.ts';
 
 const DISK_MIB = 8;
 
-export interface NewMachine extends Pick<DrillPlan, 'container' | 'copy' | 'nets' | 'standby'> {
+export interface RehearsalVmPlan extends Pick<DrillPlan, 'guest' | 'copy' | 'nets' | 'standby'> {
   /** It is made of no backup. */
   readonly volid: null;
   /** For its disk. */
@@ -28,7 +28,7 @@ export interface NewMachine extends Pick<DrillPlan, 'container' | 'copy' | 'nets
 }
 
 /** Throws FailedError when the node has no place for it. */
-export async function planMachine(
+export async function planRehearsalVm(
   { signal }: ActContext,
   api: PveApi,
   {
@@ -40,29 +40,30 @@ export async function planMachine(
     nodes,
   }: {
     /** The virtual machine whose settings and bridges it gets. */
-    readonly like: Container;
-    readonly current: Incarnation;
+    readonly like: ProtectedGuest;
+    readonly current: Copy;
     readonly view: ClusterView | undefined;
     readonly node: string;
     readonly vmids: readonly number[];
     readonly nodes: readonly Target[];
   },
-): Promise<NewMachine> {
+): Promise<RehearsalVmPlan> {
   const { cluster } = api;
   const storages = (view?.storages ?? []).filter(
-    (one) => one.node === node && one.active && one.content.includes(diskContent(current)),
+    (candidate) =>
+      candidate.node === node && candidate.active && candidate.content.includes(diskContent(current)),
   );
-  const wished = storages.find(({ storage }) => storage === like.failover.restoreStorage);
-  const { storage } = wished ?? storages[0] ?? {};
+  const preferred = storages.find(({ storage }) => storage === like.failover.restoreStorage);
+  const { storage } = preferred ?? storages[0] ?? {};
   if (storage === undefined)
     throw new FailedError(`${node} has no storage for the disks of virtual machines that can be seen`);
   return {
-    container: ownContainer(
+    guest: rehearsalGuest(
       { ...like, failover: { ...like.failover, restoreVia: 'api', mountStorage: {} } },
       { cluster, vmids, nodes },
     ),
     copy: { cluster, node, vmid: vmids[0] ?? 0, type: 'qemu', epoch: 0 },
-    nets: ownMachineNets(await api.nets(current.node, { vmid: current.vmid }, { signal })),
+    nets: rehearsalVmNets(await api.nets(current.node, { vmid: current.vmid }, { signal })),
     volid: null,
     storage,
     standby: undefined,
@@ -70,10 +71,10 @@ export async function planMachine(
 }
 
 /** `what`: its description, for its notes. */
-export async function makeMachine(
+export async function createRehearsalVm(
   context: OperationContext,
   record: StepRecord,
-  { copy, nets, storage }: NewMachine,
+  { copy, nets, storage }: RehearsalVmPlan,
   what: string,
 ): Promise<string> {
   const { op, signal } = context;
@@ -92,5 +93,5 @@ export async function makeMachine(
   });
   // If the tag were in that call and the token might not set it, nothing would be made.
   await setTags(context, await quorateApi(context, copy.cluster), copy, [DRILL_TAG]);
-  return `${ctOrVm(copy)} made on ${node}, with an empty disk and without a network`;
+  return `${guestLabel(copy)} made on ${node}, with an empty disk and without a network`;
 }

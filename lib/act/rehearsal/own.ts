@@ -2,54 +2,54 @@
  * Runs the failover of the rehearsal's own container with the same code as for all others, but only for that one: with an
  * inventory that names nothing else, and a state that nobody else sees.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
-import { withoutAlone } from '../../decide/nodes/left-alone.ts';
-import { RUNS } from '../../decide/rehearsal/container.ts';
+import { withoutSurvivorGuests } from '../../decide/nodes/left-alone.ts';
+import { RUNNING_CHECK } from '../../decide/rehearsal/container.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Decision } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { ProbeResult } from '../../model/observation.ts';
 import { emptyState, type State } from '../../model/state.ts';
 import { observe } from '../../observe/observe.ts';
 import type { StateStore } from '../../state/store.ts';
 import { formatDuration } from '../../units.ts';
-import { begin, carryOut } from '../failover/operate.ts';
+import { beginOperation, executeOperation } from '../failover/operate.ts';
 import type { ActContext } from '../operation/context.ts';
-import { Turns } from '../operation/wake-up.ts';
-import { findings, reconcile } from '../run/reconcile.ts';
-import { foldObservation } from '../run/update-state.ts';
-import { rehearsalsOf } from '../operation/journals.ts';
+import { SlotSignal } from '../operation/wake-up.ts';
+import { reconcileFindings, reconcile } from '../run/reconcile.ts';
+import { applyObservation } from '../run/update-state.ts';
+import { rehearsalJournals } from '../operation/journals.ts';
 
-const LOOK_EVERY_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /** An obstacle that lasts this long is more than trouble of the first moments. */
 const BLOCKED_MS = 90_000;
-const BACK_WITHIN_MS = 15 * 60_000;
+const RECOVERY_TIMEOUT_MS = 15 * 60_000;
 
 /** A context with only this container. It knows about the nodes what the real state knows. */
-export function ownContext(context: ActContext, container: Container): ActContext {
+export function isolatedContext(context: ActContext, guest: ProtectedGuest): ActContext {
   const { inventory, runtime, state } = context;
   return {
     ...context,
-    inventory: { ...inventory, containers: { [container.name]: container }, keepApart: {} },
-    state: inMemory(state, aboutNodes(state.read(), emptyState())),
-    operations: rehearsalsOf(context),
-    turns: new Turns(),
+    inventory: { ...inventory, guests: { [guest.name]: guest }, keepApart: {} },
+    state: inMemoryStateStore(state, nodeStateOnly(state.read(), emptyState())),
+    operations: rehearsalJournals(context),
+    turns: new SlotSignal(),
     runtime: {
       ...runtime,
       probe: (spec, signal) =>
-        spec.label === RUNS.label ? doesItRun(context, container) : runtime.probe(spec, signal),
+        spec.label === RUNNING_CHECK.label ? probeRunning(context, guest) : runtime.probe(spec, signal),
     },
   };
 }
 
 /** Tells the rehearsal's own state that a fence takes its node down, as the real state has learnt. Otherwise the own state is newer. */
-export async function tellOwn(own: ActContext, { state }: ActContext): Promise<void> {
+export async function syncVerifiedFences(own: ActContext, { state }: ActContext): Promise<void> {
   const { fenced, takesDown } = structuredClone(state.read());
   await own.state.update((s) => void Object.assign(s, { fenced, takesDown }));
 }
 
-function aboutNodes(from: State, to: State): State {
+function nodeStateOnly(from: State, to: State): State {
   const { clusters, lastSeenOnline, nodeVersions, silent, nodeStops, fenced, takesDown, watchdogs } =
     structuredClone(from);
   return Object.assign(to, {
@@ -65,7 +65,7 @@ function aboutNodes(from: State, to: State): State {
 }
 
 /** A state in memory. If this process ends, the state is lost: then everything is cleaned up, and nothing is resumed. */
-function inMemory(main: StateStore, first: State): StateStore {
+function inMemoryStateStore(main: StateStore, first: State): StateStore {
   let state = first;
   return {
     ...main,
@@ -80,12 +80,15 @@ function inMemory(main: StateStore, first: State): StateStore {
 }
 
 /** Whether a copy of the container runs, as that copy's own node says. */
-async function doesItRun({ apis, runtime, signal }: ActContext, container: Container): Promise<ProbeResult> {
-  const api = apis.get(container.cluster);
+async function probeRunning(
+  { apis, runtime, signal }: ActContext,
+  guest: ProtectedGuest,
+): Promise<ProbeResult> {
+  const api = apis.get(guest.cluster);
   const begun = runtime.clock.now();
-  const vmids = [container.vmid, ...container.failover.vmids];
+  const vmids = [guest.vmid, ...guest.failover.vmids];
   const answer = (ok: boolean, reason: string): ProbeResult => ({
-    probe: RUNS.label,
+    probe: RUNNING_CHECK.label,
     ok,
     answered: ok,
     latencyMs: ok ? runtime.clock.now() - begun : null,
@@ -94,10 +97,10 @@ async function doesItRun({ apis, runtime, signal }: ActContext, container: Conta
   });
   try {
     const { guests } = (await api?.resources({ signal })) ?? { guests: [] };
-    for (const { node, vmid, type } of guests.filter((guest) => vmids.includes(guest.vmid)))
+    for (const { node, vmid, type } of guests.filter((ref) => vmids.includes(ref.vmid)))
       if ((await api?.nodeAnswers(node, { signal })) === true)
         if ((await api?.guestDetail(node, vmid, { signal }))?.status === 'running')
-          return answer(true, `${ctOrVm({ vmid, type })} runs on ${node}`);
+          return answer(true, `${guestLabel({ vmid, type })} runs on ${node}`);
     return answer(false, 'it does not run anywhere');
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
@@ -106,40 +109,47 @@ async function doesItRun({ apis, runtime, signal }: ActContext, container: Conta
 }
 
 /** Makes a run of check-and-failover for this container alone. */
-export async function lookAfter(own: ActContext): Promise<Decision> {
-  const { inventory, apis, runtime, signal, silences, state, teller } = own;
+export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
+  const { inventory, apis, runtime, signal, silences, state, reporter } = own;
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, silences });
-  const folded = await foldObservation(own, observation, { count: true });
-  const found = findings(own, withoutAlone(observation), new Map());
+  const updatedState = await applyObservation(own, observation, { count: true });
+  const found = reconcileFindings(own, withoutSurvivorGuests(observation), new Map());
   await reconcile(
     own,
-    found.filter(({ container }) => Object.hasOwn(inventory.containers, container)),
+    found.filter(({ container }) => Object.hasOwn(inventory.guests, container)),
   );
   const now = runtime.clock.now();
-  const [decision] = decide({ inventory, observation, state: folded, now, busy: new Map(), underWay: [] });
+  const [decision] = decide({
+    inventory,
+    observation,
+    state: updatedState,
+    now,
+    busy: new Map(),
+    pendingCopies: [],
+  });
   if (decision === undefined) throw new Error('bug: nothing was decided on the container of a rehearsal');
   if (decision.kind === 'failover')
-    teller.tell({ kind: 'note', level: 'info', container: decision.container, text: decision.why });
+    reporter.report({ kind: 'note', level: 'info', container: decision.container, text: decision.why });
   return decision;
 }
 
 /** Makes runs until the container runs on another node; returns that node. Throws FailedError or BlockedError with the obstacle. */
-export async function untilElsewhere(own: ActContext, container: Container): Promise<string> {
+export async function pollUntilFailedOver(own: ActContext, guest: ProtectedGuest): Promise<string> {
   const { clock } = own.runtime;
   const begun = clock.now();
   for (;;) {
-    const decision = await lookAfter(own);
+    const decision = await pollRehearsalGuest(own);
     if (decision.kind === 'failover') {
-      const outcome = await carryOut(own, await begin(own, { container, decision }));
-      const at = own.state.read().containers[container.name]?.current;
+      const outcome = await executeOperation(own, await beginOperation(own, { guest, decision }));
+      const at = own.state.read().containers[guest.name]?.current;
       if (outcome.status !== 'done' || at == null) throw new FailedError(outcome.text);
       return at.node;
     }
     const spent = clock.now() - begun;
     if (decision.kind === 'blocked' && spent >= BLOCKED_MS)
       throw new BlockedError(decision.why, { hint: decision.gates.find(({ ok }) => !ok)?.flip ?? undefined });
-    if (spent >= BACK_WITHIN_MS)
+    if (spent >= RECOVERY_TIMEOUT_MS)
       throw new FailedError(`nothing was done for ${formatDuration(spent)}: ${decision.why}`);
-    await clock.sleep(LOOK_EVERY_MS, own.signal);
+    await clock.sleep(POLL_INTERVAL_MS, own.signal);
   }
 }

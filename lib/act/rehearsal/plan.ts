@@ -1,33 +1,33 @@
 /** Plans a rehearsal, from a fresh look at everything. */
 import { assess, decide } from '../../decide/decide.ts';
-import { obstacleOf } from '../../decide/rehearsal/obstacle.ts';
-import { untried } from '../../decide/nodes/takes-down.ts';
+import { rehearsalObstacle } from '../../decide/rehearsal/obstacle.ts';
+import { unverifiedFences } from '../../decide/nodes/takes-down.ts';
 import { BlockedError, FailedError } from '../../errors.ts';
 import { drillVmid } from '../../model/drill.ts';
-import { switchesOn, switchesPower } from '../../model/fence.ts';
+import { canPowerOn, switchesPower } from '../../model/fence.ts';
 import type { FenceConfig } from '../../model/fence.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
+import { labelWithName, type RunningGuest } from '../../model/rehearsal.ts';
 import { observe } from '../../observe/observe.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { DrillPlan } from '../drill/plan.ts';
-import type { Place } from '../fence/word.ts';
+import type { NodeRef } from '../fence/word.ts';
 import type { ActContext } from '../operation/context.ts';
 import { runningAmong } from './guests.ts';
-import { allRunning } from '../operation/journals.ts';
-import type { NewMachine } from './machine.ts';
+import { allRunningOperations } from '../operation/journals.ts';
+import type { RehearsalVmPlan } from './machine.ts';
 import { guestsOn } from './put-back.ts';
-import { madeOf, smallest } from './source.ts';
+import { planRehearsalGuest, smallestGuests } from './source.ts';
 import { fencesOf } from '../../model/node.ts';
 
 /** The vmids for the rehearsal's own container and its copies: the first one, one for each node that is tried, and one to spare. */
-const VMIDS = 4;
+const VMID_COUNT = 4;
 const FIRST_VMID = 990_000;
 
 export interface RehearsalPlan {
-  readonly place: Place;
+  readonly place: NodeRef;
   /** How the rehearsal's own guest is made. */
-  readonly make: DrillPlan | NewMachine;
+  readonly make: DrillPlan | RehearsalVmPlan;
   readonly vmids: readonly number[];
   /** The fence that is tried. */
   readonly fence: FenceConfig;
@@ -40,13 +40,13 @@ export interface RehearsalPlan {
 }
 
 /** Throws BlockedError or FailedError with the obstacle. */
-export async function planRehearsal(context: ActContext, place: Place): Promise<RehearsalPlan> {
+export async function planRehearsal(context: ActContext, place: NodeRef): Promise<RehearsalPlan> {
   const { inventory, state, apis, runtime, signal, silences } = context;
   const { cluster, node } = place;
   const api = apis.get(cluster);
   if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
   const known = state.read();
-  const small = await smallest(context, api, place);
+  const small = await smallestGuests(context, api, place);
   const observation = await observe({
     inventory,
     state: known,
@@ -57,9 +57,9 @@ export async function planRehearsal(context: ActContext, place: Place): Promise<
     focus: new Set(small.map(({ name }) => name)),
   });
   const now = runtime.clock.now();
-  const decisions = decide({ inventory, observation, state: known, now, busy: new Map(), underWay: [] });
-  const running = allRunning(context);
-  const obstacle = obstacleOf({ inventory, state: known, observation, decisions, running }, place);
+  const decisions = decide({ inventory, observation, state: known, now, busy: new Map(), pendingCopies: [] });
+  const running = allRunningOperations(context);
+  const obstacle = rehearsalObstacle({ inventory, state: known, observation, decisions, running }, place);
   if (obstacle !== null)
     throw new BlockedError(`${node} keeps its power: ${obstacle.why}`, { hint: obstacle.fix });
   const view = observation.clusters[cluster];
@@ -69,31 +69,29 @@ export async function planRehearsal(context: ActContext, place: Place): Promise<
     ...(await runningAmong(context, api, guestsOn(all, [node]))),
     ...all.filter((guest) => guest.node !== node && guest.status === 'running'),
   ];
-  await refuseOwnMachine(context, api, view, node);
-  const at = new Map(
-    assess(inventory, observation, known).map((a) => [a.container.name, a.incarnations.current]),
-  );
+  await assertHostNotOnNode(context, api, view, node);
+  const at = new Map(assess(inventory, observation, known).map((a) => [a.guest.name, a.copies.current]));
   const held = [...at].flatMap(([name, current]) =>
     current?.cluster === cluster && current.node === node ? [name] : [],
   );
   const protectedAt = (vmid: number): string | null =>
     [...at].find(
       ([name, one]) =>
-        one?.cluster === cluster && one.vmid === vmid && inventory.containers[name]?.mode === 'protect',
+        one?.cluster === cluster && one.vmid === vmid && inventory.guests[name]?.mode === 'protect',
     )?.[0] ?? null;
-  const vmids = Array.from({ length: VMIDS }).reduce<number[]>((taken) => {
+  const vmids = Array.from({ length: VMID_COUNT }).reduce<number[]>((taken) => {
     const next = drillVmid(FIRST_VMID, [...view.guests.map(({ vmid }) => vmid), ...taken]);
     return next === null ? taken : [...taken, next];
   }, []);
   const fences = fencesOf(inventory, place).filter(switchesPower);
-  const fence = untried(known, `${cluster}/${node}`, fences)[0] ?? fences[0];
+  const fence = unverifiedFences(known, `${cluster}/${node}`, fences)[0] ?? fences[0];
   if (fence === undefined) throw new FailedError(`${node} has no fence`);
   return {
     place,
-    make: await madeOf(context, { api, place, small, observation, vmids }),
+    make: await planRehearsalGuest(context, { api, place, small, observation, vmids }),
     vmids,
     fence,
-    givesPower: switchesOn([fence]),
+    givesPower: canPowerOn([fence]),
     guests: guests.map(({ type, vmid, node: on, name }) => ({
       type,
       vmid,
@@ -106,7 +104,7 @@ export async function planRehearsal(context: ActContext, place: Place): Promise<
 }
 
 /** Throws BlockedError when this machine would lose its power, too, since it could not watch the rest. */
-async function refuseOwnMachine(
+async function assertHostNotOnNode(
   { runtime, signal }: ActContext,
   api: PveApi,
   { nodes, guests }: ClusterView,
@@ -120,7 +118,7 @@ async function refuseOwnMachine(
   const own = here.find((_, index) => macs[index]?.some((mac) => machine.macs.includes(mac)));
   if (own === undefined && (ip == null || !machine.addresses.includes(ip))) return;
   throw new BlockedError(
-    `${node} keeps its power: this machine is ${own === undefined ? 'that node' : `${guestName(own)} on it`}`,
+    `${node} keeps its power: this machine is ${own === undefined ? 'that node' : `${labelWithName(own)} on it`}`,
     { hint: 'rehearse from a machine that stays on' },
   );
 }

@@ -2,45 +2,45 @@
  * Ends a rehearsal, whatever its result: all guests that ran before run again, and nothing is left of its own guest. Each
  * part first looks at the present state, so that the next run can finish what this one could not.
  */
-import { ctOrVm, kindOnly, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, storedKind, guestCommand } from '../../model/guest-kind.ts';
 import { endMaintenance } from '../../decide/brakes.ts';
-import { isBare } from '../../decide/copies/half-restored.ts';
+import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { isDrillOf } from '../../model/drill.ts';
 import { messageOf, PveError, rethrowUnlessExpected } from '../../errors.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
-import { guestName, type RunningGuest } from '../../model/rehearsal.ts';
+import { labelWithName, type RunningGuest } from '../../model/rehearsal.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { listed } from '../../text.ts';
 import { formatUntil } from '../../units.ts';
-import { readCopy, type Copy } from '../copy/copy.ts';
-import { isCutShort } from '../copy/cut-short.ts';
-import { discardHalfMade } from '../copy/half-made.ts';
-import { removeRemains } from '../copy/remove.ts';
+import { readCopy, type AttemptCopy } from '../copy/copy.ts';
+import { isInterruptedRestore } from '../copy/cut-short.ts';
+import { discardPartialCopy } from '../copy/half-made.ts';
+import { removePartialVm } from '../copy/remove.ts';
 import { removeTestCopy, stopTestCopy } from '../drill/clear.ts';
-import { entryOf } from '../operation/entry.ts';
+import { guestFromJournal } from '../operation/entry.ts';
 import type { ActContext } from '../operation/context.ts';
-import { keepingLease } from '../operation/heartbeat.ts';
-import { endByHand } from '../operation/interrupted.ts';
+import { withHeartbeat } from '../operation/heartbeat.ts';
+import { endManualOperation } from '../operation/interrupted.ts';
 import { setProtection } from '../operation/read-back.ts';
-import { NoQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { removeGuard } from '../original/ha-guard.ts';
-import { endCutTasks } from './cut-tasks.ts';
-import { startAgain, stoppedAmong, type Restarted } from './guests.ts';
-import { dataOf } from '../operation/journals.ts';
-import { rehearsalsOf } from '../operation/journals.ts';
+import { endInterruptedTasks } from './cut-tasks.ts';
+import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
+import { rehearsalDataOf } from '../operation/journals.ts';
+import { rehearsalJournals } from '../operation/journals.ts';
 import { notedAs } from '../../model/step-note.ts';
 
 /** For this long after a boot, a node starts its guests by itself, in their order. */
-const STARTS_ITSELF_S = 90;
+const AUTOSTART_WINDOW_S = 90;
 const REMOVAL_LIMIT_MS = 10 * 60_000;
-const LOOK_EVERY_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 /** Why the guests can't be started yet, in a sentence; null: they can. */
-export async function notBackYet(context: OperationContext): Promise<string | null> {
+export async function whyTeardownWaits(context: OperationContext): Promise<string | null> {
   const { op, operations, signal } = context;
-  const data = dataOf(op);
+  const data = rehearsalDataOf(op);
   const { cluster, guests } = data;
   if (data.down.length === 0) return null;
   try {
@@ -62,13 +62,13 @@ export async function notBackYet(context: OperationContext): Promise<string | nu
     const booting = nodes.find(
       ({ name, uptimeSeconds }) =>
         uptimeSeconds !== null &&
-        uptimeSeconds < STARTS_ITSELF_S &&
+        uptimeSeconds < AUTOSTART_WINDOW_S &&
         stopped.some(({ node }) => node === name),
     );
     return booting === undefined ? null : `${booting.name} has booted, and is starting its guests`;
   } catch (error) {
     rethrowUnlessExpected(error, signal);
-    if (!(error instanceof NoQuorum || (error instanceof PveError && error.outcome !== 'refused')))
+    if (!(error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused')))
       throw error;
     return messageOf(error);
   }
@@ -82,33 +82,36 @@ export function guestsOn<T extends { readonly node: string }>(
 }
 
 /**
- * Call this when `notBackYet` returns null. `problems`: sentences about everything that is not as it was. It waits up to
+ * Call this when `whyTeardownWaits` returns null. `problems`: sentences about everything that is not as it was. It waits up to
  * `patienceMs` for late guests; if some are still late then, call it again.
  */
-export async function putBack(context: OperationContext, { patienceMs = 0 } = {}): Promise<Restarted> {
+export async function tearDownRehearsal(
+  context: OperationContext,
+  { patienceMs = 0 } = {},
+): Promise<RestartResult> {
   const { op, runtime, signal } = context;
   const { clock } = runtime;
-  const { guests, down } = dataOf(op);
-  return keepingLease(context, async () => {
-    await endCutTasks(context);
-    const patientUntil = clock.now() + patienceMs;
-    let restarted = await startAgain(context, guestsOn(guests, down));
-    while (restarted.late.length > 0 && clock.now() < patientUntil) {
-      await clock.sleep(LOOK_EVERY_MS, signal);
-      restarted = await startAgain(context, guestsOn(guests, down));
+  const { guests, down } = rehearsalDataOf(op);
+  return withHeartbeat(context, async () => {
+    await endInterruptedTasks(context);
+    const deadline = clock.now() + patienceMs;
+    let restarted = await restartGuests(context, guestsOn(guests, down));
+    while (restarted.late.length > 0 && clock.now() < deadline) {
+      await clock.sleep(POLL_INTERVAL_MS, signal);
+      restarted = await restartGuests(context, guestsOn(guests, down));
     }
     const { problems, late } = restarted;
-    await endHold(context, late);
-    return { problems: [...problems, ...(await clearUp(context))], late };
+    await endRehearsalMaintenance(context, late);
+    return { problems: [...problems, ...(await deleteRehearsalGuests(context))], late };
   });
 }
 
 /** Ends the maintenance that the rehearsal has begun, and no other, but not for containers that are still shutting down. */
-export async function endHold(
+export async function endRehearsalMaintenance(
   { op, state }: OperationContext,
   late: readonly RunningGuest[] = [],
 ): Promise<void> {
-  const { held, until } = dataOf(op);
+  const { held, until } = rehearsalDataOf(op);
   const over = held.filter((name) => late.every(({ container }) => container !== name));
   if (over.length === 0) return;
   await state.update((s) => {
@@ -117,9 +120,9 @@ export async function endHold(
 }
 
 /** Deletes the rehearsal's own guests and their backups. Returns a sentence for each that stays. */
-async function clearUp(context: OperationContext): Promise<readonly string[]> {
-  const { op, signal, container } = context;
-  const { cluster, vmids } = dataOf(op);
+async function deleteRehearsalGuests(context: OperationContext): Promise<readonly string[]> {
+  const { op, signal, guest } = context;
+  const { cluster, vmids } = rehearsalDataOf(op);
   const problems: string[] = [];
   const attempt = async (step: Step): Promise<void> => {
     try {
@@ -131,16 +134,16 @@ async function clearUp(context: OperationContext): Promise<readonly string[]> {
   };
   const api = await quorateApi(context, cluster);
   const { guests, nodes } = await api.resources({ signal });
-  for (const { vmid, node, type } of guests.filter((guest) => vmids.includes(guest.vmid))) {
-    const copy = { cluster, node, vmid, ...kindOnly({ type }), epoch: 0 };
+  for (const { vmid, node, type } of guests.filter((ref) => vmids.includes(ref.vmid))) {
+    const copy = { cluster, node, vmid, ...storedKind({ type }), epoch: 0 };
     if (nodes.every(({ name }) => name !== node)) {
       await removeGuard(context, api, copy);
       continue;
     }
     const there = await readCopy(context, api, copy);
     if (there === null) continue;
-    const name = `delete ${ctOrVm(copy)}`;
-    const discard = await discarding(context, api, copy, there);
+    const name = `delete ${guestLabel(copy)}`;
+    const discard = await partialCopyRemover(context, api, copy, there);
     if (discard !== null)
       await attempt({
         name,
@@ -154,35 +157,35 @@ async function clearUp(context: OperationContext): Promise<readonly string[]> {
     if (discard !== null || !isDrillOf(there.description, op.id)) continue;
     await removeGuard(context, api, copy);
     if (there.status === 'running' || there.savedStopped === true)
-      await attempt({ name: `stop ${ctOrVm(copy)}`, run: (c, r) => stopTestCopy(c, r, copy) });
+      await attempt({ name: `stop ${guestLabel(copy)}`, run: (c, r) => stopTestCopy(c, r, copy) });
     await attempt({ name, run: (c, r) => removeTestCopy(c, r, copy) });
   }
-  await attempt({ name: 'remove backups', run: (c) => removeBackups(c, api, container.backup.storage) });
+  await attempt({ name: 'remove backups', run: (c) => removeBackups(c, api, guest.backup.storage) });
   return problems;
 }
 
 /** How a copy is deleted that was cut off in the making; null: it was not. */
-async function discarding(
+async function partialCopyRemover(
   context: OperationContext,
   api: PveApi,
-  copy: Copy,
+  copy: AttemptCopy,
   there: GuestDetail,
 ): Promise<Step['run'] | null> {
-  if (there.lock === 'create') return (c) => discardHalfMade(c, api, { ...copy, node: there.node }, false);
-  if (!isBare(there)) return null;
+  if (there.lock === 'create') return (c) => discardPartialCopy(c, api, { ...copy, node: there.node }, false);
+  if (!isBareVm(there)) return null;
   // Failovers of the rehearsal's own guest have journals of their own.
   for (const op of context.operations.list().operations)
-    if (await isCutShort({ ...context, op }, copy, there))
-      return (c, r) => removeRemains(c, r, copy, { endsWithNode: true });
+    if (await isInterruptedRestore({ ...context, op }, copy, there))
+      return (c, r) => removePartialVm(c, r, copy, { endsWithNode: true });
   return null;
 }
 
 async function removeBackups(context: OperationContext, api: PveApi, storage: string): Promise<string> {
   const { op, operations, runtime, signal } = context;
   const { clock } = runtime;
-  const { vmids } = dataOf(op);
+  const { vmids } = rehearsalDataOf(op);
   const node = (await api.resources({ signal })).storages.find(
-    (one) => one.storage === storage && one.active,
+    (candidate) => candidate.storage === storage && candidate.active,
   )?.node;
   if (node === undefined) return `${storage} can't be reached`;
   const own = (await api.backups(node, storage, { signal })).filter(({ vmid }) => vmids.includes(vmid));
@@ -196,7 +199,7 @@ async function removeBackups(context: OperationContext, api: PveApi, storage: st
 }
 
 /** Why an earlier rehearsal is not over yet, and what would end it. */
-export interface Unfinished {
+export interface UnfinishedRehearsal {
   readonly why: string;
   readonly fix: string;
 }
@@ -205,41 +208,41 @@ export interface Unfinished {
  * Puts back what rehearsals have changed whose runner is gone. Each run does this, until their nodes are back and all guests
  * that were shut down run. Anything that can't be done now is tried again by the next run.
  */
-export async function endCutRehearsals(context: ActContext): Promise<readonly Unfinished[]> {
-  const own = { ...context, operations: rehearsalsOf(context) };
+export async function endInterruptedRehearsals(context: ActContext): Promise<readonly UnfinishedRehearsal[]> {
+  const own = { ...context, operations: rehearsalJournals(context) };
   const { operations, problems } = own.operations.list();
   for (const { message: text, container } of problems)
-    context.teller.tell({ kind: 'note', level: 'warn', container, text });
-  const unfinished: Unfinished[] = [];
+    context.reporter.report({ kind: 'note', level: 'warn', container, text });
+  const unfinished: UnfinishedRehearsal[] = [];
   for (const op of operations.filter(({ kind, status }) => kind === 'rehearsal' && status === 'running')) {
-    const left = await endCut(own, op);
+    const left = await endInterrupted(own, op);
     if (left !== null) unfinished.push(left);
   }
   return unfinished;
 }
 
 /** Null: there is nothing to wait for. */
-async function endCut(context: ActContext, op: Operation): Promise<Unfinished | null> {
-  const { operations, teller, runtime, signal } = context;
-  const own: OperationContext = { ...context, op, container: entryOf(op) };
-  const { node, until } = dataOf(op);
+async function endInterrupted(context: ActContext, op: Operation): Promise<UnfinishedRehearsal | null> {
+  const { operations, reporter, runtime, signal } = context;
+  const own: OperationContext = { ...context, op, guest: guestFromJournal(op) };
+  const { node, until } = rehearsalDataOf(op);
   try {
     if (!operations.claim(op)) return null;
-    const away = await notBackYet(own);
+    const waitReason = await whyTeardownWaits(own);
     // Its containers are failed over by now.
-    if (away !== null && runtime.clock.now() >= until && op.data.left !== true) {
+    if (waitReason !== null && runtime.clock.now() >= until && op.data.left !== true) {
       op.data.left = true;
       operations.save(op);
     }
-    if (away !== null)
+    if (waitReason !== null)
       return {
-        why: `an earlier rehearsal waits: ${away}`,
+        why: `an earlier rehearsal waits: ${waitReason}`,
         fix: `give it power: \`proxwarden fence on ${node} --yes ${node}\`, or its button; if it is broken for good, take it out of the cluster: \`pvecm delnode ${node}\` on another node`,
       };
-    const { problems, late } = await putBack(own);
+    const { problems, late } = await tearDownRehearsal(own);
     if (late.length > 0 && runtime.clock.now() < until)
       return {
-        why: lateText(late, until, runtime.clock.now()),
+        why: slowShutdownText(late, until, runtime.clock.now()),
         fix: 'stop it by hand',
       };
     const locked = await lockedCopy(own);
@@ -249,32 +252,32 @@ async function endCut(context: ActContext, op: Operation): Promise<Unfinished | 
       operations.save(op);
       return locked;
     }
-    endByHand(
+    endManualOperation(
       own,
       'cancelled',
       ['it was not rehearsed to its end, and what went down runs again', ...problems].join('; '),
     );
   } catch (error) {
     rethrowUnlessExpected(error, signal);
-    teller.tell({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
   }
   return null;
 }
 
 /** A copy of the rehearsal that can't be deleted yet, since a backup has locked it; null: there is none. */
-async function lockedCopy(context: OperationContext): Promise<Unfinished | null> {
-  const { cluster, vmids } = dataOf(context.op);
+async function lockedCopy(context: OperationContext): Promise<UnfinishedRehearsal | null> {
+  const { cluster, vmids } = rehearsalDataOf(context.op);
   const { guests } = await (await quorateApi(context, cluster)).resources({ signal: context.signal });
   const left = guests.find(({ vmid, lock }) => vmids.includes(vmid) && lock === 'backup');
   return left === undefined
     ? null
     : {
-        why: `${ctOrVm(left)}, which an earlier rehearsal has made, is locked by a backup, and deleted afterwards: if none runs on ${left.node}, \`${pctOrQm(left, 'unlock')}\` there`,
+        why: `${guestLabel(left)}, which an earlier rehearsal has made, is locked by a backup, and deleted afterwards: if none runs on ${left.node}, \`${guestCommand(left, 'unlock')}\` there`,
         fix: 'let the next `proxwarden check-and-failover` delete it',
       };
 }
 
 /** Says what happens to guests that are slow to shut down. */
-export function lateText(late: readonly RunningGuest[], until: number, now: number): string {
-  return `${listed(late.map(guestName))} may still go down: \`proxwarden check-and-failover\` then starts them again, for another ${formatUntil(until, now)}`;
+export function slowShutdownText(late: readonly RunningGuest[], until: number, now: number): string {
+  return `${listed(late.map(labelWithName))} may still go down: \`proxwarden check-and-failover\` then starts them again, for another ${formatUntil(until, now)}`;
 }

@@ -2,59 +2,59 @@
  * Chooses how the rehearsal's own guest is made: of the smallest backup of a container that can be restored beside everything
  * else. Where there is none, but a virtual machine, a new one is made.
  */
-import { volidIn } from '../../decide/copies/clusters-and-vmids.ts';
-import { incarnationsOf } from '../../decide/copies/incarnations.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../decide/copies/incarnations.ts';
 import { testCopyOf } from '../../decide/drill/test-copy.ts';
-import { ownContainer, ownNets } from '../../decide/rehearsal/container.ts';
-import { UNREAD } from '../../decide/target/container-issues.ts';
+import { rehearsalGuest, rehearsalNets } from '../../decide/rehearsal/container.ts';
+import { UNKNOWN_PRIVILEGES } from '../../decide/target/container-issues.ts';
 import { FailedError, messageOf, rethrowUnlessExpected } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { planMachine, type NewMachine } from './machine.ts';
+import { planRehearsalVm, type RehearsalVmPlan } from './machine.ts';
 import { usableBackup } from '../operation/current.ts';
 import type { DrillPlan } from '../drill/plan.ts';
-import type { Place } from '../fence/word.ts';
+import type { NodeRef } from '../fence/word.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** How many containers are looked at closely. */
-const ASKED = 5;
+const MAX_CANDIDATES = 5;
 
 /**
  * The containers of a cluster that use the least room, smallest first, and then a virtual machine, if possible on the node
  * itself: a new one is made like that. Throws FailedError when none is protected.
  */
-export async function smallest(
+export async function smallestGuests(
   { inventory, state, signal }: ActContext,
   api: PveApi,
-  { cluster, node }: Place,
-): Promise<readonly Container[]> {
+  { cluster, node }: NodeRef,
+): Promise<readonly ProtectedGuest[]> {
   const { guests } = await api.resources({ signal });
   const { containers } = state.read();
-  const guestOf = ({ name, vmid }: Container) =>
+  const guestOf = ({ name, vmid }: ProtectedGuest) =>
     guests.find((guest) => guest.vmid === (containers[name]?.current?.vmid ?? vmid));
-  const usedBy = (one: Container): number => guestOf(one)?.diskUsed ?? Infinity;
-  const isHere = (one: Container): number => Number(guestOf(one)?.node === node);
-  const all = Object.values(inventory.containers).filter(
-    (one) => one.cluster === cluster && one.mode === 'protect',
+  const usedBy = (guest: ProtectedGuest): number => guestOf(guest)?.diskUsed ?? Infinity;
+  const isHere = (guest: ProtectedGuest): number => Number(guestOf(guest)?.node === node);
+  const all = Object.values(inventory.guests).filter(
+    (guest) => guest.cluster === cluster && guest.mode === 'protect',
   );
   if (all.length === 0)
     throw new FailedError(
       `a rehearsal makes a small guest like one of yours, and the inventory protects none in ${cluster}`,
       { hint: 'write `mode: protect` for one that it names, or add some: `proxwarden init`' },
     );
-  const machines = all.filter((one) => guestOf(one)?.type === 'qemu');
+  const machines = all.filter((guest) => guestOf(guest)?.type === 'qemu');
   return [
     ...all
-      .filter((one) => !machines.includes(one))
+      .filter((guest) => !machines.includes(guest))
       .toSorted((a, b) => usedBy(a) - usedBy(b) || (a.name < b.name ? -1 : 1))
-      .slice(0, ASKED),
+      .slice(0, MAX_CANDIDATES),
     ...machines.toSorted((a, b) => isHere(b) - isHere(a)).slice(0, 1),
   ];
 }
 
 /** Throws FailedError when none of them has a suitable backup, and none is a virtual machine. */
-export async function madeOf(
+export async function planRehearsalGuest(
   context: ActContext,
   {
     api,
@@ -64,34 +64,39 @@ export async function madeOf(
     vmids,
   }: {
     readonly api: PveApi;
-    readonly place: Place;
-    readonly small: readonly Container[];
+    readonly place: NodeRef;
+    readonly small: readonly ProtectedGuest[];
     readonly observation: Observation;
     readonly vmids: readonly number[];
   },
-): Promise<DrillPlan | NewMachine> {
+): Promise<DrillPlan | RehearsalVmPlan> {
   const view = observation.clusters[cluster];
   const nodes = (view?.nodes ?? []).flatMap(({ name }) => (name === node ? [] : [{ cluster, node: name }]));
   const reasons: string[] = [];
   for (const like of small)
     try {
-      const { current } = incarnationsOf(like, observation, context.state.read().containers[like.name]);
+      const { current } = copiesOf(like, observation, context.state.read().containers[like.name]);
       if (current === null) continue;
       if (current.type === 'qemu')
-        return await planMachine(context, api, { like, current, view, node, vmids, nodes });
+        return await planRehearsalVm(context, api, { like, current, view, node, vmids, nodes });
       // Nobody needs the data in it, so the backup may be of any age.
-      const patient = { ...like, backup: { ...like.backup, maxAgeMs: Number.MAX_SAFE_INTEGER } };
-      const backup = usableBackup(context, { container: patient, current, observation, named: undefined });
+      const withoutAgeLimit = { ...like, backup: { ...like.backup, maxAgeMs: Number.MAX_SAFE_INTEGER } };
+      const backup = usableBackup(context, {
+        guest: withoutAgeLimit,
+        current,
+        observation,
+        named: undefined,
+      });
       const { config = null } = backup.archived ?? {};
       if (config === null) continue;
-      const { container, bars, without } = testCopyOf(like, config, view ?? UNREAD);
-      const volid = volidIn(like, cluster, backup.volid);
-      const nets = ownNets(await api.nets(node, { volid }, { signal: context.signal }));
+      const { guest, bars, without } = testCopyOf(like, config, view ?? UNKNOWN_PRIVILEGES);
+      const volid = volidInCluster(like, cluster, backup.volid);
+      const nets = rehearsalNets(await api.nets(node, { volid }, { signal: context.signal }));
       if (bars[0] !== undefined) reasons.push(`${like.name}: ${bars[0].what}`);
       else if (Object.keys(nets).length === 0) reasons.push(`${like.name}: it has no network card`);
       else
         return {
-          container: ownContainer(container, { cluster, vmids, nodes }),
+          guest: rehearsalGuest(guest, { cluster, vmids, nodes }),
           backup,
           volid,
           copy: { cluster, node, vmid: vmids[0] ?? 0, epoch: 0 },

@@ -1,9 +1,9 @@
 /** Adds what a run has seen of each container to the summary of its day. The summary is for people, so a run goes on without it. */
 import type { Observation, ProbeResult } from '../../model/observation.ts';
 import type { Decision } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { messageOf, StateError } from '../../errors.ts';
-import { updateDay, type ContainerDay, type Day } from '../../state/availability.ts';
+import { updateDay, type GuestDay, type Day } from '../../state/availability.ts';
 import { withRun } from '../../state/hours.ts';
 import { bucketOf } from '../../state/latency.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -13,15 +13,15 @@ const GAP_INTERVALS = 3;
 const GAP_MS = 180_000;
 
 /** Adds the findings about each container to its day. If that can't be written, people are told. */
-export function noteDay(
+export function recordAvailability(
   {
     inventory,
     state,
-    teller,
+    reporter,
   }: {
-    readonly inventory: Pick<ActContext['inventory'], 'containers'>;
+    readonly inventory: Pick<ActContext['inventory'], 'guests'>;
     readonly state: Pick<ActContext['state'], 'local' | 'read'>;
-    readonly teller: Pick<ActContext['teller'], 'tell'>;
+    readonly reporter: Pick<ActContext['reporter'], 'report'>;
   },
   { at, probes }: Observation,
   decisions: readonly Decision[],
@@ -30,24 +30,24 @@ export function noteDay(
 ): void {
   const { containers } = state.read();
   const seen = decisions.flatMap((decision) => {
-    const container = inventory.containers[decision.container];
-    if (container === undefined || !counts(decision)) return [];
-    const outSince = containers[container.name]?.firstFailureAt ?? at;
-    return [{ container, outMs: at - outSince, ...healthOf(decision, probes[container.name]) }];
+    const guest = inventory.guests[decision.container];
+    if (guest === undefined || !countsForAvailability(decision)) return [];
+    const outSince = containers[guest.name]?.firstFailureAt ?? at;
+    return [{ guest, outMs: at - outSince, ...healthOf(decision, probes[guest.name]) }];
   });
   if (seen.length === 0) return;
   try {
     updateDay(state.local, at, (day) => {
-      for (const one of seen) addTo(day, one, at, answeredAt);
+      for (const one of seen) addSample(day, one, at, answeredAt);
     });
   } catch (error) {
     if (!(error instanceof StateError)) throw error;
-    teller.tell({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
+    reporter.report({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
   }
 }
 
-interface Seen {
-  readonly container: Container;
+interface HealthSample {
+  readonly guest: ProtectedGuest;
   readonly healthy: boolean;
   /** How long the container has been out, including runs that could not say why. */
   readonly outMs: number;
@@ -59,7 +59,7 @@ interface Seen {
  * Whether the time counts for the availability. It doesn't while a container is stopped by hand, down in maintenance, or out of
  * sight.
  */
-function counts({ verdict: { kind }, gates }: Decision): boolean {
+function countsForAvailability({ verdict: { kind }, gates }: Decision): boolean {
   return (
     (kind === 'healthy' || kind === 'unhealthy') &&
     !gates.some(({ gate, ok }) => gate === 'maintenance' && !ok)
@@ -69,24 +69,24 @@ function counts({ verdict: { kind }, gates }: Decision): boolean {
 function healthOf(
   { verdict }: Decision,
   probes: readonly ProbeResult[] = [],
-): Omit<Seen, 'container' | 'outMs'> {
+): Omit<HealthSample, 'guest' | 'outMs'> {
   const healthy = verdict.kind === 'healthy';
   const times = probes.map((probe) => probe.latencyMs).filter((ms) => ms !== null);
   return { healthy, latencyMs: healthy && times.length > 0 ? Math.max(...times) : null };
 }
 
-function addTo(
+function addSample(
   day: Day,
-  { container, healthy, outMs, latencyMs }: Seen,
+  { guest, healthy, outMs, latencyMs }: HealthSample,
   at: number,
   answeredAt: number | null,
 ): void {
-  const record: ContainerDay = (Object.hasOwn(day.containers, container.name)
-    ? day.containers[container.name]
+  const record: GuestDay = (Object.hasOwn(day.containers, guest.name)
+    ? day.containers[guest.name]
     : undefined) ?? { runs: 0, healthy: 0, seenMs: 0, downMs: 0, lastAt: at, latency: {}, maxMs: null };
   // Negative: another run wrote first, or the clock was set back.
   const gapMs = at - record.lastAt;
-  const known = gapMs <= Math.max(GAP_INTERVALS * container.intervalMs, GAP_MS);
+  const known = gapMs <= Math.max(GAP_INTERVALS * guest.intervalMs, GAP_MS);
   const spanMs = Math.max(known ? gapMs : healthy ? 0 : Math.min(gapMs, outMs), 0);
   record.runs += 1;
   record.seenMs += spanMs;
@@ -99,5 +99,5 @@ function addTo(
     record.maxMs = Math.max(record.maxMs ?? 0, latencyMs);
   }
   record.hours = withRun(record.hours ?? '', at, healthy, latencyMs);
-  day.containers[container.name] = record;
+  day.containers[guest.name] = record;
 }

@@ -1,19 +1,19 @@
 /** Forgets a container that has left the inventory, when a person says so. */
 import { haSid } from '../../model/guest-kind.ts';
 import { detailOf } from '../../model/lookup.ts';
-import { followedOf } from '../../decide/copies/left-inventory.ts';
-import { incarnationKey } from '../../decide/copies/names.ts';
+import { trackedGuests } from '../../decide/copies/left-inventory.ts';
+import { copyKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { ourGuard } from '../../decide/nodes/ha-guard.ts';
+import type { Copy } from '../../model/decision.ts';
+import { findGuard } from '../../decide/nodes/ha-guard.ts';
 import { InputError } from '../../errors.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseBusy } from '../operation/running.ts';
-import { own } from '../../lists.ts';
+import { getOwn } from '../../lists.ts';
 import { removeConfigs } from '../../state/saved-configs.ts';
 
-export interface Forgotten {
+export interface ForgottenGuest {
   readonly container: string;
   /** The container's current copy, `pve2/1000101@1`, which is left as it is; null: not seen. */
   readonly current: string | null;
@@ -26,13 +26,13 @@ export interface Forgotten {
  * cluster. Throws InputError when the inventory names the container or nothing is known of it, and LockedError while an
  * operation of it is under way.
  */
-export async function forget(
+export async function forgetGuest(
   context: ActContext,
   name: string,
   { dryRun }: { readonly dryRun: boolean },
-): Promise<Forgotten> {
+): Promise<ForgottenGuest> {
   const { inventory, state, apis, runtime, signal } = context;
-  const named = own(inventory.containers, name);
+  const named = getOwn(inventory.guests, name);
   if (named !== undefined)
     throw new InputError(
       `${name} is in the inventory (${named.file}:${named.line}), so it is not forgotten`,
@@ -43,13 +43,13 @@ export async function forget(
   refuseBusy(context, { name }, 'the next `proxwarden check-and-failover` ends it');
   const before = state.read();
   const observation = await observe({ inventory, state: before, apis, runtime, signal });
-  const found = followedOf(inventory, observation, before).find((f) => f.container.name === name);
+  const found = trackedGuests(inventory, observation, before).find((f) => f.guest.name === name);
   if (found === undefined && before.followed[name] === undefined)
     throw new InputError(`ProxWarden does not follow ${name}`, {
       hint: '`proxwarden status` lists what has left the inventory after a failover',
     });
   const cached = before.containers[name]?.current ?? null;
-  const seen = found === undefined ? [] : [found.incarnations.current, ...found.incarnations.pending];
+  const seen = found === undefined ? [] : [found.copies.current, ...found.copies.pending];
   const epoch = Math.max(cached?.epoch ?? 0, ...seen.map((i) => i?.epoch ?? 0));
   if (!dryRun)
     await state.update((s) => {
@@ -59,22 +59,22 @@ export async function forget(
       delete s.told[`decision ${name}`];
     });
   if (!dryRun) removeConfigs(state, name);
-  const current = found?.incarnations.current ?? cached;
+  const current = found?.copies.current ?? cached;
   return {
     container: name,
-    current: current === null ? null : incarnationKey(current),
-    superseded: (found?.incarnations.superseded ?? []).map((old) => ({
-      copy: incarnationKey(old),
-      kept: keptBy(observation, old),
+    current: current === null ? null : copyKey(current),
+    superseded: (found?.copies.superseded ?? []).map((old) => ({
+      copy: copyKey(old),
+      kept: autostartBlockText(observation, old),
     })),
   };
 }
 
 /** Says what keeps a superseded copy down when ProxWarden no longer does. */
-function keptBy(observation: Observation, { cluster, node, vmid, type }: Incarnation): string {
+function autostartBlockText(observation: Observation, { cluster, node, vmid, type }: Copy): string {
   const view = observation.clusters[cluster];
   const sid = haSid({ vmid, type });
-  if (view !== undefined && (ourGuard(view, { node, vmid })?.entry ?? null) !== null)
+  if (view !== undefined && (findGuard(view, { node, vmid })?.entry ?? null) !== null)
     return `the HA guard ${sid} stays: \`ha-manager remove ${sid}\` on a node lifts it`;
   const detail = detailOf(view, { node, vmid });
   if (detail === undefined) return `${node} does not answer: whether it starts there is not known`;

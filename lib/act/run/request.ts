@@ -1,34 +1,34 @@
 /** Decides on a person's request, from a fresh look. */
 import { assess, decide } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/case.ts';
-import { homeOf, wantedGate } from '../../decide/copies/home.ts';
-import { incarnationKey } from '../../decide/copies/names.ts';
+import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
+import { copyKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/observation.ts';
-import { decideSeveral, downOn } from '../../decide/several.ts';
-import type { Decision, Gate, Request } from '../../model/decision.ts';
+import { decideBatch, guestsDownOn } from '../../decide/several.ts';
+import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
 import { BlockedError, InputError } from '../../errors.ts';
-import type { Container, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
-import { busyContainers } from '../operation/running.ts';
+import { busyGuests } from '../operation/running.ts';
 import type { ActContext } from '../operation/context.ts';
 import { withDroppedSettings } from '../../decide/copies/dropped-settings.ts';
-import { incarnationsOf } from '../../decide/copies/incarnations.ts';
-import { ownVmidAt } from '../copy/own-vmid.ts';
-import { foldObservation } from './update-state.ts';
+import { copiesOf } from '../../decide/copies/incarnations.ts';
+import { decideOwnVmid } from '../copy/own-vmid.ts';
+import { applyObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
-import { observeAllClosely, observeClosely } from '../operation/observe-closely.ts';
+import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-closely.ts';
 import { stopAt } from '../../decide/gate.ts';
 
 /** The decision on a request. Throws InputError for a container that is `mode: off`. */
 export async function decideRequest(
   context: ActContext,
-  container: Container,
-  request: Request,
+  guest: ProtectedGuest,
+  request: FailoverRequest,
 ): Promise<Decision> {
-  return decideOn(context, container, await look(context, container, request.backup?.volid), request);
+  return decideOn(context, guest, await observeGuest(context, guest, request.backup?.volid), request);
 }
 
-export interface WayHome {
+export interface FailbackDecision {
   /** The current copy: `pve1/101@0`. */
   readonly current: string;
   readonly home: Target;
@@ -37,11 +37,19 @@ export interface WayHome {
 }
 
 /** Decides on the way home. Throws BlockedError when the container's home is not known, InputError for `mode: off`. */
-export async function decideFailback(context: ActContext, container: Container): Promise<WayHome> {
-  const seen = await look(context, container);
-  const way = wayHome(container, assess(context.inventory, seen.observation, seen.state), seen.observation);
-  const decision = await decideOn(context, container, seen, homewards(way));
-  return { current: way.current, home: way.home, decision: way.isThere ? null : withHome(decision, way) };
+export async function decideFailback(context: ActContext, guest: ProtectedGuest): Promise<FailbackDecision> {
+  const seen = await observeGuest(context, guest);
+  const route = failbackRoute(
+    guest,
+    assess(context.inventory, seen.observation, seen.state),
+    seen.observation,
+  );
+  const decision = await decideOn(context, guest, seen, failbackRequest(route));
+  return {
+    current: route.current,
+    home: route.home,
+    decision: route.isThere ? null : withFailbackGate(decision, route),
+  };
 }
 
 /**
@@ -50,131 +58,146 @@ export async function decideFailback(context: ActContext, container: Container):
  */
 export async function decideFailbacks(
   context: ActContext,
-  containers: readonly Container[],
+  guests: readonly ProtectedGuest[],
 ): Promise<{ readonly atHome: readonly string[]; readonly decisions: readonly Decision[] }> {
-  const seen = await lookAtAll(context, containers);
+  const seen = await observeGuests(context, guests);
   const assessments = assess(context.inventory, seen.observation, seen.state);
-  const ways = containers.map((container) => wayHome(container, assessments, seen.observation));
-  const away = new Map(ways.filter(({ isThere }) => !isThere).map((way) => [way.container.name, way]));
-  const wishes = [...away.values()].map((way) => [way.container, homewards(way)] as const);
-  const decisions = await decideAll(context, seen, wishes);
+  const routes = guests.map((guest) => failbackRoute(guest, assessments, seen.observation));
+  const displaced = new Map(
+    routes.filter(({ isThere }) => !isThere).map((route) => [route.guest.name, route]),
+  );
+  const failbackRequests = [...displaced.values()].map(
+    (route) => [route.guest, failbackRequest(route)] as const,
+  );
+  const decisions = await decideAll(context, seen, failbackRequests);
   return {
-    atHome: ways.filter(({ isThere }) => isThere).map(({ container }) => container.name),
+    atHome: routes.filter(({ isThere }) => isThere).map(({ guest }) => guest.name),
     decisions: decisions.map((decision) => {
-      const way = away.get(decision.container);
-      return way === undefined ? decision : withHome(decision, way);
+      const route = displaced.get(decision.container);
+      return route === undefined ? decision : withFailbackGate(decision, route);
     }),
   };
 }
 
-interface Way extends Omit<WayHome, 'decision'> {
-  readonly container: Container;
+interface FailbackRoute extends Omit<FailbackDecision, 'decision'> {
+  readonly guest: ProtectedGuest;
   readonly isThere: boolean;
   /** The gate that says whether the container should go home now. */
   readonly wanted: Gate;
 }
 
-function wayHome(container: Container, assessments: readonly Assessment[], observation: Observation): Way {
-  const { name } = container;
-  const found = assessments.find((a) => a.container.name === name);
+function failbackRoute(
+  guest: ProtectedGuest,
+  assessments: readonly Assessment[],
+  observation: Observation,
+): FailbackRoute {
+  const { name } = guest;
+  const found = assessments.find((a) => a.guest.name === name);
   if (found === undefined) throw new InputError(`${name} is mode: off`);
-  const { incarnations, verdict } = found;
-  const home = homeOf(container, incarnations, observation);
+  const { copies, verdict } = found;
+  const home = homeOf(guest, copies, observation);
   if (home === null)
     throw new BlockedError(
-      `${name}: which node is its home is not known: ${incarnations.current === null ? 'it is not seen in its cluster' : 'its original is gone'}`,
+      `${name}: which node is its home is not known: ${copies.current === null ? 'it is not seen in its cluster' : 'its original is gone'}`,
       {
         hint: `write \`home: NODE\` for ${name} in the inventory, or \`proxwarden failover ${name} --planned --to NODE\``,
       },
     );
-  const { current } = incarnations;
+  const { current } = copies;
   return {
-    container,
+    guest,
     home,
-    current: current === null ? '?' : incarnationKey(current),
+    current: current === null ? '?' : copyKey(current),
     isThere: current?.cluster === home.cluster && current.node === home.node,
-    wanted: wantedGate(container, verdict, home),
+    wanted: failbackHealthGate(guest, verdict, home),
   };
 }
 
-function homewards({ container, home }: Way): Request {
-  return { container: container.name, mode: 'planned', to: home };
+function failbackRequest({ guest, home }: FailbackRoute): FailoverRequest {
+  return { container: guest.name, mode: 'planned', to: home };
 }
 
-function withHome(decision: Decision, { wanted }: Way): Decision {
+function withFailbackGate(decision: Decision, { wanted }: FailbackRoute): Decision {
   const gates = [...decision.gates, wanted];
   if (decision.kind !== 'blocked' && !wanted.ok) return stopAt(decision, 'blocked', wanted);
   const why = decision.kind === 'failover' ? `back home: ${decision.why}` : decision.why;
   return { ...decision, why, gates };
 }
 
-interface Seen {
+interface Snapshot {
   readonly observation: Observation;
   readonly state: State;
 }
 
-async function look(context: ActContext, container: Container, named?: string): Promise<Seen> {
-  const observation = await observeClosely(context, container, { named });
-  return { observation, state: await foldObservation(context, observation, { count: false }) };
+async function observeGuest(
+  context: ActContext,
+  guest: ProtectedGuest,
+  requestedBackup?: string,
+): Promise<Snapshot> {
+  const observation = await observeGuestFresh(context, guest, { requestedBackup });
+  return { observation, state: await applyObservation(context, observation, { count: false }) };
 }
 
 async function decideOn(
   context: ActContext,
-  container: Container,
-  seen: Seen,
-  request: Request,
+  guest: ProtectedGuest,
+  seen: Snapshot,
+  request: FailoverRequest,
 ): Promise<Decision> {
   const { inventory, runtime } = context;
-  const { underWay } = busyContainers(context);
-  const asked = await withOwnVmid(context, container, request, seen.observation);
+  const { underWay } = busyGuests(context);
+  const prepared = await withOwnVmid(context, guest, request, seen.observation);
   const [decision] = decide({
     inventory,
     ...seen,
     now: runtime.clock.now(),
     busy: new Map(),
-    underWay,
-    request: asked.request,
+    pendingCopies: underWay,
+    request: prepared.request,
   });
   if (decision === undefined) throw new InputError(`${request.container} is mode: off`);
-  return completed(context, decision, asked.gate, seen);
+  return withVmidAndSettings(context, decision, prepared.gate, seen);
 }
 
 /** The decisions on the same request for several containers, by priority. Throws InputError for a container that is `mode: off`. */
 export async function decideRequests(
   context: ActContext,
-  wishes: readonly (readonly [Container, Request])[],
+  failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
 ): Promise<Decision[]> {
-  const containers = wishes.map(([container]) => container);
-  return decideAll(context, await lookAtAll(context, containers), wishes);
+  const guests = failbackRequests.map(([guest]) => guest);
+  return decideAll(context, await observeGuests(context, guests), failbackRequests);
 }
 
-async function lookAtAll(context: ActContext, containers: readonly Container[]): Promise<Seen> {
-  const off = containers.find(({ mode }) => mode === 'off');
+async function observeGuests(context: ActContext, guests: readonly ProtectedGuest[]): Promise<Snapshot> {
+  const off = guests.find(({ mode }) => mode === 'off');
   if (off !== undefined) throw new InputError(`${off.name} is mode: off`);
-  const observation = await observeAllClosely(context, containers);
-  return { observation, state: await foldObservation(context, observation, { count: false }) };
+  const observation = await observeGuestsFresh(context, guests);
+  return { observation, state: await applyObservation(context, observation, { count: false }) };
 }
 
 async function decideAll(
   context: ActContext,
-  { observation, state }: Seen,
-  wishes: readonly (readonly [Container, Request])[],
+  { observation, state }: Snapshot,
+  failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
 ): Promise<Decision[]> {
   const { inventory, runtime } = context;
-  const asked = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
-  for (const [container, request] of wishes)
-    asked.set(container.name, await withOwnVmid(context, container, request, observation));
-  const { busy, underWay } = busyContainers(context);
-  return decideSeveral(
-    { inventory, observation, state, now: runtime.clock.now(), busy, underWay },
-    new Map([...asked].map(([name, { request }]) => [name, request])),
+  const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
+  for (const [guest, request] of failbackRequests)
+    prepared.set(guest.name, await withOwnVmid(context, guest, request, observation));
+  const { busy, underWay } = busyGuests(context);
+  return decideBatch(
+    { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies: underWay },
+    new Map([...prepared].map(([name, { request }]) => [name, request])),
   ).map((decision) =>
-    completed(context, decision, asked.get(decision.container)?.gate ?? null, { observation, state }),
+    withVmidAndSettings(context, decision, prepared.get(decision.container)?.gate ?? null, {
+      observation,
+      state,
+    }),
   );
 }
 
 /** The containers that are down on a node, by a fresh look. */
-export async function findDownOn(context: ActContext, target: Target): Promise<Container[]> {
+export async function findGuestsDownOn(context: ActContext, target: Target): Promise<ProtectedGuest[]> {
   const { inventory, apis, runtime, signal, silences, state } = context;
   const observation = await observe({
     inventory,
@@ -185,34 +208,34 @@ export async function findDownOn(context: ActContext, target: Target): Promise<C
     silences,
     backups: false,
   });
-  const seen = await foldObservation(context, observation, { count: false });
-  return downOn(assess(inventory, observation, seen), observation, target, seen);
+  const seen = await applyObservation(context, observation, { count: false });
+  return guestsDownOn(assess(inventory, observation, seen), observation, target, seen);
 }
 
 /** Gives a container that comes home its own vmid again, if that is possible. */
 async function withOwnVmid(
   context: ActContext,
-  container: Container,
-  request: Request,
+  guest: ProtectedGuest,
+  request: FailoverRequest,
   observation: Observation,
-): Promise<{ readonly request: Request; readonly gate: Gate | null }> {
+): Promise<{ readonly request: FailoverRequest; readonly gate: Gate | null }> {
   const { mode, to } = request;
   if (mode !== 'planned' || to === undefined) return { request, gate: null };
-  const home = await ownVmidAt(context, container, to, observation);
+  const home = await decideOwnVmid(context, guest, to, observation);
   if (home === null) return { request, gate: null };
   return { request: home.own === null ? request : { ...request, ownVmid: home.own }, gate: home.gate };
 }
 
 /** Adds the gate about its vmid to a move, and the settings that the new copy will lack. */
-function completed(
+function withVmidAndSettings(
   { inventory }: ActContext,
   decision: Decision,
   gate: Gate | null,
-  { observation, state }: Seen,
+  { observation, state }: Snapshot,
 ): Decision {
-  const container = inventory.containers[decision.container];
-  if (container === undefined || decision.kind !== 'failover') return decision;
-  const incarnations = incarnationsOf(container, observation, state.containers[container.name]);
+  const guest = inventory.guests[decision.container];
+  if (guest === undefined || decision.kind !== 'failover') return decision;
+  const copies = copiesOf(guest, observation, state.containers[guest.name]);
   const gates = gate === null ? decision.gates : [...decision.gates, gate];
-  return withDroppedSettings({ ...decision, gates }, container, incarnations, observation);
+  return withDroppedSettings({ ...decision, gates }, guest, copies, observation);
 }

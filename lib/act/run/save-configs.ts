@@ -1,36 +1,36 @@
 /** Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every database. */
 import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../errors.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { parseLineage } from '../../model/lineage.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
 import type { Observation } from '../../model/observation.ts';
 import { outdatedCopy } from '../../model/outdated.ts';
-import { configFile } from '../../pve/config-file.ts';
+import { configFileText } from '../../pve/config-file.ts';
 import { saveConfig, savedDigest } from '../../state/saved-configs.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** Saves the configs that are new or have changed. A failure is reported, and the next poll tries again. */
 export async function saveConfigs(context: ActContext, observation: Observation): Promise<void> {
-  const { apis, state, signal, teller } = context;
+  const { apis, state, signal, reporter } = context;
   for (const [container, { current }] of Object.entries(state.read().containers)) {
     if (current === null || current.epoch === 0 || outdatedCopy(observation, current) !== undefined) continue;
     const { cluster, node, vmid, epoch } = current;
     const view = observation.clusters[cluster];
     const api = apis.get(cluster);
-    if (api === undefined || view?.standalone !== false || !apiAnswers(view, node)) continue;
+    if (api === undefined || view?.standalone !== false || !apiResponds(view, node)) continue;
     try {
       const saved = savedDigest(state, container, epoch);
       if (saved !== null && saved === (detailOfCopy(observation, current)?.digest ?? saved)) continue;
       const config = await api.config(node, vmid, { signal });
       const { description = '', digest = '' } = config.values;
       if (parseLineage(description)?.epoch === epoch)
-        saveConfig(state, container, { epoch, digest, text: configFile(config) });
+        saveConfig(state, container, { epoch, digest, text: configFileText(config) });
     } catch (error) {
       rethrowUnlessExpected(error, signal);
       if (!(error instanceof PveError || error instanceof StateError)) throw error;
-      const text = `the config of ${ctOrVm(current)} on ${node} was not saved: ${messageOf(error)}`;
-      teller.tell({ kind: 'note', level: 'info', container, text });
+      const text = `the config of ${guestLabel(current)} on ${node} was not saved: ${messageOf(error)}`;
+      reporter.report({ kind: 'note', level: 'info', container, text });
     }
   }
 }

@@ -1,19 +1,19 @@
 /** Tells people about a container after a counted run. */
-import { isOneKind } from '../../decide/copies/kind.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
-import type { ContainerState } from '../../model/state.ts';
+import { isSameKind } from '../../decide/copies/kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import type { GuestState } from '../../model/state.ts';
 import { formatSince } from '../../units.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** Reminds people once a day: a stop that was to last for an hour is easily forgotten, and meanwhile nothing protects the service. */
-export function tellStillStopped(
-  { teller }: ActContext,
+export function remindStillStopped(
+  { reporter }: ActContext,
   container: string,
-  { stoppedByHand, stoppedSince }: ContainerState,
+  { stoppedByHand, stoppedSince }: GuestState,
   now: number,
 ): void {
   const since = stoppedSince === null ? '' : `, for ${formatSince(stoppedSince, now)}`;
-  teller.tell({
+  reporter.report({
     kind: 'note',
     level: 'warn',
     container,
@@ -22,41 +22,41 @@ export function tellStillStopped(
 }
 
 /** Whether a failover has moved the container since then (epoch ms). */
-function hasMoved({ current }: ContainerState, since: number | null): boolean {
+function hasMoved({ current }: GuestState, since: number | null): boolean {
   return since !== null && current?.phase === 'live' && current.was === undefined && current.since >= since;
 }
 
 /** Tells people that the guest has been deleted, and that one of the other kind has its vmid. */
-export function tellKind(
-  { teller }: ActContext,
+export function reportKindChange(
+  { reporter }: ActContext,
   container: string,
-  before: ContainerState | undefined,
-  { current }: ContainerState,
+  before: GuestState | undefined,
+  { current }: GuestState,
 ): void {
   const was = before?.current ?? null;
-  if (was === null || current === null || was.epoch !== current.epoch || isOneKind(was, current)) return;
-  teller.tell({
+  if (was === null || current === null || was.epoch !== current.epoch || isSameKind(was, current)) return;
+  reporter.report({
     kind: 'note',
     level: 'warn',
     container,
-    text: `it is ${ctOrVm(current)} on ${current.node} now, and was ${ctOrVm(was)} on ${was.node}: backups of that are not used any more`,
+    text: `it is ${guestLabel(current)} on ${current.node} now, and was ${guestLabel(was)} on ${was.node}: backups of that are not used any more`,
   });
 }
 
 /** Tells people what this run has changed for a container. */
-export function tellContainer(
-  { teller, inventory }: ActContext,
+export function reportGuestChanges(
+  { reporter, inventory }: ActContext,
   name: string,
-  before: ContainerState | undefined,
-  after: ContainerState,
+  before: GuestState | undefined,
+  after: GuestState,
   count: boolean,
   now: number,
 ): void {
-  const container = inventory.containers[name];
-  if (container === undefined || after.verdict === null || !count) return;
+  const guest = inventory.guests[name];
+  if (guest === undefined || after.verdict === null || !count) return;
   const { failures } = after;
   // During the grace the decision says so in each run.
-  const waits = failures > container.failureThreshold && !after.down;
+  const waits = failures > guest.failureThreshold && !after.down;
   const counts =
     after.verdict.kind === 'unhealthy' && failures > 0 && failures !== (before?.failures ?? 0) && !waits;
   const turns = (before?.down ?? false) !== after.down && (after.down || after.verdict.kind === 'healthy');
@@ -64,7 +64,7 @@ export function tellContainer(
     before?.verdict?.kind !== after.verdict.kind &&
     !(before?.verdict == null && after.verdict.kind === 'healthy')
   )
-    teller.tell({
+    reporter.report({
       kind: 'verdict',
       container: name,
       from: before?.verdict?.kind ?? null,
@@ -75,7 +75,7 @@ export function tellContainer(
     const since = (after.down ? after : before)?.downSince ?? null;
     // The container counts as up only after some runs, but the outage was over with the first answer.
     const answeredAt = after.streak?.answeredAt ?? after.streak?.since ?? now;
-    teller.tell({
+    reporter.report({
       kind: 'availability',
       container: name,
       down: after.down,
@@ -86,11 +86,11 @@ export function tellContainer(
     });
   }
   if (counts)
-    teller.tell({
+    reporter.report({
       kind: 'counted',
       container: name,
       failures: after.failures,
-      threshold: container.failureThreshold,
+      threshold: guest.failureThreshold,
       reason: after.verdict.reason,
     });
 }

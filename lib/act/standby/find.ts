@@ -1,32 +1,32 @@
 /** Finds all standbys, by their own nodes' answers. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import pLimit from 'p-limit';
-import { whyStandbyStays } from '../../decide/standby/kept.ts';
+import { standbyModification } from '../../decide/standby/kept.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import { isDrillVmid } from '../../model/drill.ts';
 import { volumeBytes } from '../../model/guest-config.ts';
-import type { StandbySeen } from '../../model/standby.ts';
+import type { ObservedStandby } from '../../model/standby.ts';
 import { roleOf } from '../../model/role.ts';
 import { CONCURRENCY } from '../../observe/view.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { changeStandbys, readStandbys, type KnownStandby } from '../../state/standbys.ts';
+import { updateStandbys, readStandbys, type KnownStandby } from '../../state/standbys.ts';
 import type { ActContext } from '../operation/context.ts';
 
-export interface Found {
+export interface StandbyScan {
   readonly standbys: readonly KnownStandby[];
   /** Those that no failover can start now, since they are locked. A lock may soon be gone, so the record doesn't name it. */
-  readonly locked: readonly StandbySeen[];
+  readonly locked: readonly ObservedStandby[];
   /** Why some could not be read, in sentences. */
   readonly problems: readonly string[];
 }
 
 /** Reads all standbys and notes them in the record. For those that can't be read now, the last answer counts. */
-export async function findStandbys(context: ActContext): Promise<Found> {
+export async function findStandbys(context: ActContext): Promise<StandbyScan> {
   const { apis, state, runtime } = context;
-  const looks = await Promise.all([...apis.values()].map((api) => lookThrough(context, api)));
-  const read = looks.flatMap(({ read: some }) => some);
+  const scans = await Promise.all([...apis.values()].map((api) => scanCluster(context, api)));
+  const read = scans.flatMap(({ read: some }) => some);
   const unread = readStandbys(state.dir).standbys.filter((known) =>
-    looks.some(
+    scans.some(
       ({ cluster, silent }) =>
         known.cluster === cluster && (silent === 'all' || silent.some((vmid) => vmid === known.vmid)),
     ),
@@ -34,30 +34,30 @@ export async function findStandbys(context: ActContext): Promise<Found> {
   const standbys = [...read, ...unread].toSorted(
     (a, b) => a.container.localeCompare(b.container) || b.backupAt - a.backupAt,
   );
-  changeStandbys(state.dir, runtime.clock, () => ({ standbys }));
+  updateStandbys(state.dir, runtime.clock, () => ({ standbys }));
   return {
     standbys,
-    locked: looks.flatMap(({ locked }) => locked),
-    problems: looks.flatMap(({ problems }) => problems),
+    locked: scans.flatMap(({ locked }) => locked),
+    problems: scans.flatMap(({ problems }) => problems),
   };
 }
 
-interface Looked {
+interface ClusterScan {
   readonly cluster: string;
   readonly read: readonly KnownStandby[];
-  readonly locked: readonly StandbySeen[];
+  readonly locked: readonly ObservedStandby[];
   /** vmids of standbys that could not be read. */
   readonly silent: readonly number[] | 'all';
   readonly problems: readonly string[];
 }
 
-async function lookThrough({ signal }: ActContext, api: PveApi): Promise<Looked> {
+async function scanCluster({ signal }: ActContext, api: PveApi): Promise<ClusterScan> {
   const { cluster } = api;
   const read: KnownStandby[] = [];
-  const locked: StandbySeen[] = [];
+  const locked: ObservedStandby[] = [];
   const silent: number[] = [];
   const problems: string[] = [];
-  const told = (what: string, error: unknown): void => {
+  const reported = (what: string, error: unknown): void => {
     rethrowUnlessRequestFailed(error, signal);
     problems.push(`${what}: ${messageOf(error)}`);
   };
@@ -76,18 +76,18 @@ async function lookThrough({ signal }: ActContext, api: PveApi): Promise<Looked>
               read.push({
                 ...standby,
                 bytes: volumeBytes(config),
-                kept: whyStandbyStays({ standby, protection }),
+                kept: standbyModification({ standby, protection }),
               });
           } catch (error) {
             silent.push(vmid);
-            told(`${ctOrVm({ vmid, type })} on ${node}`, error);
+            reported(`${guestLabel({ vmid, type })} on ${node}`, error);
           }
         }),
       ),
     );
     return { cluster, read, locked, silent, problems };
   } catch (error) {
-    told(`cluster ${cluster}`, error);
+    reported(`cluster ${cluster}`, error);
     return { cluster, read: [], locked: [], silent: 'all', problems };
   }
 }

@@ -2,33 +2,33 @@
  * Keeps a container's standby fresh: the new one is restored whole under another vmid before the old one is deleted. The
  * original is not touched.
  */
-import { ctOrVm, kindOnly } from '../../model/guest-kind.ts';
-import { ranAsRoot } from '../../decide/target/hazards.ts';
-import { BlockedError, FailedError, messageOf, PveError, staysInHand, withSubject } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
-import { composeDescription, RETIRED_TAG, TAG } from '../../model/lineage.ts';
-import { cutOff, withoutMacs } from '../../model/nets.ts';
+import { guestLabel, storedKind } from '../../model/guest-kind.ts';
+import { rootHookSetting } from '../../decide/target/hazards.ts';
+import { BlockedError, FailedError, messageOf, PveError, isResumable, withSubject } from '../../errors.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG } from '../../model/lineage.ts';
+import { withLinksDown, withoutMacs } from '../../model/nets.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { STANDBY_TAG } from '../../model/standby.ts';
 import { DRILL_POOL } from '../../roles.ts';
 import { formatAgo } from '../../units.ts';
-import { tryTwice } from '../backup/try-twice.ts';
+import { restoreWithRetry } from '../backup/try-twice.ts';
 import { readCopy } from '../copy/copy.ts';
-import { takeOutMedia } from '../copy/media.ts';
-import { restoring } from '../copy/restore-call.ts';
+import { ejectMedia } from '../copy/media.ts';
+import { buildRestoreCall } from '../copy/restore-call.ts';
 import { failoverUnderWay } from '../operation/running.ts';
-import { standbysOf } from '../operation/journals.ts';
+import { standbyJournals } from '../operation/journals.ts';
 import type { ActContext } from '../operation/context.ts';
-import { clearingUp } from '../operation/clear-up.ts';
-import { beginByHand, endByHand } from '../operation/interrupted.ts';
-import { Cancelled } from '../operation/outcome.ts';
+import { withCleanupSignal } from '../operation/clear-up.ts';
+import { beginManualOperation, endManualOperation } from '../operation/interrupted.ts';
+import { CancelledError } from '../operation/outcome.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import { clearStandby, isWhole, WHOLE } from './clear.ts';
+import { cleanUpRefresh, isStandbyComplete, READ_BACK_STEP } from './clear.ts';
 import type { StandbyPlan } from './plan.ts';
-import { removal } from './remove.ts';
-import { givingWay } from '../operation/give-way.ts';
+import { standbyRemovalStep } from './remove.ts';
+import { yieldingToFailover } from '../operation/give-way.ts';
 
 /**
  * Carries a plan out, and describes the result. Throws BlockedError when a failover has begun meanwhile, and FailedError when
@@ -36,7 +36,7 @@ import { givingWay } from '../operation/give-way.ts';
  */
 export async function refreshStandby(
   context: ActContext,
-  container: Container,
+  guest: ProtectedGuest,
   plan: StandbyPlan,
 ): Promise<string> {
   const { make, old, none } = plan;
@@ -50,16 +50,18 @@ export async function refreshStandby(
           {
             name: 'restore',
             run: (c: OperationContext, r: StepRecord) =>
-              tryTwice(c, r, { ...make.copy, volid: make.volid }, () => restore(c, r, make, failover)),
+              restoreWithRetry(c, r, { ...make.copy, volid: make.volid }, () =>
+                restore(c, r, make, failover),
+              ),
           },
-          { name: WHOLE, run: (c: OperationContext) => readBack(c, make) },
+          { name: READ_BACK_STEP, run: (c: OperationContext) => readBack(c, make) },
         ]),
-    ...old.map(removal),
+    ...old.map(standbyRemovalStep),
   ];
   const now = context.runtime.clock.now();
-  const own = beginByHand(
-    { ...context, operations: standbysOf(context) },
-    make?.container ?? container,
+  const own = beginManualOperation(
+    { ...context, operations: standbyJournals(context) },
+    make?.guest ?? guest,
     {
       kind: 'standby',
       reason: 'its standby is kept fresh',
@@ -67,12 +69,12 @@ export async function refreshStandby(
       data: {
         target: make === null ? null : { cluster: make.copy.cluster, node: make.copy.node },
         vmid: make?.copy.vmid ?? null,
-        ...kindOnly(make?.copy ?? {}),
+        ...storedKind(make?.copy ?? {}),
         old: old.map(({ cluster, node, vmid, type, operation }) => ({
           cluster,
           node,
           vmid,
-          ...kindOnly({ type }),
+          ...storedKind({ type }),
           operation,
         })),
         volid: make?.backup.volid ?? null,
@@ -83,26 +85,26 @@ export async function refreshStandby(
     {
       what:
         make === null
-          ? `delete ${old.map(({ vmid, type }) => ctOrVm({ vmid, type })).join(', ')}`
-          : `restore the backup of ${formatAgo(make.backup.at, now)} on ${make.copy.node} as ${ctOrVm(make.copy)}, as a standby`,
+          ? `delete ${old.map(({ vmid, type }) => guestLabel({ vmid, type })).join(', ')}`
+          : `restore the backup of ${formatAgo(make.backup.at, now)} on ${make.copy.node} as ${guestLabel(make.copy)}, as a standby`,
       steps: steps.map(({ name }) => name),
     },
   );
   try {
     for (const step of steps) {
       const real = failover();
-      if (real !== null) throw new Cancelled(real);
+      if (real !== null) throw new CancelledError(real);
       await runStep(own, step);
     }
   } catch (error) {
-    if (staysInHand(error, { signal: undefined })) throw error;
-    const left = isWhole(own.op) ? null : await clearingUp(own, clearStandby);
+    if (isResumable(error, { signal: undefined })) throw error;
+    const left = isStandbyComplete(own.op) ? null : await withCleanupSignal(own, cleanUpRefresh);
     const why = context.signal?.aborted === true ? 'interrupted' : messageOf(error);
-    if (left === null) endByHand(own, error instanceof Cancelled ? 'cancelled' : 'failed', why);
+    if (left === null) endManualOperation(own, error instanceof CancelledError ? 'cancelled' : 'failed', why);
     const rest = left ?? own.op.data.remains;
-    const subject = `the standby of ${container.name} is not refreshed`;
+    const subject = `the standby of ${guest.name} is not refreshed`;
     const reason = `${why}${rest === undefined ? '' : `; ${rest}`}`;
-    throw error instanceof Cancelled
+    throw error instanceof CancelledError
       ? new BlockedError(...withSubject(subject, reason, { hint: 'refresh it again when that is over' }))
       : new FailedError(
           ...withSubject(subject, reason, {
@@ -111,15 +113,15 @@ export async function refreshStandby(
           }),
         );
   }
-  const went = own.op.steps.filter(({ name }) => name.startsWith('delete '));
+  const deleted = own.op.steps.filter(({ name }) => name.startsWith('delete '));
   const text =
     make === null
-      ? [...went.map(({ note }) => note), ...(none === null ? [] : [none])].join('; ')
+      ? [...deleted.map(({ note }) => note), ...(none === null ? [] : [none])].join('; ')
       : [
-          `holds the backup of ${formatAgo(make.backup.at, now)}, as ${ctOrVm(make.copy)} on ${make.copy.node}`,
-          ...went.filter(({ result }) => result === 'kept').map(({ note }) => note),
+          `holds the backup of ${formatAgo(make.backup.at, now)}, as ${guestLabel(make.copy)} on ${make.copy.node}`,
+          ...deleted.filter(({ result }) => result === 'kept').map(({ note }) => note),
         ].join('; ');
-  endByHand(own, 'done', text);
+  endManualOperation(own, 'done', text);
   return text;
 }
 
@@ -146,16 +148,19 @@ async function restore(
     },
     previous: backup.archived.description,
   });
-  const request = restoring(context, record, copy, backup.archived.config, {
+  const request = buildRestoreCall(context, record, copy, backup.archived.config, {
     vmid: copy.vmid,
     volid,
     description,
     // The copy keeps these tags when it takes over.
-    tags: [...backup.archived.tags.filter((tag) => tag !== TAG && tag !== RETIRED_TAG), STANDBY_TAG],
-    nets: cutOff(withoutMacs(nets)),
+    tags: [
+      ...backup.archived.tags.filter((tag) => tag !== PROXWARDEN_TAG && tag !== RETIRED_TAG),
+      STANDBY_TAG,
+    ],
+    nets: withLinksDown(withoutMacs(nets)),
     pool: DRILL_POOL,
   });
-  await givingWay(context, record, copy.cluster, failover, () =>
+  await yieldingToFailover(context, record, copy.cluster, failover, () =>
     runTask(context, record, {
       ...copy,
       verb: 'restore',
@@ -164,7 +169,7 @@ async function restore(
       ...request,
     }),
   );
-  return `${volid} restored on ${copy.node} as ${ctOrVm(copy)}`;
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}`;
 }
 
 /** Checks that the standby is as it should be, whatever the requests were answered. */
@@ -174,16 +179,16 @@ async function readBack(
 ): Promise<string> {
   const api = await quorateApi(context, copy.cluster);
   const there = await readCopy(context, api, copy);
-  const what = `${ctOrVm(copy)} on ${copy.node}`;
+  const what = `${guestLabel(copy)} on ${copy.node}`;
   if (there?.standby?.operation !== context.op.id) throw new FailedError(`${what} is not what was restored`);
   const { standby, config } = there;
   if (standby.onboot || !standby.cutOff)
     throw new FailedError(`${what} ${standby.onboot ? 'has onboot=1' : 'is not cut off from the network'}`);
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
-  const foreign = path?.key ?? ranAsRoot(config);
+  const foreign = path?.key ?? rootHookSetting(config);
   if (foreign !== null) throw new FailedError(`${what} has ${foreign} of its node`);
   // The protection came with the archive. From now on it means that a person wants to keep the standby.
   if (there.protection) await setConfig(context, api, there, { protection: false });
-  await takeOutMedia(context, api, there);
+  await ejectMedia(context, api, there);
   return `it waits: stopped, onboot=0, its network cards cut off`;
 }

@@ -9,19 +9,19 @@ import {
   rethrowUnlessExpected,
   StateError,
 } from '../../errors.ts';
-import { destroyTouched } from '../../decide/standby/kept.ts';
-import type { Container } from '../../model/inventory.ts';
-import { changeStandbys, type KnownStandby } from '../../state/standbys.ts';
-import { DamagedBackup } from '../backup/try-twice.ts';
+import { destroyStandbyCommand } from '../../decide/standby/kept.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { updateStandbys, type KnownStandby } from '../../state/standbys.ts';
+import { DamagedBackupError } from '../backup/try-twice.ts';
 import { failoverUnderWay } from '../operation/running.ts';
-import { standbysOf } from '../operation/journals.ts';
-import { entryOf } from '../operation/entry.ts';
+import { standbyJournals } from '../operation/journals.ts';
+import { guestFromJournal } from '../operation/entry.ts';
 import type { ActContext } from '../operation/context.ts';
-import { NoQuorum } from '../operation/steps.ts';
+import { NoQuorumError } from '../operation/steps.ts';
 import { planStandby } from './plan.ts';
 import { refreshStandby } from './refresh.ts';
 
-export interface Series {
+export interface StandbySeriesResult {
   readonly done: readonly { readonly container: string; readonly text: string }[];
   readonly failed: readonly { readonly container: string; readonly error: ProxwardenError }[];
   /** Containers whose turn had not come when a failover began. */
@@ -29,36 +29,39 @@ export interface Series {
 }
 
 /** Refreshes the standbys of these containers, and notes why one has none. Throws as `each` does. */
-export async function refreshSeries(context: ActContext, containers: readonly Container[]): Promise<Series> {
-  const series = await each(context, containers, async (container) => {
-    const { name, standby } = container;
+export async function refreshStandbys(
+  context: ActContext,
+  guests: readonly ProtectedGuest[],
+): Promise<StandbySeriesResult> {
+  const series = await runEach(context, guests, async (guest) => {
+    const { name, standby } = guest;
     if (standby === undefined)
       throw new InputError(`the inventory wants no standby of ${name}`, {
         hint: 'write standby: { node: … } to its entry',
       });
     try {
-      const plan = await planStandby(context, container, standby);
-      const text = await refreshStandby(context, container, plan);
-      note(context, name, plan.none);
+      const plan = await planStandby(context, guest, standby);
+      const text = await refreshStandby(context, guest, plan);
+      recordRefresh(context, name, plan.none);
       return text;
     } catch (error) {
       if (error instanceof ProxwardenError && !(error instanceof StateError))
-        note(context, name, error.reason, isPassing(context, error));
+        recordRefresh(context, name, error.reason, isTransient(context, error));
       throw error;
     }
   });
-  for (const name of series.left) note(context, name, 'a failover went first', true);
+  for (const name of series.left) recordRefresh(context, name, 'a failover went first', true);
   return series;
 }
 
 /** Whether the refresh may be tried again soon: something has to end first, or the next backup replaces a damaged one. */
-function isPassing(context: ActContext, error: ProxwardenError): boolean {
+function isTransient(context: ActContext, error: ProxwardenError): boolean {
   const { cause } = error;
   return (
     error instanceof LockedError ||
     error instanceof InconclusiveError ||
-    (cause instanceof DamagedBackup && cause.marked) ||
-    cause instanceof NoQuorum ||
+    (cause instanceof DamagedBackupError && cause.marked) ||
+    cause instanceof NoQuorumError ||
     (cause instanceof PveError && cause.outcome !== 'refused') ||
     context.signal?.aborted === true ||
     failoverUnderWay(context) !== null
@@ -66,35 +69,43 @@ function isPassing(context: ActContext, error: ProxwardenError): boolean {
 }
 
 /** Deletes these standbys, except for those that have changed. Throws as `each` does. */
-export async function dropSeries(context: ActContext, standbys: readonly KnownStandby[]): Promise<Series> {
+export async function removeStandbys(
+  context: ActContext,
+  standbys: readonly KnownStandby[],
+): Promise<StandbySeriesResult> {
   const names = [...new Set(standbys.map(({ container }) => container))];
   const owners = names.map((name) => {
     const old = standbys.filter(({ container }) => container === name);
-    return { name, old, container: context.inventory.containers[name] ?? entryFor(context, old) };
+    return { name, old, guest: context.inventory.guests[name] ?? entryFor(context, old) };
   });
-  return each(context, owners, async ({ name, old, container }) => {
-    if (container === null)
+  return runEach(context, owners, async ({ name, old, guest }) => {
+    if (guest === null)
       throw new BlockedError(
         `${name} is not in the inventory, and the journal of its standby is gone: a person has to delete it`,
-        { hint: old.map((one) => `on ${one.node}, \`${destroyTouched(one)}\``).join('; ') },
+        { hint: old.map((one) => `on ${one.node}, \`${destroyStandbyCommand(one)}\``).join('; ') },
       );
-    const isBack = context.inventory.containers[name]?.standby !== undefined;
+    const isBack = context.inventory.guests[name]?.standby !== undefined;
     const none = isBack ? 'its next backup brings a new one, unless the inventory says standby: off' : null;
-    return refreshStandby(context, container, { make: null, old, none });
+    return refreshStandby(context, guest, { make: null, old, none });
   });
 }
 
 /** The entry of a container that has left the inventory, as it was when its standby was made. */
-function entryFor(context: ActContext, old: readonly KnownStandby[]): Container | null {
-  const { operations } = standbysOf(context).list();
+function entryFor(context: ActContext, old: readonly KnownStandby[]): ProtectedGuest | null {
+  const { operations } = standbyJournals(context).list();
   const op = operations.find(({ id }) => old.some(({ operation }) => operation === id));
-  return op === undefined ? null : entryOf(op);
+  return op === undefined ? null : guestFromJournal(op);
 }
 
 /** `again`: the refresh is due as soon as there is time for it. */
-function note({ state, runtime }: ActContext, name: string, problem: string | null, again = false): void {
+function recordRefresh(
+  { state, runtime }: ActContext,
+  name: string,
+  problem: string | null,
+  again = false,
+): void {
   const at = runtime.clock.now();
-  changeStandbys(state.dir, runtime.clock, ({ containers }) => {
+  updateStandbys(state.dir, runtime.clock, ({ containers }) => {
     const newest = again ? null : (containers[name]?.newest ?? null);
     return { containers: { ...containers, [name]: { at, newest, problem } } };
   });
@@ -104,11 +115,11 @@ function note({ state, runtime }: ActContext, name: string, problem: string | nu
  * Runs the refreshes one after the other. If one fails, the others go on. Throws errors that say nothing about the world, and
  * when the signal aborts.
  */
-async function each<T extends { readonly name: string }>(
+async function runEach<T extends { readonly name: string }>(
   context: ActContext,
   those: readonly T[],
   run: (one: T) => Promise<string>,
-): Promise<Series> {
+): Promise<StandbySeriesResult> {
   const done: { container: string; text: string }[] = [];
   const failed: { container: string; error: ProxwardenError }[] = [];
   for (const [index, one] of those.entries()) {

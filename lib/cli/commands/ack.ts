@@ -1,14 +1,14 @@
 /** `proxwarden ack`: clears the error of a guest, and resets its counts. */
 import { refuseBusy } from '../../act/operation/running.ts';
 import type { Invocation } from '../command.ts';
-import { show } from '../print.ts';
-import { nodeNamed } from '../../act/fence/word.ts';
+import { printOut } from '../print.ts';
+import { resolveNode } from '../../act/fence/word.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
-import { containerNamed, openAnyInventory, openSession } from '../session.ts';
-import { freshCounts } from '../../decide/brakes.ts';
+import { requireGuest, openInventoryOrFallback, openSession } from '../session.ts';
+import { resetCounts } from '../../decide/brakes.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import type { Copy } from '../../model/decision.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../errors.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -30,26 +30,26 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
       throw new InputError('ack is about a guest or, with --fenced, about a node: not both at once');
     const session = await openSession(args, invocation, { lenient: true, despiteBroken: true });
     try {
-      return await confirm(session, nodeNamed(session.inventory, args.fenced), args);
+      return await confirm(session, resolveNode(session.inventory, args.fenced), args);
     } finally {
       await session.close();
     }
   }
   if (args.name === undefined) throw new InputError('which guest? `ack NAME` (or `ack --fenced NODE`)');
-  const inventory = await openAnyInventory(args, invocation);
-  const container = containerNamed(inventory, args.name);
+  const inventory = await openInventoryOrFallback(args, invocation);
+  const guest = requireGuest(inventory, args.name);
   const { clock } = invocation.runtime;
   const dir = stateDir(args, invocation);
   const store = openState(dir, { clock });
-  refuseBusy({ operations: openOperations(dir, { clock }), inventory }, container);
-  const before = store.read().containers[container.name];
+  refuseBusy({ operations: openOperations(dir, { clock }), inventory }, guest);
+  const before = store.read().containers[guest.name];
   if (args.forgetCopy && before?.current != null) refuseIfSeen(before.current, store.local, clock.now());
   await store.update((s) => {
-    const record = s.containers[container.name];
+    const record = s.containers[guest.name];
     // The counts start anew, so that nothing happens in the very next run.
     if (record !== undefined)
-      s.containers[container.name] = {
-        ...freshCounts(record),
+      s.containers[guest.name] = {
+        ...resetCounts(record),
         error: null,
         undone: null,
         // A person's word counts more than the cooldown after a failed failover.
@@ -66,26 +66,24 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
   const forgotten = args.forgetCopy ? (before?.current ?? null) : null;
   const text = [
     before?.error == null
-      ? `${container.name}: there was no error; its counts start anew`
-      : `${container.name}: acknowledged: ${before.error.reason}`,
+      ? `${guest.name}: there was no error; its counts start anew`
+      : `${guest.name}: acknowledged: ${before.error.reason}`,
     ...(forgotten === null ? [] : [`${copyName(forgotten)} is forgotten`]),
   ].join('; ');
-  show(
+  printOut(
     invocation.io,
-    args.json
-      ? toJson({ container: container.name, acknowledged: before?.error ?? null, forgotten }, 0)
-      : text,
+    args.json ? toJson({ container: guest.name, acknowledged: before?.error ?? null, forgotten }, 0) : text,
   );
   return EXIT.ok;
 }
 
 /** Refuses to forget a copy that the last run has just seen. It would count as a stranger's as soon as its node dies. */
-function refuseIfSeen({ cluster, node, vmid }: Incarnation, dir: string, now: number): void {
+function refuseIfSeen({ cluster, node, vmid }: Copy, dir: string, now: number): void {
   const observation = lastObservation(dir, now);
   const there = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);
   if (observation === null || there === undefined) return;
   throw new BlockedError(
-    `${ctOrVm(there)} on ${node} is not forgotten: the last run saw it there (${there.status}), ${formatAgo(observation.at, now)}`,
+    `${guestLabel(there)} on ${node} is not forgotten: the last run saw it there (${there.status}), ${formatAgo(observation.at, now)}`,
     { hint: 'if it has been removed since, run `proxwarden check`, and then this again' },
   );
 }

@@ -1,16 +1,16 @@
 /** `proxwarden backup`: creates, lists, prunes and protects backups. */
 import { backUpNow, describeBackup } from '../../act/backup/by-hand.ts';
-import { containerBackups } from '../../act/backup/list.ts';
+import { listGuestBackups } from '../../act/backup/list.ts';
 import { quorateApi } from '../../act/operation/steps.ts';
 import { setProtection } from '../../act/operation/read-back.ts';
 import { planPrune, pruneNow } from '../../act/backup/prune.ts';
 import type { Invocation } from '../command.ts';
-import { show, showOutcome } from '../print.ts';
-import { containerNamed, openSession, type Session } from '../session.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { printOut, printOutcome } from '../print.ts';
+import { requireGuest, openSession, type Session } from '../session.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { EXIT, FailedError, InputError, type ExitCode } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import {
   backupRow,
   backupTable,
@@ -40,49 +40,49 @@ export async function runBackup(args: BackupArgs, invocation: Invocation): Promi
   const names = isAction ? args.names : [args.action, ...args.names];
   const session = await openSession(args, invocation, { steps: true });
   try {
-    const containers =
+    const guests =
       names.length === 0
-        ? Object.values(session.inventory.containers).filter((c) => c.mode !== 'off')
-        : names.map((n) => containerNamed(session.inventory, n));
+        ? Object.values(session.inventory.guests).filter((c) => c.mode !== 'off')
+        : names.map((n) => requireGuest(session.inventory, n));
     if (args.all && action !== 'prune') throw new InputError('--all is for `backup prune`');
-    if (action === 'list') return await list(session, containers);
-    if (action === 'prune') return await prune(session, names.length > 0, containers, args);
-    if (action === 'create') return await create(session, containers, args.dryRun);
-    const [container] = containers;
-    if (container === undefined || containers.length !== 1 || args.volid === undefined)
+    if (action === 'list') return await list(session, guests);
+    if (action === 'prune') return await prune(session, names.length > 0, guests, args);
+    if (action === 'create') return await create(session, guests, args.dryRun);
+    const [guest] = guests;
+    if (guest === undefined || guests.length !== 1 || args.volid === undefined)
       throw new InputError(`\`backup ${action} NAME --volid VOLID\``);
-    const { current, node, backups } = await containerBackups(session, container);
-    const { storage } = containerIn(container, current.cluster).backup;
+    const { current, node, backups } = await listGuestBackups(session, guest);
+    const { storage } = guestForCluster(guest, current.cluster).backup;
     if (!backups.some((b) => b.volid === args.volid))
-      throw new FailedError(`there is no backup ${args.volid} of ${container.name} on ${storage}`);
+      throw new FailedError(`there is no backup ${args.volid} of ${guest.name} on ${storage}`);
     const api = await quorateApi(session, current.cluster);
     if (!args.dryRun)
       await setProtection(session, api, { node, storage, volid: args.volid }, action === 'protect');
-    show(invocation.io, `${args.volid} ${args.dryRun ? 'would be' : 'is'} ${action}ed`);
+    printOut(invocation.io, `${args.volid} ${args.dryRun ? 'would be' : 'is'} ${action}ed`);
     return EXIT.ok;
   } finally {
     await session.close();
   }
 }
 
-async function create(session: Session, containers: readonly Container[], dryRun: boolean) {
+async function create(session: Session, guests: readonly ProtectedGuest[], dryRun: boolean) {
   const made: { container: string; volid: string }[] = [];
-  for (const container of containers) {
-    if (dryRun) show(session.invocation.io, await describeBackup(session, container));
-    else made.push({ container: container.name, volid: await backUpNow(session, container) });
+  for (const guest of guests) {
+    if (dryRun) printOut(session.invocation.io, await describeBackup(session, guest));
+    else made.push({ container: guest.name, volid: await backUpNow(session, guest) });
   }
-  await session.teller.end();
+  await session.reporter.end();
   if (session.args.json) session.invocation.io.out(toJson(made));
-  else for (const { container, volid } of made) showOutcome(session.invocation.io, `${container}: ${volid}`);
+  else for (const { container, volid } of made) printOutcome(session.invocation.io, `${container}: ${volid}`);
   return EXIT.ok;
 }
 
-async function list(session: Session, containers: readonly Container[]) {
+async function list(session: Session, guests: readonly ProtectedGuest[]) {
   const now = session.runtime.clock.now();
   const rows: BackupRow[] = [];
-  for (const container of containers) {
-    const { backups, current, macs } = await containerBackups(session, container);
-    const rules = { container, current, macs };
+  for (const guest of guests) {
+    const { backups, current, macs } = await listGuestBackups(session, guest);
+    const rules = { guest, current, macs };
     const choice = chooseBackup(backups, { ...rules, now });
     rows.push(...backups.map((b) => backupRow(b, rules, choice)));
   }
@@ -94,11 +94,11 @@ async function list(session: Session, containers: readonly Container[]) {
 async function prune(
   session: Session,
   named: boolean,
-  containers: readonly Container[],
+  guests: readonly ProtectedGuest[],
   { all, dryRun, json }: { all: boolean; dryRun: boolean; json: boolean },
 ): Promise<ExitCode> {
-  const without = containers.filter((c) => c.backup.keep === null).map((c) => c.name);
-  if (without.length > 0 && (named || without.length === containers.length))
+  const without = guests.filter((c) => c.backup.keep === null).map((c) => c.name);
+  if (without.length > 0 && (named || without.length === guests.length))
     throw new InputError(
       `the inventory does not say what to keep of ${without.join(', ')}: nothing is pruned`,
       {
@@ -109,18 +109,18 @@ async function prune(
   const rows: PruneRow[] = [];
   const removed: string[] = [];
   const failures: string[] = [];
-  for (const container of containers) {
-    const { keep } = container.backup;
+  for (const guest of guests) {
+    const { keep } = guest.backup;
     if (keep === null) continue;
-    const found = await containerBackups(session, container);
-    const entries = planPrune(session, container, found, { keep, all });
-    rows.push(...entries.map((entry) => pruneRow(container.name, entry)));
+    const found = await listGuestBackups(session, guest);
+    const entries = planPrune(session, guest, found, { keep, all });
+    rows.push(...entries.map((entry) => pruneRow(guest.name, entry)));
     if (dryRun) continue;
-    const result = await pruneNow(session, container, found, entries);
+    const result = await pruneNow(session, guest, found, entries);
     removed.push(...result.removed);
     failures.push(...result.failures);
   }
-  await session.teller.end();
+  await session.reporter.end();
   const marked = rows.filter((r) => r.remove);
   const sum = formatSize(marked.reduce((total, r) => total + r.size, 0));
   if (json) io.out(toJson(rows.map((r) => ({ ...r, removed: removed.includes(r.volid) }))));
@@ -131,7 +131,7 @@ async function prune(
         ? `would remove ${marked.length} of ${rows.length} backups, ${sum}`
         : `removed ${removed.length} of ${rows.length} backups`,
     );
-    for (const line of protectedLines(rows)) show(io, line);
+    for (const line of protectedLines(rows)) printOut(io, line);
   }
   if (failures.length > 0)
     throw new FailedError(

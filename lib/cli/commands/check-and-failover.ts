@@ -1,28 +1,39 @@
 /** `proxwarden check-and-failover`: makes one run or a series of runs, and reports the results. */
 import { copyProofs } from '../../decide/copy-proofs.ts';
-import { tooRare } from '../../decide/health/pace.ts';
-import { countsAgainMs } from '../../decide/health/quiet.ts';
+import { rarePollingProblem } from '../../decide/health/pace.ts';
+import { nextUsefulPollMs } from '../../decide/health/quiet.ts';
 import { runOnce, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
-import { handsOff, exitCodeOf } from '../../act/exit-code.ts';
-import { Glances } from '../glances.ts';
-import { again, paceOf, paceWished, type Pace, type Repeated } from '../repeat.ts';
+import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
+import { QuickPoller } from '../glances.ts';
+import {
+  repeatRuns,
+  parseSchedule,
+  scheduleFromIntervals,
+  type RepeatSchedule,
+  type IterationResult,
+} from '../repeat.ts';
 import type { Invocation } from '../command.ts';
-import { failureOf, sayFailure, show, warn } from '../print.ts';
+import { toCommandFailure, printFailure, printOut, printWarnings } from '../print.ts';
 import type { CommonArgs } from '../folders.ts';
-import { foldersOf, narrow, openSession, openWhatGoesOn, type Session } from '../session.ts';
-import { tellWithdrawn } from '../tell-withdrawn.ts';
+import { runDirsOf, selectGuests, openSession, openEffectiveInventory, type Session } from '../session.ts';
+import { notifyInventoryWithdrawn } from '../tell-withdrawn.ts';
 import { InventoryError } from '../../inventory/problems.ts';
-import { needsOfInventory, whatGoesOn } from '../../tell/notify/broken-inventory.ts';
+import { inventoryAlerts, protectionSummary } from '../../tell/notify/broken-inventory.ts';
 import { handOver } from '../handover.ts';
-import { fault, problemText } from '../../decide/view-problems.ts';
+import { internalProblem, problemText } from '../../decide/view-problems.ts';
 import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { pauseLines } from '../../tell/brakes.ts';
 import { explainCopies, explainDecision } from '../../tell/format.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
-import { placeOf } from '../../state/folder/place.ts';
+import { stateLocation } from '../../state/folder/place.ts';
 import { toJson } from '../../tell/json.ts';
-import { hostOf, tellNeeds, tellOfInventory, tellOperations } from '../../tell/notify/tell-needs.ts';
+import {
+  hostOf,
+  sendAlerts,
+  sendInventoryAlerts,
+  recoverOperationNotices,
+} from '../../tell/notify/tell-needs.ts';
 import { healthText, statusRows } from '../../tell/status-table.ts';
 import { formatDuration } from '../../units.ts';
 import { stoppingGate } from '../../decide/gate.ts';
@@ -59,7 +70,7 @@ export async function runCheckAndFailover(
     return await lookAndTell(args, given, features);
   } catch (error) {
     if (error instanceof InventoryError && !args.dryRun)
-      warn(given.io, await tellWithdrawn(error, foldersOf(args, given), given));
+      printWarnings(given.io, await notifyInventoryWithdrawn(error, runDirsOf(args, given), given));
     throw error;
   }
 }
@@ -68,17 +79,17 @@ export async function runCheckAndFailover(
 async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatures): Promise<ExitCode> {
   const pace =
     args.for !== undefined && args.every === undefined
-      ? paceWished(args.for, (await openWhatGoesOn(args, given)).inventory)
-      : paceOf(args);
+      ? scheduleFromIntervals(args.for, (await openEffectiveInventory(args, given)).inventory)
+      : parseSchedule(args);
   const log: string[] = [];
   const invocation = listenIn(given, log);
   const { runtime, signal, io } = invocation;
   const heartbeat: { begun?: Heartbeat } = {};
   const last: { broken: InventoryError | null } = { broken: null };
-  const folder = placeOf(foldersOf(args, given).state).local;
-  const glances = pace === null || !isPlain(args) ? null : new Glances(pace, { runtime, signal, folder });
-  const look = async (): Promise<Repeated> => {
-    const still = await glances?.stillWell();
+  const folder = stateLocation(runDirsOf(args, given).state).local;
+  const glances = pace === null || !isPlain(args) ? null : new QuickPoller(pace, { runtime, signal, folder });
+  const look = async (): Promise<IterationResult> => {
+    const still = await glances?.pollIfHealthy();
     if (still != null) return still;
     const session = await openSession(args, invocation, { steps: true, despiteBroken: true });
     try {
@@ -86,15 +97,15 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
       if (heartbeat.begun === undefined) {
         const listener = args.dryRun ? null : session.inventory.heartbeat;
         heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
-        if (pace !== null) warn(io, tooOften(session, pace));
+        if (pace !== null) printWarnings(io, tooOften(session, pace));
       }
       const run = oneRun(session, args, features, { pace, glances });
       if (session.broken === null) return await run;
       log.push(session.broken.message);
-      const over = await run.catch((error: unknown): Repeated => {
+      const over = await run.catch((error: unknown): IterationResult => {
         // The message about the inventory comes at the end, and must not hide this error.
         rethrowUnlessExpected(error, signal);
-        sayFailure(io, failureOf(error));
+        printFailure(io, toCommandFailure(error));
         return { code: error.exitCode, last: false };
       });
       return { ...over, code: EXIT.usage };
@@ -102,7 +113,7 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
       await session.close();
     }
   };
-  const once = async (): Promise<Repeated> => {
+  const once = async (): Promise<IterationResult> => {
     let code: ExitCode = EXIT.failed;
     try {
       const run = await look();
@@ -117,14 +128,16 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
     }
   };
   try {
-    const failed = (error: ProxwardenError): void => sayFailure(io, failureOf(error));
+    const failed = (error: ProxwardenError): void => printFailure(io, toCommandFailure(error));
     const code =
-      pace === null ? (await once()).code : await again(pace, { clock: runtime.clock, signal, failed }, once);
+      pace === null
+        ? (await once()).code
+        : await repeatRuns(pace, { clock: runtime.clock, signal, failed }, once);
     if (last.broken !== null) throw last.broken;
     return code;
   } finally {
     const unheard = await heartbeat.begun?.end();
-    if (unheard != null) warn(given.io, [unheard]);
+    if (unheard != null) printWarnings(given.io, [unheard]);
   }
 }
 
@@ -134,8 +147,8 @@ function isPlain({ names, cluster, dryRun, explain, json }: RunArgs): boolean {
 }
 
 /** Warns when runs are so close together that many of them can't change a count. */
-function tooOften({ inventory }: Session, { everyMs }: Pace): string[] {
-  const shortest = Math.min(...Object.values(inventory.containers).map((c) => c.intervalMs));
+function tooOften({ inventory }: Session, { everyMs }: RepeatSchedule): string[] {
+  const shortest = Math.min(...Object.values(inventory.guests).map((c) => c.intervalMs));
   if (!Number.isFinite(shortest) || 2 * everyMs >= shortest) return [];
   const [every, half] = [formatDuration(everyMs), formatDuration(shortest / 2)];
   return [
@@ -148,18 +161,18 @@ async function oneRun(
   session: Session,
   args: RunArgs,
   features: RunFeatures,
-  { pace, glances }: { readonly pace: Pace | null; readonly glances: Glances | null },
-): Promise<Repeated> {
+  { pace, glances }: { readonly pace: RepeatSchedule | null; readonly glances: QuickPoller | null },
+): Promise<IterationResult> {
   const { invocation } = session;
   const begun = session.runtime.clock.now();
-  const only = narrow(session.inventory, args.names, args.cluster);
+  const only = selectGuests(session.inventory, args.names, args.cluster);
   const handed: Operation[] = [];
   const take = args.detach ? (op: Operation): void => void handed.push(op) : undefined;
   const unnoted: string[] = [];
   if (!args.dryRun) {
-    tellOperations(session, session.operations.recent().operations);
+    recoverOperationNotices(session, session.operations.recent().operations);
     unnoted.push(
-      ...(await tellOfInventory(session, needsOfInventory(session.inventory, hostOf(session.runtime)))),
+      ...(await sendInventoryAlerts(session, inventoryAlerts(session.inventory, hostOf(session.runtime)))),
     );
     if (session.broken !== null) void session.notifier.flush(session.signal);
   }
@@ -169,31 +182,31 @@ async function oneRun(
     only,
     handOver: take,
     everyMs: pace?.everyMs,
-    answeredAt: glances?.answeredAt,
+    answeredAt: glances?.lastHealthyAt,
   });
   const ran =
     args.dryRun || only !== undefined ? seen : { ...seen, state: await features.dailyCheck(session, seen) };
   // A run that looks at only some containers knows nothing about the needs of the others.
-  const untold = args.dryRun || only !== undefined ? [] : await tellNeeds(session, ran);
+  const untold = args.dryRun || only !== undefined ? [] : await sendAlerts(session, ran);
   const left = await handOver(handed, args, invocation);
   if (!args.dryRun && only === undefined) {
-    unnoted.push(...(await session.noteActedOn()));
+    unnoted.push(...(await session.saveLastValid()));
     left.push(...(await features.beginDue(session, ran)));
   }
-  const own = [...unnoted, ...untold, ...left].map(fault);
+  const own = [...unnoted, ...untold, ...left].map(internalProblem);
   const result = { ...ran, problems: [...ran.problems, ...own] };
   const now = session.runtime.clock.now();
   const rows = statusRows(session.inventory, result.state, result.observation, [], now).filter(
     (r) => only?.has(r.container) ?? true,
   );
-  await session.teller.end();
-  const rare = Object.values(session.inventory.containers)
+  await session.reporter.end();
+  const rare = Object.values(session.inventory.guests)
     .filter((c) => c.mode === 'protect' && c.failover.auto)
-    .flatMap((c) => tooRare(c, result.state.recentRuns) ?? []);
-  warn(invocation.io, [
+    .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
+  printWarnings(invocation.io, [
     ...(session.broken === null
       ? []
-      : [['the inventory is broken', ...whatGoesOn(session.inventory)].join('. ')]),
+      : [['the inventory is broken', ...protectionSummary(session.inventory)].join('. ')]),
     ...pauseLines(result.state, now),
     ...rare.slice(0, 1),
     ...result.problems.map(problemText),
@@ -223,26 +236,28 @@ async function oneRun(
         // The run has changed the copies since, and its steps have told how each was proven.
         const done = result.outcomes.some((o) => o.container === d.container);
         const proofs = done ? [] : (copies.get(d.container) ?? []);
-        for (const line of [...explainDecision(d), ...explainCopies(proofs)]) show(invocation.io, line);
+        for (const line of [...explainDecision(d), ...explainCopies(proofs)]) printOut(invocation.io, line);
       }
     }
-    show(invocation.io, healthText(rows));
+    printOut(invocation.io, healthText(rows));
   }
-  for (const name of handsOff(result.state, result.decisions)) {
+  for (const name of guestsInErrorState(result.state, result.decisions)) {
     // The container's decision has just said why.
     const told = result.decisions.some((d) => {
       const gate = d.container === name && d.kind === 'blocked' ? stoppingGate(d) : undefined;
       return gate !== undefined && ruleOf(gate).isErrorState === true;
     });
     const why = told ? '' : `: ${result.state.containers[name]?.error?.reason ?? ''}`;
-    warn(invocation.io, [`${name} is not protected${why}; when that is mended, \`proxwarden ack ${name}\``]);
+    printWarnings(invocation.io, [
+      `${name} is not protected${why}; when that is mended, \`proxwarden ack ${name}\``,
+    ]);
   }
   const run = {
     code: exitCodeOf(result),
     last: handed.length > 0,
-    soonMs: countsAgainMs(session.inventory, result, now),
+    soonMs: nextUsefulPollMs(session.inventory, result, now),
   };
-  glances?.note(begun, run, session.inventory, result);
+  glances?.recordFullRun(begun, run, session.inventory, result);
   return run;
 }
 

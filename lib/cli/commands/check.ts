@@ -1,11 +1,11 @@
 /** `proxwarden check`: observes once, and prints the verdicts. */
-import { busyContainers } from '../../act/operation/running.ts';
-import { foldObservation } from '../../act/run/update-state.ts';
-import { handsOff, verdictExitCode } from '../../act/exit-code.ts';
+import { busyGuests } from '../../act/operation/running.ts';
+import { applyObservation } from '../../act/run/update-state.ts';
+import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
 import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
-import { warn } from '../print.ts';
-import { narrow, openSession } from '../session.ts';
+import { printWarnings } from '../print.ts';
+import { selectGuests, openSession } from '../session.ts';
 import { decide } from '../../decide/decide.ts';
 import { observe } from '../../observe/observe.ts';
 import { writeObservation } from '../../state/observation.ts';
@@ -25,9 +25,9 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
   const session = await openSession(args, invocation);
   try {
     const { inventory, state, apis, runtime, signal } = session;
-    const only = narrow(inventory, args.names, args.cluster);
+    const only = selectGuests(inventory, args.names, args.cluster);
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, only });
-    const folded = await foldObservation(session, observation, { count: args.count });
+    const folded = await applyObservation(session, observation, { count: args.count });
     if (only === undefined) writeObservation(state.local, observation);
     const now = runtime.clock.now();
     const decisions = decide({
@@ -36,7 +36,7 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
       state: folded,
       now,
       busy: new Map(),
-      underWay: [],
+      pendingCopies: [],
     }).filter((d) => only?.has(d.container) ?? true);
     // The table shows the verdicts of this look, whether they were counted or not.
     const shown = structuredClone(folded);
@@ -44,7 +44,7 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
       const record = shown.containers[d.container];
       if (record !== undefined) record.verdict = d.verdict;
     }
-    const { cut } = busyContainers(session);
+    const { cut } = busyGuests(session);
     const rows = statusRows(inventory, shown, observation, cut, now).filter(
       (r) => only?.has(r.container) ?? true,
     );
@@ -63,9 +63,10 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
           })
         : statusList(rows, invocation.io.columns),
     );
-    warn(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
+    printWarnings(invocation.io, [...pauseLines(folded, now), ...problems, ...endpoints]);
     const verdicts = verdictExitCode(decisions);
-    const code = verdicts === EXIT.ok && handsOff(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
+    const code =
+      verdicts === EXIT.ok && guestsInErrorState(folded, decisions).length > 0 ? EXIT.blocked : verdicts;
     return code === EXIT.ok && problems.length > 0 ? EXIT.inconclusive : code;
   } finally {
     await session.close();

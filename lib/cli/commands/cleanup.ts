@@ -1,11 +1,11 @@
 /** `proxwarden cleanup`: deletes retired copies after a confirmation. */
-import { cleanUp, planByHand } from '../../act/original/cleanup.ts';
-import { terminalAsker } from '../ask.ts';
+import { deleteSupersededCopies, planManualCleanup } from '../../act/original/cleanup.ts';
+import { terminalPrompter } from '../ask.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { show } from '../print.ts';
-import { containerNamed, openSession } from '../session.ts';
-import { removable } from '../../decide/leftovers/cleanup.ts';
+import { printOut } from '../print.ts';
+import { requireGuest, openSession } from '../session.ts';
+import { removableEntries } from '../../decide/leftovers/cleanup.ts';
 import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../errors.ts';
 import { cleanupRows, cleanupText } from '../../tell/cleanup.ts';
 import { toJson } from '../../tell/json.ts';
@@ -22,16 +22,16 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
   const { io } = invocation;
   const session = await openSession(args, invocation, { steps: true });
   try {
-    const container = containerNamed(session.inventory, args.name);
-    if (args.yes !== undefined && args.yes !== container.name)
-      throw new InputError(`--yes ${args.yes} is not its name, ${container.name}`);
-    refuseBusy(session, container);
-    const plan = await planByHand(session, container);
+    const guest = requireGuest(session.inventory, args.name);
+    if (args.yes !== undefined && args.yes !== guest.name)
+      throw new InputError(`--yes ${args.yes} is not its name, ${guest.name}`);
+    refuseBusy(session, guest);
+    const plan = await planManualCleanup(session, guest);
     const rows = cleanupRows(plan, args.vmid ?? []);
-    const going = removable(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
-    await session.teller.end();
+    const going = removableEntries(plan).filter((e) => rows.some((r) => r.remove && r.vmid === e.old.vmid));
+    await session.reporter.end();
     const text = cleanupText(plan, rows, io.columns);
-    if (!args.json) show(io, text);
+    if (!args.json) printOut(io, text);
     const done = (removed: readonly string[]): void => {
       if (args.json)
         io.out(
@@ -44,10 +44,10 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
     const stuck = plan.gates.find((g) => !g.ok);
     if (going.length === 0) {
       done([]);
-      if (rows.length === 0 && !args.json) show(io, `${container.name}: there is nothing to delete`);
+      if (rows.length === 0 && !args.json) printOut(io, `${guest.name}: there is nothing to delete`);
       if (rows.length === 0) return EXIT.ok;
       throw new BlockedError(
-        `nothing of ${container.name} is deleted: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
+        `nothing of ${guest.name} is deleted: ${stuck?.evidence ?? rows[0]?.why ?? ''}`,
         {
           hint: stuck?.flip ?? undefined,
         },
@@ -57,15 +57,15 @@ export async function runCleanup(args: CleanupArgs, invocation: Invocation): Pro
       done([]);
       return EXIT.unhealthy;
     }
-    await confirm(container.name, args.yes, invocation);
-    const { removed, failures } = await cleanUp(session, container, going);
-    await session.teller.end();
+    await confirm(guest.name, args.yes, invocation);
+    const { removed, failures } = await deleteSupersededCopies(session, guest, going);
+    await session.reporter.end();
     done(removed);
     if (failures.length > 0)
       throw new FailedError(
-        `${failures.length} of ${going.length} copies of ${container.name} were not deleted: ${failures.join('; ')}`,
+        `${failures.length} of ${going.length} copies of ${guest.name} were not deleted: ${failures.join('; ')}`,
       );
-    if (!args.json) show(io, `deleted: ${removed.join(', ')}`);
+    if (!args.json) printOut(io, `deleted: ${removed.join(', ')}`);
     return EXIT.ok;
   } finally {
     await session.close();
@@ -76,7 +76,7 @@ async function confirm(name: string, yes: string | undefined, { signal }: Invoca
   if (yes !== undefined) return;
   if (!process.stdin.isTTY || !process.stderr.isTTY)
     throw new InputError(`nothing is deleted until you confirm it: add --yes ${name}`);
-  const asker = terminalAsker(process.stdin, process.stderr, signal);
+  const asker = terminalPrompter(process.stdin, process.stderr, signal);
   const typed = await asker.ask(`This can't be taken back. Type the guest's name to delete them:`);
   if (typed !== name) throw new InputError(`that is not ${name}: nothing is deleted`);
 }

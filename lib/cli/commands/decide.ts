@@ -1,16 +1,16 @@
 /** `proxwarden decide`: decides on the last observation, and saves the plan. */
-import { busyContainers } from '../../act/operation/running.ts';
+import { busyGuests } from '../../act/operation/running.ts';
 import { viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
 import { planLine } from '../move.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
-import { narrow, openInventory } from '../session.ts';
+import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { decide } from '../../decide/decide.ts';
-import { makePlan, planActs } from '../../decide/plan.ts';
+import { makePlan, planHasActions } from '../../decide/plan.ts';
 import { EXIT, InconclusiveError, type ExitCode } from '../../errors.ts';
-import { freshObservation, LOOK } from '../../state/observation.ts';
+import { freshObservation, RUN_CHECK_HINT } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { savePlan } from '../../state/plans.ts';
 import { openState } from '../../state/store.ts';
@@ -31,7 +31,7 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
   const state = openState(dir, { clock: runtime.clock });
   const operations = openOperations(dir, { clock: runtime.clock });
   const now = runtime.clock.now();
-  const only = narrow(inventory, args.names, args.cluster);
+  const only = selectGuests(inventory, args.names, args.cluster);
   const observation = freshObservation(state.local, inventory, now);
   const since = operations
     .list()
@@ -39,19 +39,19 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
   if (since !== undefined)
     throw new InconclusiveError(
       `since the last look something was done for ${since.container} (${since.id})`,
-      { hint: LOOK },
+      { hint: RUN_CHECK_HINT },
     );
-  const { busy, underWay } = busyContainers({ operations, inventory });
+  const { busy, underWay } = busyGuests({ operations, inventory });
   const decisions = decide({
     inventory,
     observation,
     state: state.read(),
     now: observation.at,
     busy,
-    underWay,
+    pendingCopies: underWay,
   }).filter((d) => only?.has(d.container) ?? true);
   const plan = makePlan(inventory, decisions, now);
-  const acts = planActs(plan);
+  const acts = planHasActions(plan);
   if (acts) savePlan(state.local, plan, now);
   if (args.json)
     io.out(toJson({ plan: acts ? plan.id : null, expiresAt: acts ? plan.expiresAt : null, decisions }));
@@ -62,12 +62,12 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
       for (const line of args.explain
         ? [...lines, ...explainCopies(copies.get(decision.container) ?? [])]
         : lines.slice(0, 1))
-        show(io, line);
+        printOut(io, line);
     }
-    if (acts) show(io, planLine(plan, 'NAME'));
+    if (acts) printOut(io, planLine(plan, 'NAME'));
   }
   const unseen = viewProblems({ inventory, observation, state: state.read() });
-  warn(io, [...pauseLines(state.read(), now), ...unseen]);
+  printWarnings(io, [...pauseLines(state.read(), now), ...unseen]);
   if (decisions.some((d) => d.kind === 'blocked')) return EXIT.blocked;
   if (acts) return EXIT.unhealthy;
   const unsure = unseen.length > 0 || decisions.some((d) => d.verdict.kind === 'inconclusive');

@@ -1,15 +1,15 @@
 /** `proxwarden drift`: lists guests that are away from their home nodes, and records their new homes. */
 import { readFileSync } from 'node:fs';
-import { busyContainers } from '../../act/operation/running.ts';
+import { busyGuests } from '../../act/operation/running.ts';
 import type { Invocation } from '../command.ts';
-import { writeOut } from '../out-file.ts';
-import { show } from '../print.ts';
+import { writeOutputFile } from '../out-file.ts';
+import { printOut } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
-import { narrow, openInventory } from '../session.ts';
+import { selectGuests, openInventory } from '../session.ts';
 import { assess } from '../../decide/decide.ts';
-import { movedFromHome, type Moved } from '../../decide/copies/home.ts';
+import { displacedGuests, type DisplacedGuest } from '../../decide/copies/home.ts';
 import { EXIT, type ExitCode } from '../../errors.ts';
-import { withHome } from '../../inventory/record-home.ts';
+import { withHomeNode } from '../../inventory/record-home.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { freshObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -28,17 +28,17 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   const dir = stateDir(args, invocation);
   const store = openState(dir, { clock: runtime.clock });
   const operations = openOperations(dir, { clock: runtime.clock });
-  const only = narrow(inventory, args.names, args.cluster);
+  const only = selectGuests(inventory, args.names, args.cluster);
   const observation = freshObservation(store.local, inventory, runtime.clock.now());
   // A container with an operation under way is not at its final place yet.
-  const { busy } = busyContainers({ operations, inventory });
-  const moved = movedFromHome(assess(inventory, observation, store.read()), observation)
+  const { busy } = busyGuests({ operations, inventory });
+  const moved = displacedGuests(assess(inventory, observation, store.read()), observation)
     .filter(({ container }) => !busy.has(container) && (only?.has(container) ?? true))
-    .map((one) => ({ ...one, written: args.write && write(inventory, one) }));
+    .map((guest) => ({ ...guest, written: args.write && write(inventory, guest) }));
   if (args.json) io.out(toJson(moved));
   else {
-    for (const one of moved) show(io, sentence(inventory, one));
-    if (moved.length === 0) show(io, 'every guest that is seen is at home');
+    for (const one of moved) printOut(io, sentence(inventory, one));
+    if (moved.length === 0) printOut(io, 'every guest that is seen is at home');
   }
   return moved.length === 0 ? EXIT.ok : EXIT.unhealthy;
 }
@@ -47,21 +47,21 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
  * Writes the container's home into the inventory, and returns whether that was possible. A home in another cluster would belong
  * to another cluster's entry.
  */
-function write(inventory: Inventory, { container, at }: Moved): boolean {
-  const entry = inventory.containers[container];
+function write(inventory: Inventory, { container, at }: DisplacedGuest): boolean {
+  const entry = inventory.guests[container];
   if (entry === undefined || entry.cluster !== at.cluster) return false;
-  const text = withHome(readFileSync(entry.file, 'utf8'), container, at.node);
+  const text = withHomeNode(readFileSync(entry.file, 'utf8'), container, at.node);
   if (text === null) return false;
-  writeOut(entry.file, text, 'nothing in it was changed; run it as the user that owns the inventory');
+  writeOutputFile(entry.file, text, 'nothing in it was changed; run it as the user that owns the inventory');
   return true;
 }
 
 function sentence(
   inventory: Inventory,
-  { container, current, home, at, written }: Moved & { readonly written: boolean },
+  { container, current, home, at, written }: DisplacedGuest & { readonly written: boolean },
 ): string {
   const belongs = home === null ? 'nothing says where it belongs' : `its home is ${home.node}`;
-  const { file = '', cluster } = inventory.containers[container] ?? {};
+  const { file = '', cluster } = inventory.guests[container] ?? {};
   const next = written
     ? `home: ${at.node} is written into ${file}`
     : at.cluster === cluster

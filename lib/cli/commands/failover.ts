@@ -1,21 +1,21 @@
 /** `proxwarden failover`: moves guests on request, executes a plan, or resumes an operation. */
-import { decideRequest, decideRequests, findDownOn } from '../../act/run/request.ts';
+import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import type { Invocation } from '../command.ts';
 import { decideWithConfirmation, type ConfirmArgs } from '../confirm-off.ts';
-import { finish, move, type MoveArgs } from '../move.ts';
+import { finishAndPrint, moveGuest, type MoveArgs } from '../move.ts';
 import { moveSeveral } from '../move-several.ts';
-import { fromPlan, planOf } from '../planned.ts';
-import { show } from '../print.ts';
+import { decisionsFromPlan, saveDryRunPlan } from '../planned.ts';
+import { printOut } from '../print.ts';
 import { UsageError } from '../usage.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { takeOverWhenFree } from '../handover.ts';
-import { containerNamed, openSession, type Session } from '../session.ts';
-import type { Request } from '../../model/decision.ts';
-import { targetNamed } from '../../decide/copies/clusters-and-vmids.ts';
+import { requireGuest, openSession, type Session } from '../session.ts';
+import type { FailoverRequest } from '../../model/decision.ts';
+import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { EXIT, InputError, type ExitCode } from '../../errors.ts';
-import type { Container } from '../../model/inventory.ts';
-import { nodeAt } from '../../model/node.ts';
-import { nodeNamed } from '../../decide/brake-begin.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { parseNodeKey } from '../../model/node.ts';
+import { resolveNodeKey } from '../../decide/brake-begin.ts';
 import { toJson } from '../../tell/json.ts';
 import { listed } from '../../text.ts';
 import { parseDuration } from '../../units.ts';
@@ -60,33 +60,33 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     const confirmOff =
       args.confirmOff === undefined
         ? null
-        : nodeNamed(session.inventory, session.state.read(), args.confirmOff);
+        : resolveNodeKey(session.inventory, session.state.read(), args.confirmOff);
     const confirming = { ...args, confirmOff };
     if (name === undefined || second !== undefined) return await several(session, names, confirming);
-    const container = containerNamed(session.inventory, name);
+    const guest = requireGuest(session.inventory, name);
     if (args.resume !== undefined) {
       const op = session.operations.load(args.resume);
-      if (op.container !== container.name)
-        throw new InputError(`${op.id} is an operation of ${op.container}, not of ${container.name}`);
+      if (op.container !== guest.name)
+        throw new InputError(`${op.id} is an operation of ${op.container}, not of ${guest.name}`);
       if (op.status !== 'running') throw new InputError(`${op.id} has ended: ${op.status}`);
       await takeOverWhenFree(session, op);
-      return await finish(session, op, args.json);
+      return await finishAndPrint(session, op, args.json);
     }
-    refuseBusy(session, container);
+    refuseBusy(session, guest);
     if (args.plan !== undefined) {
-      const [decision] = await fromPlan(session, args.plan, [container], args);
+      const [decision] = await decisionsFromPlan(session, args.plan, [guest], args);
       if (decision === undefined) throw new Error('bug: a plan says nothing of its container');
-      return await move(session, { container, decision }, args);
+      return await moveGuest(session, { guest, decision }, args);
     }
-    const request = requestOf(args, container);
+    const request = requestOf(args, guest);
     const {
       decisions: [decision],
     } = await decideWithConfirmation(session, confirming, async () => [
-      await decideRequest(session, container, request),
+      await decideRequest(session, guest, request),
     ]);
     if (decision === undefined) throw new Error('bug: a request has no decision');
-    const plan = args.dryRun ? planOf(session, [decision], [request]) : null;
-    return await move(session, { container, decision, plan }, args);
+    const plan = args.dryRun ? saveDryRunPlan(session, [decision], [request]) : null;
+    return await moveGuest(session, { guest, decision, plan }, args);
   } finally {
     await session.close();
   }
@@ -101,25 +101,29 @@ async function several(
   args: Wish & MoveArgs & ConfirmArgs & { readonly node?: string | undefined },
 ): Promise<ExitCode> {
   const { inventory, state } = session;
-  const place = args.node === undefined ? null : nodeNamed(inventory, state.read(), args.node);
-  const containers =
+  const place = args.node === undefined ? null : resolveNodeKey(inventory, state.read(), args.node);
+  const guests =
     place === null
-      ? names.map((name) => containerNamed(inventory, name))
-      : await findDownOn(session, nodeAt(place));
-  if (containers.length > 0) {
+      ? names.map((name) => requireGuest(inventory, name))
+      : await findGuestsDownOn(session, parseNodeKey(place));
+  if (guests.length > 0) {
     if (args.plan !== undefined)
-      return moveSeveral(session, { decisions: await fromPlan(session, args.plan, containers, args) }, args);
-    const wishes = containers.map((container) => [container, requestOf(args, container)] as const);
+      return moveSeveral(
+        session,
+        { decisions: await decisionsFromPlan(session, args.plan, guests, args) },
+        args,
+      );
+    const wishes = guests.map((guest) => [guest, requestOf(args, guest)] as const);
     const { decisions, isAgreed } = await decideWithConfirmation(session, args, () =>
       decideRequests(session, wishes),
     );
     const requests = wishes.map(([, request]) => request);
-    const plan = args.dryRun ? planOf(session, decisions, requests) : null;
+    const plan = args.dryRun ? saveDryRunPlan(session, decisions, requests) : null;
     return moveSeveral(session, { decisions, plan }, { ...args, yes: args.yes || isAgreed });
   }
-  await session.teller.end();
+  await session.reporter.end();
   const said = `nothing that could be moved is down on ${place ?? ''}`;
-  show(session.invocation.io, args.json ? toJson({ operations: [], left: [] }) : said);
+  printOut(session.invocation.io, args.json ? toJson({ operations: [], left: [] }) : said);
   return EXIT.ok;
 }
 
@@ -131,13 +135,13 @@ interface Wish {
   readonly despitePause?: boolean | undefined;
 }
 
-function requestOf(args: Wish, container: Container): Request {
+function requestOf(args: Wish, guest: ProtectedGuest): FailoverRequest {
   if (args.acceptDataLoss !== undefined && args.backup === undefined)
     throw new InputError('--accept-data-loss goes with --backup VOLID');
   return {
-    container: container.name,
+    container: guest.name,
     mode: args.planned === true ? 'planned' : 'by-hand',
-    to: args.to === undefined ? undefined : targetNamed(container, args.to),
+    to: args.to === undefined ? undefined : parseTarget(guest, args.to),
     despitePause: args.despitePause,
     backup:
       args.backup === undefined

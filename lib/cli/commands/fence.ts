@@ -1,10 +1,10 @@
 /** `proxwarden fence`: reads, tests and switches fences, and records that a node is off. */
-import { powerOffByHand, powerOnByHand } from '../../act/fence/by-hand.ts';
+import { powerOffManually, powerOnManually } from '../../act/fence/by-hand.ts';
 import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
-import { nodeNamed, takeWord, wordText, type Place } from '../../act/fence/word.ts';
+import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/word.ts';
 import type { Invocation } from '../command.ts';
-import { show } from '../print.ts';
-import { personName } from '../user-name.ts';
+import { printOut } from '../print.ts';
+import { operatorName } from '../user-name.ts';
 import { openSession, type Session } from '../session.ts';
 import { EXIT, InputError, type ExitCode } from '../../errors.ts';
 import { toJson } from '../../tell/json.ts';
@@ -30,15 +30,15 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
     const { action, node } = args;
     if (action === 'status' || action === 'test') return await overview(session, action, node);
     if (node === undefined) throw new InputError(`which node? \`fence ${action} NODE\``);
-    const place = nodeNamed(session.inventory, node);
+    const place = resolveNode(session.inventory, node);
     if (action === 'confirm' && args.dryRun)
       throw new InputError('confirm only writes your word down, so it takes no --dry-run', {
         hint: `proxwarden fence status ${node}`,
       });
     if (action === 'confirm') return await confirm(session, place, args);
     const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
-    const text = await (action === 'off' ? powerOffByHand : powerOnByHand)(session, wanted);
-    show(invocation.io, args.json ? toJson({ ...place, action, text }, 0) : text);
+    const text = await (action === 'off' ? powerOffManually : powerOnManually)(session, wanted);
+    printOut(invocation.io, args.json ? toJson({ ...place, action, text }, 0) : text);
     return EXIT.ok;
   } finally {
     await session.close();
@@ -48,11 +48,11 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
 /** Notes a person's word that a node is off, and prints that. `ack --fenced` does the same. */
 export async function confirm(
   session: Session,
-  place: Place,
+  place: NodeRef,
   { despitePower, json }: { readonly despitePower: boolean; readonly json: boolean },
 ): Promise<ExitCode> {
-  const word = await takeWord(session, place, { by: personName(session.runtime.env), despitePower });
-  show(session.invocation.io, json ? toJson(word, 0) : wordText(word));
+  const word = await confirmNodeOff(session, place, { by: operatorName(session.runtime.env), despitePower });
+  printOut(session.invocation.io, json ? toJson(word, 0) : confirmationText(word));
   return EXIT.ok;
 }
 
@@ -65,9 +65,9 @@ async function overview(
   const places =
     named === undefined
       ? Object.values(inventory.clusters).flatMap((cluster) =>
-          Object.keys(cluster.nodes).map((node): Place => ({ cluster: cluster.name, node })),
+          Object.keys(cluster.nodes).map((node): NodeRef => ({ cluster: cluster.name, node })),
         )
-      : [nodeNamed(inventory, named)];
+      : [resolveNode(inventory, named)];
   const rows = await fenceRows(session, places);
   invocation.io.out(args.json ? toJson(rows) : print(invocation, action, rows));
   const bad =

@@ -1,8 +1,8 @@
 /** `proxwarden forget`: stops following a guest that has left the inventory. */
-import { forget } from '../../act/run/forget.ts';
+import { forgetGuest } from '../../act/run/forget.ts';
 import type { Invocation } from '../command.ts';
 import { openSession } from '../session.ts';
-import { show } from '../print.ts';
+import { printOut } from '../print.ts';
 import { EXIT, type ExitCode } from '../../errors.ts';
 import { forgottenText } from '../../tell/forget.ts';
 import { toJson } from '../../tell/json.ts';
@@ -16,10 +16,10 @@ interface ForgetArgs extends CommonArgs {
 export async function runForget(args: ForgetArgs, invocation: Invocation): Promise<ExitCode> {
   const session = await openSession(args, invocation);
   try {
-    const forgotten = await forget(session, args.name, args);
-    await session.teller.end();
+    const forgotten = await forgetGuest(session, args.name, args);
+    await session.reporter.end();
     if (args.json) invocation.io.out(toJson(forgotten));
-    else show(invocation.io, forgottenText(forgotten, args.dryRun));
+    else printOut(invocation.io, forgottenText(forgotten, args.dryRun));
     return args.dryRun ? EXIT.unhealthy : EXIT.ok;
   } finally {
     await session.close();

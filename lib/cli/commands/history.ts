@@ -1,6 +1,6 @@
 /** `proxwarden history`: prints past operations from their journals. */
 import type { Invocation } from '../command.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { EXIT, InputError, type ExitCode } from '../../errors.ts';
 import { openOperations } from '../../state/operations.ts';
@@ -27,22 +27,22 @@ export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<E
     openOperations(dir, { clock: runtime.clock, folder }).list(),
   );
   if (args.operation !== undefined) {
-    const test = tests.flatMap((one) => one.operations).find(({ id }) => id === args.operation);
+    const test = tests.flatMap((journals) => journals.operations).find(({ id }) => id === args.operation);
     const [row] = historyOf([test ?? operations.load(args.operation)]);
     if (row !== undefined && args.json) io.out(toJson(row));
-    else if (row !== undefined) for (const line of historyDetail(row)) show(io, line);
+    else if (row !== undefined) for (const line of historyDetail(row)) printOut(io, line);
     return Promise.resolve(EXIT.ok);
   }
   const found = [operations.list(), ...tests];
   // The inventory does not limit the list, since containers that have left it have a history, too.
-  const rows = historyOf(found.flatMap((one) => one.operations))
+  const rows = historyOf(found.flatMap((journals) => journals.operations))
     .filter((row) => args.names.length === 0 || args.names.includes(row.container))
     .filter((row) => args.cluster === undefined || row.cluster === args.cluster)
     .slice(0, args.limit);
   if (args.json) io.out(toJson(rows));
-  else if (rows.length === 0) show(io, 'nothing has been done yet');
+  else if (rows.length === 0) printOut(io, 'nothing has been done yet');
   else io.out(historyTable(rows, io.columns));
-  const problems = found.flatMap((one) => one.problems).map((problem) => problem.message);
-  warn(io, problems);
+  const problems = found.flatMap((journals) => journals.problems).map((problem) => problem.message);
+  printWarnings(io, problems);
   return Promise.resolve(problems.length > 0 ? EXIT.failed : EXIT.ok);
 }

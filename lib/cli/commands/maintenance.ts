@@ -1,21 +1,21 @@
 /** `proxwarden maintenance`: begins, lists and ends the maintenance of guests and nodes. */
-import { endOf } from '../until.ts';
+import { parseEndTime } from '../until.ts';
 import type { Invocation } from '../command.ts';
-import { personName } from '../user-name.ts';
+import { operatorName } from '../user-name.ts';
 import { recordEvents } from '../record.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
-import { containerNamed, openAnyInventory } from '../session.ts';
-import { joined, offlineFor, nodeNamed } from '../../decide/brake-begin.ts';
+import { requireGuest, openInventoryOrFallback } from '../session.ts';
+import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/brake-begin.ts';
 import { endMaintenance } from '../../decide/brakes.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../errors.ts';
-import type { Brake, State } from '../../model/state.ts';
+import type { Suspension, State } from '../../model/state.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
 import {
-  inHandLine,
-  inHandOf,
+  runningOperationLine,
+  describeRunningOperations,
   maintenanceLine,
   maintenanceRows,
   maintenanceTable,
@@ -49,7 +49,7 @@ export async function runMaintenance(args: MaintenanceArgs, invocation: Invocati
 
 async function open(args: CommonArgs, invocation: Invocation) {
   const { clock } = invocation.runtime;
-  const inventory = await openAnyInventory(args, invocation);
+  const inventory = await openInventoryOrFallback(args, invocation);
   const store = openState(stateDir(args, invocation), { clock });
   return {
     args,
@@ -58,15 +58,15 @@ async function open(args: CommonArgs, invocation: Invocation) {
     clock,
     now: clock.now(),
     io: invocation.io,
-    person: personName(invocation.runtime.env),
+    person: operatorName(invocation.runtime.env),
   };
 }
 type Work = Awaited<ReturnType<typeof open>>;
 
 /** The keys in the state: containers by name, nodes by `cluster/node`. */
 function keysOf({ inventory, store }: Work, names: readonly string[], node: string | undefined): string[] {
-  const keys = names.map((name) => containerNamed(inventory, name).name);
-  if (node !== undefined) keys.push(nodeNamed(inventory, store.read(), node));
+  const keys = names.map((name) => requireGuest(inventory, name).name);
+  if (node !== undefined) keys.push(resolveNodeKey(inventory, store.read(), node));
   if (keys.length === 0) throw new InputError('what? name guests, or --node NODE');
   return keys;
 }
@@ -74,19 +74,19 @@ function keysOf({ inventory, store }: Work, names: readonly string[], node: stri
 async function begin(
   work: Work,
   keys: readonly string[],
-  args: Parameters<typeof endOf>[0] & { reason: string },
+  args: Parameters<typeof parseEndTime>[0] & { reason: string },
 ) {
   const { store, now, io, clock, person } = work;
-  const until = endOf(args, now);
+  const until = parseEndTime(args, now);
   if (until === null)
     throw new InputError('a maintenance has an end: --for 2h, or --until 06:00', {
       hint: 'to leave a guest alone for good, write mode: observe in the inventory',
     });
   const before = store.read();
   for (const key of keys) refuseOffline(before, key, now);
-  const added: Brake = { since: now, until, by: person, reason: args.reason };
+  const added: Suspension = { since: now, until, by: person, reason: args.reason };
   const state = await store.update((s) => {
-    for (const key of keys) s.maintenance[key] = joined(s.maintenance[key], added);
+    for (const key of keys) s.maintenance[key] = mergeSuspensions(s.maintenance[key], added);
   });
   const lines = keys.map((key) => ({
     key,
@@ -100,24 +100,28 @@ async function begin(
       container: key.includes('/') ? null : key,
       text,
     })),
-    (why) => warn(io, [why]),
+    (why) => printWarnings(io, [why]),
   );
-  const inHand = inHandOf(openOperations(store.dir, { clock }).running()).filter(({ container }) => {
-    const at = state.containers[container]?.current;
-    return keys.includes(container) || (at != null && keys.includes(`${at.cluster}/${at.node}`));
-  });
+  const inHand = describeRunningOperations(openOperations(store.dir, { clock }).running()).filter(
+    ({ container }) => {
+      const at = state.containers[container]?.current;
+      return keys.includes(container) || (at != null && keys.includes(`${at.cluster}/${at.node}`));
+    },
+  );
   if (work.args.json) io.out(toJson({ maintenance: pick(state, keys), inHand }));
-  else for (const line of [...lines.map(({ text }) => text), ...inHand.map(inHandLine)]) show(io, line);
+  else
+    for (const line of [...lines.map(({ text }) => text), ...inHand.map(runningOperationLine)])
+      printOut(io, line);
   return EXIT.ok;
 }
 
-function pick({ maintenance: all }: State, keys: readonly string[]): Record<string, Brake> {
+function pick({ maintenance: all }: State, keys: readonly string[]): Record<string, Suspension> {
   return Object.fromEntries(Object.entries(all).filter(([key]) => keys.includes(key)));
 }
 
 /** Refuses maintenance for a node that is down already, as Proxmox VE does: its containers would lose their protection. */
 function refuseOffline(state: State, key: string, now: number): void {
-  const silent = key.includes('/') ? offlineFor(state, key, now) : null;
+  const silent = key.includes('/') ? offlineForMs(state, key, now) : null;
   if (silent === null || state.maintenance[key] !== undefined) return;
   throw new BlockedError(
     `node ${key} is offline (last seen online ${silent === now ? 'never' : formatAgo(now - silent, now)}): what is on it would stay down unprotected`,
@@ -142,19 +146,22 @@ async function end({ store, now, io, args, person }: Work, keys: readonly string
       container: key.includes('/') ? null : key,
       text: `${person} ends its maintenance`,
     })),
-    (why) => warn(io, [why]),
+    (why) => printWarnings(io, [why]),
   );
   if (args.json) io.out(toJson({ ended }));
   else
     for (const key of keys)
-      show(io, ended.includes(key) ? `${key}: its maintenance has ended` : `${key} was not in maintenance`);
+      printOut(
+        io,
+        ended.includes(key) ? `${key}: its maintenance has ended` : `${key} was not in maintenance`,
+      );
   return EXIT.ok;
 }
 
 function list({ store, now, io, args }: Work) {
   const rows = maintenanceRows(store.read(), lastObservation(store.local, now));
   if (args.json) io.out(toJson(rows));
-  else if (rows.length === 0) show(io, 'nothing is in maintenance');
+  else if (rows.length === 0) printOut(io, 'nothing is in maintenance');
   else io.out(maintenanceTable(rows, now, io.columns));
   return EXIT.ok;
 }

@@ -1,6 +1,6 @@
 /** `proxwarden notify`: sends a test message, or lists the messages that wait. */
 import type { Invocation } from '../command.ts';
-import { show } from '../print.ts';
+import { printOut } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { openInventory } from '../session.ts';
 import { EXIT, InputError, messageOf, type ExitCode } from '../../errors.ts';
@@ -44,7 +44,7 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
       }),
     );
     if (args.json) io.out(toJson(results));
-    else for (const { target, failure } of results) show(io, failure ?? `${target} was told`);
+    else for (const { target, failure } of results) printOut(io, failure ?? `${target} was told`);
     return results.every(({ failure }) => failure === null) ? EXIT.ok : EXIT.failed;
   }
 
@@ -56,7 +56,7 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
       .filter((entry) => targets.some((target) => target.name === entry.target));
     const now = clock.now();
     if (args.json) io.out(toJson(waiting));
-    else if (waiting.length === 0) show(io, 'nothing waits to be told');
+    else if (waiting.length === 0) printOut(io, 'nothing waits to be told');
     else
       io.out(
         table(

@@ -1,17 +1,17 @@
 /** `proxwarden pause`: stops all automatic actions. */
-import { endOf } from '../until.ts';
+import { parseEndTime } from '../until.ts';
 import type { Invocation } from '../command.ts';
-import { personName } from '../user-name.ts';
+import { operatorName } from '../user-name.ts';
 import { recordEvents } from '../record.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
-import { joined } from '../../decide/brake-begin.ts';
+import { mergeSuspensions } from '../../decide/brake-begin.ts';
 import { pauseText } from '../../decide/brakes.ts';
 import { EXIT, type ExitCode } from '../../errors.ts';
-import type { Brake } from '../../model/state.ts';
+import type { Suspension } from '../../model/state.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
-import { inHandLine, inHandOf } from '../../tell/brakes.ts';
+import { runningOperationLine, describeRunningOperations } from '../../tell/brakes.ts';
 import { toJson } from '../../tell/json.ts';
 import { beginWait } from '../../waits.ts';
 
@@ -28,30 +28,35 @@ export async function runPause(args: PauseArgs, invocation: Invocation): Promise
   const dir = stateDir(args, invocation);
   const store = openState(dir, { clock: runtime.clock });
   const now = runtime.clock.now();
-  const added: Brake = {
+  const added: Suspension = {
     since: now,
-    until: endOf(args, now),
-    by: personName(runtime.env),
+    until: parseEndTime(args, now),
+    by: operatorName(runtime.env),
     reason: args.reason,
   };
   let paused = added;
-  let before: Brake | null = null;
+  let before: Suspension | null = null;
   const state = await store.update((s) => {
     before = s.paused;
-    paused = joined(s.paused, added);
+    paused = mergeSuspensions(s.paused, added);
     s.paused = paused;
   });
   const text = pauseText(paused, now);
   if (JSON.stringify(before) !== JSON.stringify(paused))
-    recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) => warn(io, [why]));
+    recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) =>
+      printWarnings(io, [why]),
+    );
   const operations = openOperations(dir, { clock: runtime.clock });
-  const inHand = inHandOf(operations.running());
+  const inHand = describeRunningOperations(operations.running());
   if (args.json) io.out(toJson({ paused, inHand }));
-  else for (const line of [text, ...inHand.map(inHandLine)]) show(io, line);
+  else for (const line of [text, ...inHand.map(runningOperationLine)]) printOut(io, line);
   if (state.lastRunAt === null)
-    warn(io, [`no run has used the state folder ${dir} yet: is it the one of your cron job (--state)?`]);
+    printWarnings(io, [
+      `no run has used the state folder ${dir} yet: is it the one of your cron job (--state)?`,
+    ]);
   const over = beginWait('what is in hand to end');
-  while (args.wait && inHandOf(operations.running()).length > 0) await runtime.clock.sleep(POLL_MS, signal);
+  while (args.wait && describeRunningOperations(operations.running()).length > 0)
+    await runtime.clock.sleep(POLL_MS, signal);
   over();
   return EXIT.ok;
 }

@@ -1,10 +1,10 @@
 /** `proxwarden reconcile`: keeps returned originals down, and clears leftovers. */
 import type { ActContext } from '../../act/operation/context.ts';
-import { findings, reconcile } from '../../act/run/reconcile.ts';
-import { busyContainers } from '../../act/operation/running.ts';
+import { reconcileFindings, reconcile } from '../../act/run/reconcile.ts';
+import { busyGuests } from '../../act/operation/running.ts';
 import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { openSession } from '../session.ts';
 import { EXIT, type ExitCode } from '../../errors.ts';
 import { pauseLines } from '../../tell/brakes.ts';
@@ -30,10 +30,10 @@ export async function runReconcile(
   try {
     const { inventory, state, apis, runtime, signal } = session;
     const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });
-    const found = findings(session, observation, busyContainers(session).busy);
+    const found = reconcileFindings(session, observation, busyGuests(session).busy);
     const left = args.dryRun ? found : await reconcile(session, found);
     if (!args.dryRun) await cleanUp(session);
-    await session.teller.end();
+    await session.reporter.end();
     const old = args.disks ? await readOldDisks({ ...session, observation, state: state.read() }) : null;
     const unseen = [
       ...viewProblems({ inventory, observation, state: state.read() }),
@@ -48,16 +48,16 @@ export async function runReconcile(
       const all = old === null ? told : { findings: told, disks: old.disks };
       invocation.io.out(toJson(all));
     } else {
-      show(
+      printOut(
         invocation.io,
         found.length === 0
           ? `nothing is out of place${unseen.length > 0 ? ' in what could be seen' : ''}`
           : found.map((f) => oneLine(`${f.container}: ${f.text}`)).join('\n'),
       );
       if (old !== null)
-        show(invocation.io, diskLines(old.disks, old.problems, runtime.clock.now()).join('\n'));
+        printOut(invocation.io, diskLines(old.disks, old.problems, runtime.clock.now()).join('\n'));
     }
-    warn(invocation.io, [
+    printWarnings(invocation.io, [
       ...pauseLines(state.read(), runtime.clock.now()),
       ...unseen,
       ...(old?.problems ?? []),

@@ -1,14 +1,14 @@
 /** `proxwarden status`: prints what the last run saw. */
 import type { Invocation } from '../command.ts';
-import { failureOf, sayFailure, show, warn } from '../print.ts';
-import { brokenText } from '../session.ts';
+import { toCommandFailure, printFailure, printOut, printWarnings } from '../print.ts';
+import { brokenInventoryText } from '../session.ts';
 import { readStatus, statusExitCode } from '../status.ts';
 import { EXIT, InputError, type ExitCode } from '../../errors.ts';
 import { toJson } from '../../tell/json.ts';
 import { nodeTable } from '../../tell/node-table.ts';
 import { lastRunText, statusNotes, statusWarnings, withoutReasons } from '../../tell/status-text.ts';
 import { statusList } from '../../tell/status-table.ts';
-import { waitingLines } from '../../tell/waiting.ts';
+import { requiredActionLines } from '../../tell/waiting.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface StatusArgs extends CommonArgs {
@@ -27,7 +27,7 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
     const { watchStatus } = await import('../watch.ts');
     await watchStatus(async () => {
       const { status: seen, broken } = await readStatus(args, invocation);
-      return broken === null ? seen : { ...seen, problems: [brokenText(broken), ...seen.problems] };
+      return broken === null ? seen : { ...seen, problems: [brokenInventoryText(broken), ...seen.problems] };
     }, invocation);
     return EXIT.ok;
   }
@@ -35,20 +35,20 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
   if (broken !== null) {
     // A program that reads JSON must get only the error.
     if (args.json) throw broken;
-    sayFailure(io, failureOf(broken));
-    warn(io, ['what follows is by the last valid inventory, by which ProxWarden goes on']);
+    printFailure(io, toCommandFailure(broken));
+    printWarnings(io, ['what follows is by the last valid inventory, by which ProxWarden goes on']);
   }
   if (args.json) {
     io.out(toJson(found));
     return statusExitCode(found);
   }
-  const needs = waitingLines(found.needs);
-  for (const line of needs) show(io, line);
+  const needs = requiredActionLines(found.needs);
+  for (const line of needs) printOut(io, line);
   if (needs.length > 0) io.out('');
   io.out(statusList(withoutReasons(found.containers), io.columns));
   if (found.nodes.length > 0) io.out(`\n${nodeTable(found.nodes, found.at, io.columns)}\n`);
-  if (!found.stale) show(io, lastRunText(found));
-  for (const note of statusNotes(found)) show(io, note);
-  warn(io, statusWarnings(found));
+  if (!found.stale) printOut(io, lastRunText(found));
+  for (const note of statusNotes(found)) printOut(io, note);
+  printWarnings(io, statusWarnings(found));
   return broken?.exitCode ?? statusExitCode(found);
 }

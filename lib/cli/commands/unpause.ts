@@ -1,12 +1,12 @@
 /** `proxwarden unpause`: ends a pause. */
 import type { Invocation } from '../command.ts';
-import { personName } from '../user-name.ts';
+import { operatorName } from '../user-name.ts';
 import { recordEvents } from '../record.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { endPause } from '../../decide/brakes.ts';
 import { EXIT, type ExitCode } from '../../errors.ts';
-import type { Brake } from '../../model/state.ts';
+import type { Suspension } from '../../model/state.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/json.ts';
 import { formatAgo } from '../../units.ts';
@@ -15,21 +15,23 @@ export async function runUnpause(args: CommonArgs, invocation: Invocation): Prom
   const { runtime, io } = invocation;
   const dir = stateDir(args, invocation);
   const now = runtime.clock.now();
-  let ended: Brake | null = null;
+  let ended: Suspension | null = null;
   const store = openState(dir, { clock: runtime.clock });
   await store.update((s) => {
     ended = s.paused;
     if (s.paused !== null) endPause(s);
   });
-  const text = ended === null ? 'nothing was paused' : endText(ended, personName(runtime.env), now);
+  const text = ended === null ? 'nothing was paused' : endText(ended, operatorName(runtime.env), now);
   if (ended !== null)
-    recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) => warn(io, [why]));
+    recordEvents(store.local, [{ at: now, kind: 'brake', container: null, text }], (why) =>
+      printWarnings(io, [why]),
+    );
   if (args.json) io.out(toJson({ ended }));
-  else show(io, text);
+  else printOut(io, text);
   return EXIT.ok;
 }
 
-function endText({ by, since, reason }: Brake, who: string, now: number): string {
+function endText({ by, since, reason }: Suspension, who: string, now: number): string {
   const what = `the pause by ${by} of ${formatAgo(since, now)}`;
   return `${what}${reason === '' ? '' : ` (${reason})`} was ended by ${who}: failures are counted from zero`;
 }

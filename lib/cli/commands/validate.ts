@@ -1,18 +1,18 @@
 /** `proxwarden validate`: checks the inventory offline, or compares two versions of it. */
 import type { Invocation } from '../command.ts';
-import { show, warn } from '../print.ts';
+import { printOut, printWarnings } from '../print.ts';
 import { inventoryDir, stateDir, type CommonArgs } from '../folders.ts';
-import { vmLimits } from '../../decide/target/vm-issues.ts';
+import { vmLimitations } from '../../decide/target/vm-issues.ts';
 import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../errors.ts';
 import { counted, listed } from '../../text.ts';
 import { protectionChanges } from '../../inventory/changes.ts';
 import { loadInventory } from '../../inventory/load.ts';
 import { programDigests } from '../../inventory/program-digests.ts';
 import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
-import { readVersion } from '../../inventory/version.ts';
-import type { Container, Inventory } from '../../model/inventory.ts';
-import { isOnlySeenToRun, ONLY_RUNS } from '../../model/only-runs.ts';
-import { placeOf } from '../../state/folder/place.ts';
+import { readInventoryVersion } from '../../inventory/version.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/only-runs.ts';
+import { stateLocation } from '../../state/folder/place.ts';
 import { virtualMachines } from '../../state/kinds.ts';
 import { changesMarkdown, changesText } from '../../tell/changes.ts';
 import { toJson } from '../../tell/json.ts';
@@ -35,7 +35,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
   if (args.against !== undefined) {
     const { io, runtime, signal, cwd } = invocation;
     const side = (one: Inventory) => ({ inventory: one, programs: programDigests(one) });
-    const before = await readVersion(
+    const before = await readInventoryVersion(
       { version: args.against, flag: '--against', dir: inventory.dir, cwd },
       runtime,
       signal,
@@ -44,12 +44,12 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
     const changes = protectionChanges(before, side(inventory));
     if (args.json) io.out(toJson(changes));
     else if (args.markdown) io.out(changesMarkdown(changes));
-    else for (const line of changesText(changes)) show(io, line);
+    else for (const line of changesText(changes)) printOut(io, line);
     return changes.length === 0 ? EXIT.ok : EXIT.unhealthy;
   }
-  const containers = Object.values(inventory.containers);
-  const warnings = [...inventory.warnings, ...ofVms(containers, stateDir(args, invocation))];
-  const protectedOnes = containers.filter((c) => c.mode === 'protect');
+  const guests = Object.values(inventory.guests);
+  const warnings = [...inventory.warnings, ...ofVms(guests, stateDir(args, invocation))];
+  const protectedOnes = guests.filter((c) => c.mode === 'protect');
   const auto = protectedOnes.filter((c) => c.failover.auto).length;
   if (args.json)
     invocation.io.out(
@@ -57,25 +57,25 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
         files: inventory.files,
         digest: inventory.digest,
         clusters: Object.keys(inventory.clusters),
-        containers: containers.map((c) => ({
+        containers: guests.map((c) => ({
           name: c.name,
           cluster: c.cluster,
           vmid: c.vmid,
           mode: c.mode,
           auto: c.failover.auto,
-          ...(isOnlySeenToRun(c) ? { onlySeenToRun: true } : {}),
+          ...(hasOnlyStatusCheck(c) ? { onlySeenToRun: true } : {}),
         })),
         warnings,
       }),
     );
   else {
-    warn(invocation.io, warnings);
-    show(
+    printWarnings(invocation.io, warnings);
+    printOut(
       invocation.io,
-      `${counted(inventory.files.length, 'file')}, ${counted(Object.keys(inventory.clusters).length, 'cluster')}, ${counted(containers.length, 'guest')}: ${protectedOnes.length} protected, ${auto} of them automatically`,
+      `${counted(inventory.files.length, 'file')}, ${counted(Object.keys(inventory.clusters).length, 'cluster')}, ${counted(guests.length, 'guest')}: ${protectedOnes.length} protected, ${auto} of them automatically`,
     );
-    const unasked = protectedOnes.filter(isOnlySeenToRun).map(({ name }) => name);
-    if (unasked.length > 0) show(invocation.io, `${listed(unasked)}: ${ONLY_RUNS} (runs: true)`);
+    const unasked = protectedOnes.filter(hasOnlyStatusCheck).map(({ name }) => name);
+    if (unasked.length > 0) printOut(invocation.io, `${listed(unasked)}: ${STATUS_ONLY_TEXT} (runs: true)`);
   }
   return EXIT.ok;
 }
@@ -84,20 +84,20 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
  * Returns settings that don't work for virtual machines yet. The inventory does not say which guests are virtual machines: an
  * earlier run has noted it, or the guest has a check that only they have.
  */
-function ofVms(containers: readonly Container[], state: string): string[] {
+function ofVms(guests: readonly ProtectedGuest[], state: string): string[] {
   const known = knownVms(state);
-  return containers
+  return guests
     .filter(({ name, checks }) => known.includes(name) || checks.some(({ kind }) => kind === 'agent'))
     .filter(({ mode }) => mode === 'protect')
-    .flatMap((one) =>
-      vmLimits(one).map(({ what, fix }) => `${one.name} is a virtual machine: ${what} → ${fix}`),
+    .flatMap((guest) =>
+      vmLimitations(guest).map(({ what, fix }) => `${guest.name} is a virtual machine: ${what} → ${fix}`),
     );
 }
 
 /** Checking an inventory must work without a state, and without permission to read it. */
 function knownVms(state: string): string[] {
   try {
-    return virtualMachines(placeOf(state).dir);
+    return virtualMachines(stateLocation(state).dir);
   } catch (error) {
     if (error instanceof ProxwardenError) return [];
     throw error;

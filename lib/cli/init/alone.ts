@@ -1,45 +1,48 @@
 /** Lets stand-alone nodes take each other's containers. No cluster says that they belong together, so `init` does, from the second one on. */
 import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../errors.ts';
 import { readRegularFile } from '../../file.ts';
-import { withNodes } from '../../inventory/record-nodes.ts';
+import { withTargetNodes } from '../../inventory/record-nodes.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
 import { listed } from '../../text.ts';
-import { agreed } from '../ask.ts';
-import { connectTo } from '../connect.ts';
-import { writeOut } from '../out-file.ts';
+import { askYesNo } from '../ask.ts';
+import { connectCluster } from '../connect.ts';
+import { writeOutputFile } from '../out-file.ts';
 import type { InitContext } from './types.ts';
 
 /** A stand-alone node of the inventory. */
-export interface Alone {
+export interface StandaloneNode {
   readonly cluster: Cluster;
   readonly node: string;
   /** The vmids of its virtual machines, which move within their cluster only. */
-  readonly machines: readonly number[];
+  readonly vmVmids: readonly number[];
 }
 
 /** The stand-alone nodes of the inventory. One that does not answer is passed over, and that is told. */
-export async function aloneIn(inventory: Inventory | null, context: InitContext): Promise<Alone[]> {
-  const { invocation, tell } = context;
-  const found: Alone[] = [];
+export async function findStandaloneNodes(
+  inventory: Inventory | null,
+  context: InitContext,
+): Promise<StandaloneNode[]> {
+  const { invocation, log } = context;
+  const found: StandaloneNode[] = [];
   for (const cluster of Object.values(inventory?.clusters ?? {})) {
     // A cluster is known by all of its nodes.
     if (cluster.endpoints.length > 1) continue;
     try {
-      const { api } = await connectTo(cluster, invocation);
+      const { api } = await connectCluster(cluster, invocation);
       try {
         const names = await api.survey.names({ signal: invocation.signal });
         const [only] = names.nodes;
         if (names.cluster !== null || only === undefined) continue;
         const { guests } = await api.resources({ signal: invocation.signal });
-        const machines = guests.flatMap(({ type, vmid }) => (type === 'qemu' ? [vmid] : []));
-        found.push({ cluster, node: only.name, machines });
+        const vmVmids = guests.flatMap(({ type, vmid }) => (type === 'qemu' ? [vmid] : []));
+        found.push({ cluster, node: only.name, vmVmids });
       } finally {
         await api.close();
       }
     } catch (error) {
       rethrowUnlessExpected(error, invocation.signal);
       if (!(error instanceof PveError || error instanceof InputError)) throw error;
-      tell(`not read: ${messageOf(error)}`);
+      log(`not read: ${messageOf(error)}`);
     }
   }
   return found;
@@ -47,17 +50,17 @@ export async function aloneIn(inventory: Inventory | null, context: InitContext)
 
 /** Offers to let the new node take the containers that have been only observed, since no other node was there. */
 export async function offerNewNode(
-  others: readonly Alone[],
+  others: readonly StandaloneNode[],
   place: string,
-  { containers }: Inventory,
-  { asker, flags, tell }: InitContext,
+  { guests }: Inventory,
+  { asker, flags, log }: InitContext,
 ): Promise<void> {
-  for (const { cluster, node, machines } of others) {
+  for (const { cluster, node, vmVmids } of others) {
     const texts = new Map<string, string>();
     const names: string[] = [];
-    for (const { name, file, vmid, cluster: home } of Object.values(containers)) {
-      if (home !== cluster.name || machines.includes(vmid)) continue;
-      const changed = withNodes(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'), name, [
+    for (const { name, file, vmid, cluster: home } of Object.values(guests)) {
+      if (home !== cluster.name || vmVmids.includes(vmid)) continue;
+      const changed = withTargetNodes(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'), name, [
         place,
         node,
       ]);
@@ -67,13 +70,13 @@ export async function offerNewNode(
     }
     if (names.length === 0) continue;
     const files = listed([...texts.keys()]);
-    tell(
+    log(
       `\nNo other node could take ${listed(names, 10)} of ${node} so far. ${place} can, once ${files} says so.`,
     );
-    const isWanted = flags.yes || (asker !== null && (await agreed(asker, 'Write it there?', true)));
+    const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Write it there?', true)));
     if (isWanted) {
-      for (const [file, text] of texts) writeOut(file, text, 'nothing in it was changed');
-      tell(`${files} says so now.`);
-    } else tell(`In place of \`mode: observe\` write there: nodes: [ ${place}, ${node} ]`);
+      for (const [file, text] of texts) writeOutputFile(file, text, 'nothing in it was changed');
+      log(`${files} says so now.`);
+    } else log(`In place of \`mode: observe\` write there: nodes: [ ${place}, ${node} ]`);
   }
 }

@@ -4,15 +4,15 @@
  */
 import { jobCommand } from '../../decide/backups/jobs.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { planText } from '../../install/backup-job-text.ts';
-import { planJob, type Job } from '../../install/backup-job.ts';
+import { backupJobPlanText } from '../../install/backup-job-text.ts';
+import { planBackupJob, type PlannedBackupJob } from '../../install/backup-job.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { listed } from '../../text.ts';
-import { agreed } from '../ask.ts';
-import { surveyForJob, type JobRequest } from './backup-survey.ts';
+import { askYesNo } from '../ask.ts';
+import { surveyForBackupJob, type BackupJobRequest } from './backup-survey.ts';
 import type { InitContext } from './types.ts';
 
-export interface JobOffer extends JobRequest {
+export interface BackupJobOffer extends BackupJobRequest {
   /** Does the work as root; null: `init` has neither root's session nor anybody to ask for the password. */
   readonly asRoot: ((work: (root: PveApi) => Promise<void>) => Promise<void>) | null;
   /** True when `asRoot` asks for the password. */
@@ -23,52 +23,56 @@ export interface JobOffer extends JobRequest {
  * Creates or extends a job, or else prints the commands or the obstacle. `init` continues either way, so this throws PveError
  * only when interrupted. Returns whether a job was changed.
  */
-export async function offerJob(api: PveApi, offer: JobOffer, context: InitContext): Promise<boolean> {
-  const { invocation, tell } = context;
+export async function offerBackupJob(
+  api: PveApi,
+  offer: BackupJobOffer,
+  context: InitContext,
+): Promise<boolean> {
+  const { invocation, log } = context;
   const { signal } = invocation;
   try {
-    const survey = await surveyForJob(api, offer, context);
+    const survey = await surveyForBackupJob(api, offer, context);
     if (survey === null) return false;
-    tell(`\nNo backup job covers ${listed(survey.uncovered, 10)}. A failover needs a backup.`);
+    log(`\nNo backup job covers ${listed(survey.uncovered, 10)}. A failover needs a backup.`);
     if ('obstacle' in survey) {
-      tell(survey.obstacle);
+      log(survey.obstacle);
       return false;
     }
     const { facts, node } = survey;
-    const plan = planJob(facts);
-    for (const line of planText(plan, facts)) tell(line);
+    const plan = planBackupJob(facts);
+    for (const line of backupJobPlanText(plan, facts)) log(line);
     const { job } = plan;
     if (job === null) return false;
-    if (offer.asRoot === null || !(await isWanted(job, plan.free !== null, offer, context))) {
-      tell('To do this later, run as root on a node:');
+    if (offer.asRoot === null || !(await confirmJob(job, plan.free !== null, offer, context))) {
+      log('To do this later, run as root on a node:');
       for (const volid of job.protect)
-        tell(`  \`pvesh set /nodes/${node}/storage/${offer.storage}/content/${volid} --protected 1\``);
-      tell(`  \`${jobCommand(job.change)}\``);
+        log(`  \`pvesh set /nodes/${node}/storage/${offer.storage}/content/${volid} --protected 1\``);
+      log(`  \`${jobCommand(job.change)}\``);
       return false;
     }
     await offer.asRoot(async (root) => {
       for (const volid of job.protect) await root.protectBackup(node, volid, true, { signal });
       await root.accounts.setBackupJob(job.change, { signal });
     });
-    tell(`${job.change.isNew ? 'Created' : 'Extended'} the backup job ${job.change.id}.`);
+    log(`${job.change.isNew ? 'Created' : 'Extended'} the backup job ${job.change.id}.`);
     return true;
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    tell(`No backup job was changed: ${messageOf(error)}`);
+    log(`No backup job was changed: ${messageOf(error)}`);
     return false;
   }
 }
 
 /** `--yes` and the default answer accept only a job that is known to fit, deletes nothing, and overrides nobody's exclusion. */
-async function isWanted(
-  { change, excluded, prune }: Job,
+async function confirmJob(
+  { change, excluded, prune }: PlannedBackupJob,
   isKnownToFit: boolean,
-  { asksPassword }: JobOffer,
+  { asksPassword }: BackupJobOffer,
   { asker, flags }: InitContext,
 ): Promise<boolean> {
   const isHarmless = isKnownToFit && prune.length === 0 && excluded.length === 0;
   if (flags.dryRun) return false;
   if (flags.yes || asker === null) return flags.yes && isHarmless;
   const question = change.isNew ? 'Create the job' : 'Extend the job';
-  return agreed(asker, `${question}${asksPassword ? ", with root's password" : ''}?`, isHarmless);
+  return askYesNo(asker, `${question}${asksPassword ? ", with root's password" : ''}?`, isHarmless);
 }

@@ -1,7 +1,7 @@
 /** Reads what `init` needs to plan a backup job, and finds the storages on which any job would do harm. */
 import pLimit from 'p-limit';
 import { conflictsOf, conflictText, type BackupDirectory } from '../../decide/backups/shared-directory.ts';
-import { otherMacs } from '../../decide/backups/identity.ts';
+import { macMismatch } from '../../decide/backups/identity.ts';
 import {
   InputError,
   messageOf,
@@ -9,8 +9,14 @@ import {
   rethrowUnlessExpected,
   rethrowUnlessRequestFailed,
 } from '../../errors.ts';
-import { hasJob, isFirstJob, isLocal, type JobFacts, type JobGuest } from '../../install/backup-job.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import {
+  hasBackupJob,
+  hasNoEnabledJob,
+  isNodeLocalStorage,
+  type BackupJobFacts,
+  type BackupJobGuest,
+} from '../../install/backup-job.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../model/inventory.ts';
 import type { GuestView } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
@@ -18,14 +24,14 @@ import { backupDirectories } from '../../observe/backup-directories.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
 import { plainText } from '../../text.ts';
-import { connectTo } from '../connect.ts';
+import { connectCluster } from '../connect.ts';
 import type { InitContext } from './types.ts';
 
-const REQUESTS = 4;
+const MAX_PARALLEL_REQUESTS = 4;
 /** A job of another machine shows in a guest's newest backups, if it runs at least weekly. */
 const [RECENT_BACKUPS, RECENT_MS] = [3, 8 * 86_400_000];
 
-export interface JobRequest {
+export interface BackupJobRequest {
   readonly cluster: string;
   /** The inventory so far; null: there is none. */
   readonly inventory: Inventory | null;
@@ -33,7 +39,7 @@ export interface JobRequest {
   readonly guests: readonly {
     readonly vmid: number;
     readonly name: string;
-    readonly backup?: JobGuest['wants'];
+    readonly backup?: BackupJobGuest['wants'];
   }[];
   /** Where failovers look for backups. */
   readonly storage: string;
@@ -42,13 +48,13 @@ export interface JobRequest {
 /** `uncovered`: the names of the guests without a job. `node`: one that has the storage. */
 type JobSurvey = { readonly uncovered: readonly string[] } & (
   | { readonly obstacle: string }
-  | { readonly facts: JobFacts; readonly node: string }
+  | { readonly facts: BackupJobFacts; readonly node: string }
 );
 
 /** Null: every guest has a job. Throws PveError. */
-export async function surveyForJob(
+export async function surveyForBackupJob(
   api: PveReads,
-  request: JobRequest,
+  request: BackupJobRequest,
   context: InitContext,
 ): Promise<JobSurvey | null> {
   const { signal, runtime } = context.invocation;
@@ -59,34 +65,34 @@ export async function surveyForJob(
     api.inspect.backupJobs(options),
     api.inspect.storages(options),
   ]);
-  const lacking = request.guests.filter(
-    ({ vmid }) => all.some((one) => one.vmid === vmid) && !hasJob(vmid, jobs),
+  const withoutJob = request.guests.filter(
+    ({ vmid }) => all.some((one) => one.vmid === vmid) && !hasBackupJob(vmid, jobs),
   );
-  if (lacking.length === 0) return null;
-  const uncovered = lacking.map(({ name }) => name);
+  if (withoutJob.length === 0) return null;
+  const uncovered = withoutJob.map(({ name }) => name);
   const refuse = (why: string): JobSurvey => ({ uncovered, obstacle: `No job is created: ${why}` });
 
-  const storage = definitions.find((one) => one.storage === id);
-  const node = storages.find((one) => one.storage === id && one.active)?.node;
+  const storage = definitions.find((definition) => definition.storage === id);
+  const node = storages.find((candidate) => candidate.storage === id && candidate.active)?.node;
   if (storage === undefined || node === undefined)
     return refuse(
       'there is no active backup storage. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run `proxwarden init` again.',
     );
-  if (isLocal(storage))
+  if (isNodeLocalStorage(storage))
     return refuse(
       `${id} is a disk of the node. Backups would fill it, and be lost with the node. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run \`proxwarden init\` again.`,
     );
 
   const backups = (await api.backups(node, id, options)).toSorted((a, b) => b.at - a.at);
   const affected = all
-    .filter(({ vmid }) => isFirstJob(jobs) || lacking.some((one) => one.vmid === vmid))
+    .filter(({ vmid }) => hasNoEnabledJob(jobs) || withoutJob.some((one) => one.vmid === vmid))
     .toSorted((a, b) => a.vmid - b.vmid);
   const own: BackupDirectory = { cluster, storage, guests: affected, jobs: [], backups };
   const conflicts = conflictsOf(own, await otherDirectories(request, context));
   if (conflicts.length > 0)
     return refuse(`${conflictText(own, conflicts)}. \`proxwarden doctor\` shows how to separate them.`);
 
-  const limit = pLimit(REQUESTS);
+  const limit = pLimit(MAX_PARALLEL_REQUESTS);
   const guests = await limit.map(affected, (guest) => readGuest(api, guest, request, backups, options));
   const since = runtime.clock.now() - RECENT_MS;
   const foreign = (await limit.map(guests, (guest) => foreignBackup(api, node, guest, since, options))).find(
@@ -99,19 +105,19 @@ export async function surveyForJob(
   return { uncovered, node, facts: { guests, jobs, storage, storages } };
 }
 
-type ReadGuest = JobGuest & { readonly macs: readonly string[] };
+type GuestWithMacs = BackupJobGuest & { readonly macs: readonly string[] };
 
 async function readGuest(
   api: PveReads,
   guest: GuestView,
-  request: JobRequest,
+  request: BackupJobRequest,
   backups: readonly BackupView[],
   options: CallOptions,
-): Promise<ReadGuest> {
+): Promise<GuestWithMacs> {
   const entry = request.guests.find(({ vmid }) => vmid === guest.vmid);
   const known = {
     ...guest,
-    name: entry?.name ?? ctOrVm(guest),
+    name: entry?.name ?? guestLabel(guest),
     wants: entry && (entry.backup ?? ({ maxAgeMs: DEFAULT_MAX_AGE_MS, mode: 'auto' } as const)),
     backups: backups.filter(
       ({ vmid, type = 'lxc', unfinished }) =>
@@ -131,15 +137,15 @@ async function readGuest(
 async function foreignBackup(
   api: PveReads,
   node: string,
-  { macs, backups }: ReadGuest,
+  { macs, backups }: GuestWithMacs,
   since: number,
   options: CallOptions,
 ): Promise<string | null> {
-  const recent = backups.filter((one) => one.at >= since && !one.protected).slice(0, RECENT_BACKUPS);
+  const recent = backups.filter((backup) => backup.at >= since && !backup.protected).slice(0, RECENT_BACKUPS);
   for (const { volid } of macs.length === 0 ? [] : recent)
     try {
-      const inside = (await api.archivedConfig(node, volid, options)).macs;
-      if (inside.length > 0 && otherMacs(inside, macs) !== null) return volid;
+      const archivedMacs = (await api.archivedConfig(node, volid, options)).macs;
+      if (archivedMacs.length > 0 && macMismatch(archivedMacs, macs) !== null) return volid;
     } catch (error) {
       // A damaged or encrypted archive proves nothing. It is named with the other existing backups.
       rethrowUnlessRequestFailed(error, options.signal);
@@ -149,15 +155,15 @@ async function foreignBackup(
 
 /** The backup directories of the inventory's other clusters. One that does not respond is reported and skipped. */
 async function otherDirectories(
-  { cluster: own, inventory }: JobRequest,
-  { invocation, tell }: InitContext,
+  { cluster: own, inventory }: BackupJobRequest,
+  { invocation, log }: InitContext,
 ): Promise<BackupDirectory[]> {
   const { signal } = invocation;
   if (inventory === null) return [];
   const found: BackupDirectory[] = [];
   for (const cluster of Object.values(inventory.clusters).filter(({ name }) => name !== own))
     try {
-      const { api } = await connectTo(cluster, invocation);
+      const { api } = await connectCluster(cluster, invocation);
       try {
         found.push(...(await backupDirectories(cluster.name, api, inventory, { signal })));
       } finally {
@@ -166,7 +172,7 @@ async function otherDirectories(
     } catch (error) {
       rethrowUnlessExpected(error, signal);
       if (!(error instanceof PveError || error instanceof InputError)) throw error;
-      tell(`Not verified whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
+      log(`Not verified whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
     }
   return found;
 }

@@ -1,35 +1,37 @@
 /** `init --rights`: gives the token of a cluster in the inventory its missing rights, with root's password. */
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { restoreStorages } from '../../decide/doctor/places.ts';
 import { InputError, PveError } from '../../errors.ts';
-import { rightsCommands } from '../../install/rights/text.ts';
-import { own } from '../../lists.ts';
+import { privilegeCommands } from '../../install/rights/text.ts';
+import { getOwn } from '../../lists.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
 import { createPveClient } from '../../pve/client.ts';
 import { isLoginRefused, isSecondFactor } from '../../pve/tickets.ts';
-import { connectTo } from '../connect.ts';
-import { ROOT, rootPassword } from '../root-password.ts';
-import { completeRights, OWN_USER } from './rights.ts';
+import { connectCluster } from '../connect.ts';
+import { ROOT_PAM, obtainRootPassword } from '../root-password.ts';
+import { grantMissingPrivileges, PROXWARDEN_USER } from './rights.ts';
 import { existingInventory } from './target.ts';
 import type { InitContext } from './types.ts';
 
-interface Printed {
+interface PrintedCommands {
   readonly commands: readonly string[];
   /** Explains the commands. */
   readonly about: readonly string[];
 }
 
-const ON_8 =
+const PVE8_NOTE =
   'Proxmox VE 8 calls some privileges invalid. That does no harm: it takes what stands behind the next `||`.';
 
 /** The commands for a person who types them, since root may have a second factor. */
-export function commandsToBegin({ flags: { backupStorage, restoreStorage } }: InitContext): Printed {
+export function initialSetupCommands({
+  flags: { backupStorage, restoreStorage },
+}: InitContext): PrintedCommands {
   const storages = [backupStorage ?? 'nas', restoreStorage ?? 'local-lvm'];
   return {
-    commands: rightsCommands(OWN_USER, storages, false),
+    commands: privilegeCommands(PROXWARDEN_USER, storages, false),
     about: [
       'Type this as root on any node. The last line shows the token, once: `init` asks for it.',
-      ON_8,
+      PVE8_NOTE,
       ...(backupStorage === undefined || restoreStorage === undefined
         ? [
             '`nas` stands for the storage of your backups, `local-lvm` for that of the copies’ disks: name yours, or give --backup-storage and --restore-storage.',
@@ -40,29 +42,32 @@ export function commandsToBegin({ flags: { backupStorage, restoreStorage } }: In
 }
 
 /** The commands for rights that a token in use may lack. Throws InputError. */
-export async function commandsToComplete(context: InitContext): Promise<Printed> {
-  const { cluster, tokenId, storages } = await inUse(context);
+export async function missingPrivilegeCommands(context: InitContext): Promise<PrintedCommands> {
+  const { cluster, tokenId, storages } = await currentToken(context);
   return {
-    commands: rightsCommands(tokenId, storages, true),
-    about: [`Type this as root on any node of ${cluster.name}; what is there already does no harm.`, ON_8],
+    commands: privilegeCommands(tokenId, storages, true),
+    about: [
+      `Type this as root on any node of ${cluster.name}; what is there already does no harm.`,
+      PVE8_NOTE,
+    ],
   };
 }
 
-async function inUse(
+async function currentToken(
   context: InitContext,
 ): Promise<{ readonly cluster: Cluster; readonly tokenId: string; readonly storages: readonly string[] }> {
   const inventory = existingInventory(context);
-  const cluster = clusterOf(inventory, context.flags.cluster);
-  const { api, tokenId } = await connectTo(cluster, context.invocation);
+  const cluster = selectCluster(inventory, context.flags.cluster);
+  const { api, tokenId } = await connectCluster(cluster, context.invocation);
   await api.close();
-  return { cluster, tokenId, storages: storagesIn(inventory, cluster.name) };
+  return { cluster, tokenId, storages: storagesUsedIn(inventory, cluster.name) };
 }
 
 /** Returns the result in a sentence. Throws ProxwardenErrors that say what to do. */
-export async function completeCluster(context: InitContext): Promise<string> {
-  const { cluster, tokenId, storages } = await inUse(context);
-  const changed = await asRoot(cluster, context, (root) =>
-    completeRights(root, { cluster: cluster.name, tokenId, storages }, context),
+export async function updateClusterPrivileges(context: InitContext): Promise<string> {
+  const { cluster, tokenId, storages } = await currentToken(context);
+  const changed = await withRootClient(cluster, context, (root) =>
+    grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages }, context),
   );
   if (!changed) return `${tokenId} has all rights that it needs in ${cluster.name}`;
   return context.flags.dryRun
@@ -71,11 +76,11 @@ export async function completeCluster(context: InitContext): Promise<string> {
 }
 
 /** Chooses the cluster. Throws InputError unless the choice is clear. */
-export function clusterOf(inventory: Inventory | null, named: string | undefined): Cluster {
+export function selectCluster(inventory: Inventory | null, named: string | undefined): Cluster {
   const clusters = inventory?.clusters ?? {};
   const names = Object.keys(clusters);
   const [only = '', another] = names;
-  const found = own(clusters, named ?? (another === undefined ? only : ''));
+  const found = getOwn(clusters, named ?? (another === undefined ? only : ''));
   if (found !== undefined) return found;
   if (names.length === 0) throw new InputError('there is no inventory yet', { hint: 'proxwarden init' });
   throw new InputError(
@@ -85,35 +90,35 @@ export function clusterOf(inventory: Inventory | null, named: string | undefined
 }
 
 /** The storages of backups, and those for the disks of copies. */
-export function storagesIn(inventory: Inventory | null, cluster: string): string[] {
-  return Object.values(inventory?.containers ?? {})
-    .filter((one) => one.cluster === cluster || one.nodes.some((target) => target.cluster === cluster))
-    .map((one) => containerIn(one, cluster))
-    .flatMap((one) => [one.backup.storage, ...restoreStorages(one)]);
+export function storagesUsedIn(inventory: Inventory | null, cluster: string): string[] {
+  return Object.values(inventory?.guests ?? {})
+    .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
+    .map((guest) => guestForCluster(guest, cluster))
+    .flatMap((guest) => [guest.backup.storage, ...restoreStorages(guest)]);
 }
 
 /**
  * Runs `work` with root's password, which is asked for until it is right. Throws InputError when there is nobody to ask,
  * PveError when the cluster refuses.
  */
-export async function asRoot<T>(
+export async function withRootClient<T>(
   cluster: Cluster,
   {
     asker,
     flags,
     invocation,
-    tell,
-  }: Pick<InitContext, 'asker' | 'invocation' | 'tell'> & {
+    log,
+  }: Pick<InitContext, 'asker' | 'invocation' | 'log'> & {
     readonly flags: Pick<InitContext['flags'], 'passwordFile'>;
   },
   work: (root: ReturnType<typeof createPveClient>) => Promise<T>,
 ): Promise<T> {
   for (;;) {
-    const password = await rootPassword(flags.passwordFile, asker, invocation);
+    const password = await obtainRootPassword(flags.passwordFile, asker, invocation);
     const api = createPveClient({
       cluster: cluster.name,
       endpoints: cluster.endpoints,
-      credentials: { kind: 'password', user: ROOT, password },
+      credentials: { kind: 'password', user: ROOT_PAM, password },
       tls: cluster.tls,
       timeoutMs: cluster.timeoutMs,
       runtime: invocation.runtime,
@@ -128,7 +133,7 @@ export async function asRoot<T>(
           cause: error,
         });
       if (flags.passwordFile !== undefined || asker === null) throw error;
-      tell(`${cluster.name} does not take that for the password of ${ROOT}.`);
+      log(`${cluster.name} does not take that for the password of ${ROOT_PAM}.`);
     } finally {
       await api.close();
     }

@@ -4,12 +4,12 @@ import { joinHostPort, parseEndpoint, parseHost } from '../../inventory/addresse
 import type { DraftEndpoint } from '../../inventory/draft/draft.ts';
 import type { Tls } from '../../model/inventory.ts';
 import type { ClusterNames } from '../../pve/survey.ts';
-import { doubtAbout, type Trust } from './trust.ts';
+import { checkEndpointTrust, type EndpointTrust } from './trust.ts';
 import type { InitContext } from './types.ts';
 
 const API_PORT = 8006;
 
-export interface Endpoints {
+export interface ChosenEndpoints {
   readonly list: readonly DraftEndpoint[];
   /** The inventory's `tls` for their certificates. */
   readonly written: Tls;
@@ -18,7 +18,7 @@ export interface Endpoints {
 }
 
 /** The facts from the trusted endpoint. */
-export interface KnownCluster {
+export interface TrustedClusterInfo {
   readonly names: ClusterNames;
   /** SHA-256 by node. */
   readonly certificates: ReadonlyMap<string, string>;
@@ -33,10 +33,10 @@ export interface KnownCluster {
  */
 export async function chooseEndpoints(
   given: readonly string[],
-  cluster: KnownCluster,
-  trust: Trust,
+  cluster: TrustedClusterInfo,
+  trust: EndpointTrust,
   context: InitContext,
-): Promise<Endpoints> {
+): Promise<ChosenEndpoints> {
   const { names } = cluster;
   const byNode = cluster.certificates;
   const known = new Set([trust.shown.sha256, ...byNode.values()]);
@@ -52,64 +52,64 @@ export async function chooseEndpoints(
   }
   const others = names.nodes.filter(({ name }) => !covered.has(name));
   const found = await Promise.all(
-    others.map(({ name, ip }) => endpointOf(name, ip, byNode.get(name), trust, known, context)),
+    others.map(({ name, ip }) => discoverEndpoint(name, ip, byNode.get(name), trust, known, context)),
   );
-  for (const one of found) {
-    if (one === null || list.some(({ url }) => url === one.endpoint.url)) continue;
-    list.push(one.endpoint);
-    if (one.pin !== null && !one.endpoint.left) addPin(pins, one.pin, one.node);
+  for (const endpoint of found) {
+    if (endpoint === null || list.some(({ url }) => url === endpoint.endpoint.url)) continue;
+    list.push(endpoint.endpoint);
+    if (endpoint.pin !== null && !endpoint.endpoint.left) addPin(pins, endpoint.pin, endpoint.node);
   }
   const written: Tls =
     trust.written.kind === 'fingerprint' ? { kind: 'fingerprint', sha256: [...pins.keys()] } : trust.written;
   return { list, written, pinned: pins };
 }
 
-function addPin(pins: Map<string, string>, sha256: string, whose: string | null): void {
+function addPin(pins: Map<string, string>, sha256: string, owner: string | null): void {
   const before = pins.get(sha256);
-  const parts = [...(before === undefined ? [] : [before]), ...(whose === null ? [] : [whose])];
+  const parts = [...(before === undefined ? [] : [before]), ...(owner === null ? [] : [owner])];
   pins.set(sha256, [...new Set(parts)].join(', '));
 }
 
 async function trustedOrThrow(
   url: string,
-  trust: Trust,
+  trust: EndpointTrust,
   known: ReadonlySet<string>,
   context: InitContext,
-): Promise<Trust['shown']> {
-  const { doubt, shown } = await doubtAbout(url, trust, known, context);
+): Promise<EndpointTrust['shown']> {
+  const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);
   if (doubt === null) return shown;
   throw new FailedError(`${url} is not used: ${doubt}; nothing was sent to it, nothing was written`, {
     hint: 'leave it out, or find out who answers there',
   });
 }
 
-interface Found {
+interface DiscoveredEndpoint {
   readonly node: string;
   readonly endpoint: DraftEndpoint;
   readonly pin: string | null;
 }
 
 /** The endpoint of a node that no flag names, by its address in the cluster. */
-async function endpointOf(
+async function discoverEndpoint(
   node: string,
   ip: string | null,
   sha256: string | undefined,
-  trust: Trust,
+  trust: EndpointTrust,
   known: ReadonlySet<string>,
   context: InitContext,
-): Promise<Found | null> {
+): Promise<DiscoveredEndpoint | null> {
   const host = parseHost(ip ?? '');
   const url =
     host === undefined ? undefined : parseEndpoint(`https://${joinHostPort({ host, port: API_PORT })}`);
   if (url === undefined) return null;
   try {
-    const { doubt, shown } = await doubtAbout(url, trust, known, context);
+    const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);
     const note = doubt === null ? node : `${node}: ${doubt}`;
     return { node, pin: shown.sha256, endpoint: { url, note, left: doubt !== null } };
   } catch (error) {
     rethrowUnlessExpected(error, context.invocation.signal);
     if (!(error instanceof FailedError)) throw error;
-    context.tell(`${node}: ${messageOf(error)}`);
+    context.log(`${node}: ${messageOf(error)}`);
     // The endpoint may only be down. It is listed if it can be recognised when it comes back.
     const left = trust.tls.kind === 'fingerprint' && sha256 === undefined;
     return {

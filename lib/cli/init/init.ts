@@ -5,9 +5,9 @@
 import { InputError, FailedError, PveError, InterruptedError } from '../../errors.ts';
 import { parseEndpoint } from '../../inventory/addresses.ts';
 import { buildDraft, clusterNameOf, NO_STORAGE } from '../../inventory/draft/build.ts';
-import { draftText, reviews } from '../../inventory/draft/text.ts';
+import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
 import type { Draft } from '../../inventory/draft/draft.ts';
-import { isWritable } from '../../inventory/draft/names.ts';
+import { isValidName } from '../../inventory/draft/names.ts';
 import type { Inventory, Tls } from '../../model/inventory.ts';
 import { surveyCluster } from '../../observe/survey/survey.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -16,18 +16,18 @@ import type { ClusterNames } from '../../pve/survey.ts';
 import { isLoginRefused, isSecondFactor } from '../../pve/tickets.ts';
 import { plainText } from '../../text.ts';
 import { INTERRUPTED } from '../ask.ts';
-import { ROOT } from '../root-password.ts';
-import { aloneIn, offerNewNode, type Alone } from './alone.ts';
-import { offerJob } from './backup-job.ts';
-import { chooseEndpoints, type Endpoints } from './endpoints.ts';
-import { existingInventory, fileFor, refuseKnown, writeNew } from './target.ts';
-import { addContainers, knownCluster } from './more.ts';
-import { obtainLogin, type Login } from './login.ts';
-import { makeOwnToken } from './rights.ts';
-import { storageFor } from './storage.ts';
-import { keepToken } from './token.ts';
+import { ROOT_PAM } from '../root-password.ts';
+import { findStandaloneNodes, offerNewNode, type StandaloneNode } from './alone.ts';
+import { offerBackupJob } from './backup-job.ts';
+import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
+import { existingInventory, inventoryFileFor, assertNewEndpoints, writeInventoryFile } from './target.ts';
+import { addNewGuests, findClusterByEndpoint } from './more.ts';
+import { obtainLogin, type InitLogin } from './login.ts';
+import { createDedicatedToken } from './rights.ts';
+import { selectStorage } from './storage.ts';
+import { chooseTokenStorage } from './token.ts';
 import { writeTokenFile, type TokenFile } from './token-file.ts';
-import { trustFirst, type Trust } from './trust.ts';
+import { establishTrust, type EndpointTrust } from './trust.ts';
 import type { InitContext, InitFlags } from './types.ts';
 
 export interface InitResult {
@@ -43,7 +43,7 @@ export interface InitResult {
 }
 
 /** Throws InputError with everything that is missing in the flags, when nobody can be asked for it. */
-function demandFlags(flags: InitFlags): void {
+function requireFlags(flags: InitFlags): void {
   const missing = [
     ...(flags.endpoint.length === 0 ? ['--endpoint https://HOST:8006'] : []),
     ...(flags.token === undefined && flags.passwordFile === undefined
@@ -62,47 +62,47 @@ function demandFlags(flags: InitFlags): void {
 /** Runs `init`. It writes only at the very end, or nothing. Throws ProxwardenErrors that say what to do. */
 export async function init(context: InitContext): Promise<InitResult> {
   try {
-    return await initInner(context);
+    return await runInit(context);
   } catch (error) {
     const { signal } = context.invocation;
-    const isSaid = error instanceof InputError || error instanceof InterruptedError;
-    if (signal.aborted && !isSaid) throw new InterruptedError(INTERRUPTED, { cause: error });
+    const isExplained = error instanceof InputError || error instanceof InterruptedError;
+    if (signal.aborted && !isExplained) throw new InterruptedError(INTERRUPTED, { cause: error });
     throw error;
   }
 }
 
-async function initInner(context: InitContext): Promise<InitResult> {
+async function runInit(context: InitContext): Promise<InitResult> {
   const { flags, dir, asker } = context;
-  if (flags.cluster !== undefined && !isWritable('cluster', flags.cluster))
+  if (flags.cluster !== undefined && !isValidName('cluster', flags.cluster))
     throw new InputError('--cluster must be a name of letters, digits and hyphens, for example home');
   const existing = existingInventory(context);
   for (const storage of [flags.backupStorage, flags.restoreStorage])
-    if (storage !== undefined && !isWritable('storage', storage))
+    if (storage !== undefined && !isValidName('storage', storage))
       throw new InputError(`${plainText(storage)} is not the id of a storage`);
-  if (flags.cluster !== undefined) fileFor(flags.cluster, dir, existing);
-  const given = await givenEndpoints(context, existing);
-  const known = knownCluster(given, existing);
-  if (known !== null && existing !== null) return addContainers(known, existing, context);
-  if (asker === null) demandFlags(flags);
-  const trust = await trustFirst(given[0] ?? '', context);
+  if (flags.cluster !== undefined) inventoryFileFor(flags.cluster, dir, existing);
+  const given = await resolveEndpoints(context, existing);
+  const known = findClusterByEndpoint(given, existing);
+  if (known !== null && existing !== null) return addNewGuests(known, existing, context);
+  if (asker === null) requireFlags(flags);
+  const trust = await establishTrust(given[0] ?? '', context);
   const { login, names, endpoints } = await logIn(given, trust, context);
   const cluster = flags.cluster ?? clusterNameOf(names);
-  const file = fileFor(cluster, dir, existing);
+  const file = inventoryFileFor(cluster, dir, existing);
   const used = endpoints.list.filter(({ left }) => !left).map(({ url }) => url);
-  refuseKnown(used, existing);
-  const others = names.cluster === null ? await aloneIn(existing, context) : [];
+  assertNewEndpoints(used, existing);
+  const others = names.cluster === null ? await findStandaloneNodes(existing, context) : [];
   const about = { cluster, used, names, endpoints, existing, login, others };
   const { draft, tokenFile, madeFile } = await surveyAndDraft(about, trust, context);
   const text = draftText(draft);
-  const result = { draft, text, reviews: reviews(text), file, isNew: true };
+  const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true };
   if (flags.dryRun) return { ...result, tokenFile: null };
   // If a token was made in the cluster, it is only useful together with the file.
   if (madeFile === null) context.invocation.signal.throwIfAborted();
-  const takeBack = tokenFile === null ? null : writeTokenFile(tokenFile);
+  const rollback = tokenFile === null ? null : writeTokenFile(tokenFile);
   try {
-    writeNew(file, dir, text);
+    writeInventoryFile(file, dir, text);
   } catch (error) {
-    takeBack?.();
+    rollback?.();
     throw error;
   }
   const [node] = draft.nodes;
@@ -111,8 +111,8 @@ async function initInner(context: InitContext): Promise<InitResult> {
   return { ...result, tokenFile: tokenFile?.path ?? madeFile };
 }
 
-async function givenEndpoints(
-  { flags, asker, tell }: InitContext,
+async function resolveEndpoints(
+  { flags, asker, log }: InitContext,
   existing: Inventory | null,
 ): Promise<string[]> {
   // Also accepts the URL that a browser shows: with a path, or without the s.
@@ -141,14 +141,14 @@ async function givenEndpoints(
     if (answer === '' && known !== undefined) return [...known.endpoints];
     const url = parse(answer);
     if (url !== undefined) return [url];
-    tell('That is not an address: write a host, HOST:PORT or https://HOST:PORT.');
+    log('That is not an address: write a host, HOST:PORT or https://HOST:PORT.');
   }
 }
 
-function client(
+function createClient(
   endpoints: readonly string[],
   tls: Tls,
-  { credentials }: Login,
+  { credentials }: InitLogin,
   { invocation: { runtime } }: InitContext,
 ) {
   const [first = ''] = endpoints;
@@ -165,18 +165,18 @@ function client(
 /** Logs in. If a token or password is refused, the person is asked again. */
 async function logIn(
   given: readonly string[],
-  trust: Trust,
+  trust: EndpointTrust,
   context: InitContext,
-): Promise<{ login: Login; names: ClusterNames; endpoints: Endpoints }> {
-  const { flags, asker, tell } = context;
+): Promise<{ login: InitLogin; names: ClusterNames; endpoints: ChosenEndpoints }> {
+  const { flags, asker, log } = context;
   if (asker !== null && flags.token === undefined && flags.passwordFile === undefined)
-    tell(
+    log(
       'ProxWarden needs a user of its own there. With the password of root it makes one, now; the password is kept nowhere. If you have made a token yourself, give that.',
     );
   for (;;) {
     const login = await obtainLogin(context);
     try {
-      return { login, ...(await meet(given, trust, login, context)) };
+      return { login, ...(await firstContact(given, trust, login, context)) };
     } catch (error) {
       const isRefused = error instanceof PveError && (error.status === 401 || isLoginRefused(error));
       if (!isRefused || flags.token !== undefined) throw error;
@@ -185,9 +185,9 @@ async function logIn(
         : error.hint;
       if (flags.passwordFile !== undefined) throw new FailedError(error.message, { hint, cause: error });
       const isTypo = login.token === null && !isSecondFactor(error);
-      tell(
+      log(
         isTypo
-          ? `${given[0] ?? ''} does not take that for the password of ${ROOT}.`
+          ? `${given[0] ?? ''} does not take that for the password of ${ROOT_PAM}.`
           : `${error.message}${hint === undefined ? '' : `; ${hint}`}`,
       );
     }
@@ -195,17 +195,17 @@ async function logIn(
 }
 
 /** Makes the first requests to the cluster, through the one endpoint that is trusted. */
-async function meet(
+async function firstContact(
   given: readonly string[],
-  trust: Trust,
-  login: Login,
+  trust: EndpointTrust,
+  login: InitLogin,
   context: InitContext,
-): Promise<{ names: ClusterNames; endpoints: Endpoints }> {
+): Promise<{ names: ClusterNames; endpoints: ChosenEndpoints }> {
   const { signal } = context.invocation;
-  const api = client(given.slice(0, 1), trust.tls, login, context);
+  const api = createClient(given.slice(0, 1), trust.tls, login, context);
   try {
     const names = await api.survey.names({ signal });
-    if (!names.quorate) context.tell('This cluster has no quorum at the moment: what it shows may be old.');
+    if (!names.quorate) context.log('This cluster has no quorum at the moment: what it shows may be old.');
     const certificates = await api.survey.certificates({ signal });
     const known = {
       names,
@@ -221,8 +221,8 @@ async function meet(
 /** Asks which node is behind an endpoint. The cluster knows the endpoint's certificate, so the client pins that one. */
 async function nodeBehind(
   url: string,
-  trust: Trust,
-  login: Login,
+  trust: EndpointTrust,
+  login: InitLogin,
   certificates: ReadonlyMap<string, string>,
   context: InitContext,
 ): Promise<string | null> {
@@ -230,7 +230,7 @@ async function nodeBehind(
     trust.tls.kind === 'fingerprint'
       ? { kind: 'fingerprint', sha256: [...trust.tls.sha256, ...certificates.values()] }
       : trust.tls;
-  const api = client([url], tls, login, context);
+  const api = createClient([url], tls, login, context);
   try {
     return (await api.endpointView(url, { signal: context.invocation.signal })).node;
   } finally {
@@ -238,18 +238,18 @@ async function nodeBehind(
   }
 }
 
-interface About {
+interface DraftContext {
   readonly cluster: string;
   /** The endpoints that `init` uses. */
   readonly used: readonly string[];
   readonly names: ClusterNames;
-  readonly endpoints: Endpoints;
+  readonly endpoints: ChosenEndpoints;
   readonly existing: Inventory | null;
-  readonly login: Login;
-  readonly others: readonly Alone[];
+  readonly login: InitLogin;
+  readonly others: readonly StandaloneNode[];
 }
 
-interface Drafted {
+interface DraftResult {
   readonly draft: Draft;
   /** The file to write for a typed token. */
   readonly tokenFile: TokenFile | null;
@@ -257,42 +257,48 @@ interface Drafted {
   readonly madeFile: string | null;
 }
 
-async function surveyAndDraft(about: About, trust: Trust, context: InitContext): Promise<Drafted> {
+async function surveyAndDraft(
+  about: DraftContext,
+  trust: EndpointTrust,
+  context: InitContext,
+): Promise<DraftResult> {
   const { cluster, endpoints, existing, login, others } = about;
-  const { flags, invocation, tell } = context;
+  const { flags, invocation, log } = context;
   const { runtime, signal } = invocation;
   const tls = trust.tls.kind === 'fingerprint' ? endpoints.written : trust.tls;
-  const api = client(about.used, tls, login, context);
+  const api = createClient(about.used, tls, login, context);
   try {
     const ports = flags.skipPorts ? null : flags.ports;
-    const surveyed = await surveyCluster(about.names, { api, runtime, signal, ports, progress: tell });
-    const backupStorage = await storageFor('backup', surveyed, flags.backupStorage, context);
-    const restoreStorage = await storageFor('rootdir', surveyed, flags.restoreStorage, context);
-    for (const problem of surveyed.problems) tell(`not read: ${problem}`);
+    const surveyed = await surveyCluster(about.names, { api, runtime, signal, ports, progress: log });
+    const backupStorage = await selectStorage('backup', surveyed, flags.backupStorage, context);
+    const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
+    for (const problem of surveyed.problems) log(`not read: ${problem}`);
     const storages = [backupStorage.storage, restoreStorage.storage].filter((one) => one !== NO_STORAGE);
-    const madeFile = login.token === null ? await makeOwnToken(api, { cluster, storages }, context) : null;
-    const kept = login.token === null ? null : await keepToken(login.token, cluster, context);
+    const madeFile =
+      login.token === null ? await createDedicatedToken(api, { cluster, storages }, context) : null;
+    const tokenStorage =
+      login.token === null ? null : await chooseTokenStorage(login.token, cluster, context);
     const draft = buildDraft(surveyed, {
       cluster,
       date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
       endpoints: endpoints.list,
-      token: kept?.ref ?? `file:${madeFile ?? ''}`,
+      token: tokenStorage?.ref ?? `file:${madeFile ?? ''}`,
       tls: endpoints.written,
       pinned: endpoints.pinned,
       backupStorage,
       restoreStorage,
-      taken: Object.keys(existing?.containers ?? {}),
-      others: others.map((one) => `${one.cluster.name}/${one.node}`),
+      taken: Object.keys(existing?.guests ?? {}),
+      others: others.map((node) => `${node.cluster.name}/${node.node}`),
     });
     const asRoot = login.token === null ? (work: (root: PveApi) => Promise<void>) => work(api) : null;
     const guests = draft.containers.filter(({ mode }) => mode !== 'off');
     const { storage } = draft.backupStorage;
-    await offerJob(
+    await offerBackupJob(
       api,
       { cluster, inventory: existing, guests, storage, asRoot, asksPassword: false },
       context,
     );
-    return { draft, tokenFile: kept?.file ?? null, madeFile };
+    return { draft, tokenFile: tokenStorage?.file ?? null, madeFile };
   } finally {
     await api.close();
   }

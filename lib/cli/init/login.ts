@@ -2,46 +2,46 @@
 import { InputError } from '../../errors.ts';
 import type { PveCredentials } from '../../pve/login.ts';
 import { registerSecret } from '../../redact.ts';
-import { passwordIn, ROOT } from '../root-password.ts';
-import { referred, typedToken, type Token } from './token.ts';
+import { readPasswordFile, ROOT_PAM } from '../root-password.ts';
+import { tokenFromReference, parseTokenInput, type TokenInput } from './token.ts';
 import type { InitContext } from './types.ts';
 
 /** `token` null: logs in as root, whose password is kept nowhere. */
-export interface Login {
+export interface InitLogin {
   readonly credentials: PveCredentials;
-  readonly token: Token | null;
+  readonly token: TokenInput | null;
 }
 
-function asRoot(password: string, { flags }: InitContext): Login {
+function rootLogin(password: string, { flags }: InitContext): InitLogin {
   registerSecret(password);
   // --endpoint takes every word that follows it. As a host name, the password would be sent to a name server.
   if (flags.endpoint.includes(password))
     throw new InputError("root's password is on the command line, after --endpoint", {
       hint: 'leave it out, and change it if your shell keeps a history',
     });
-  return { credentials: { kind: 'password', user: ROOT, password }, token: null };
+  return { credentials: { kind: 'password', user: ROOT_PAM, password }, token: null };
 }
 
-function withToken(token: Token): Login {
+function tokenLogin(token: TokenInput): InitLogin {
   return { credentials: { kind: 'token', token: token.value }, token };
 }
 
 /** Reads the login from the flags, or asks. @throws InputError for a secret that can't be read, or is none */
-export async function obtainLogin(context: InitContext): Promise<Login> {
-  const { flags, asker, tell } = context;
-  if (flags.token !== undefined) return withToken(referred(flags.token, context));
+export async function obtainLogin(context: InitContext): Promise<InitLogin> {
+  const { flags, asker, log } = context;
+  if (flags.token !== undefined) return tokenLogin(tokenFromReference(flags.token, context));
   if (flags.passwordFile !== undefined)
-    return asRoot(await passwordIn(flags.passwordFile, context.invocation), context);
+    return rootLogin(await readPasswordFile(flags.passwordFile, context.invocation), context);
   if (asker === null) throw new InputError('--token or --password-file is missing');
   for (;;) {
-    const given = await asker.secret(`Password of ${ROOT}, or a token (it is not shown):`);
+    const given = await asker.secret(`Password of ${ROOT_PAM}, or a token (it is not shown):`);
     if (given === '') continue;
     try {
-      const token = await typedToken(given, asker, context);
-      return token === null ? asRoot(given, context) : withToken(token);
+      const token = await parseTokenInput(given, asker, context);
+      return token === null ? rootLogin(given, context) : tokenLogin(token);
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
-      tell(`${error.message}${error.hint === undefined ? '' : `; ${error.hint}`}`);
+      log(`${error.message}${error.hint === undefined ? '' : `; ${error.hint}`}`);
     }
   }
 }

@@ -2,24 +2,27 @@
 import { existsSync } from 'node:fs';
 import { InputError } from '../../errors.ts';
 import { buildDraft, chooseStorage } from '../../inventory/draft/build.ts';
-import { moreText, reviews } from '../../inventory/draft/text.ts';
+import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { surveyCluster } from '../../observe/survey/survey.ts';
-import { agreed } from '../ask.ts';
-import { connectTo } from '../connect.ts';
+import { askYesNo } from '../ask.ts';
+import { connectCluster } from '../connect.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { asOwner } from '../../state/folder/owner.ts';
+import { runAsOwner } from '../../state/folder/owner.ts';
 import { openState } from '../../state/store.ts';
-import { offerJob } from './backup-job.ts';
-import { asRoot, completeCluster, storagesIn } from './complete.ts';
-import { lacksRights } from '../../install/rights/plan.ts';
+import { offerBackupJob } from './backup-job.ts';
+import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './complete.ts';
+import { lacksPrivileges } from '../../install/rights/plan.ts';
 import type { InitResult } from './init.ts';
-import { freeFile, writeNew } from './target.ts';
+import { nextInventoryFile, writeInventoryFile } from './target.ts';
 import type { InitContext } from './types.ts';
 
 /** The inventory's cluster to which one of these endpoints belongs; null: there is none. */
-export function knownCluster(endpoints: readonly string[], existing: Inventory | null): Cluster | null {
+export function findClusterByEndpoint(
+  endpoints: readonly string[],
+  existing: Inventory | null,
+): Cluster | null {
   const clusters = Object.values(existing?.clusters ?? {});
   return clusters.find((cluster) => cluster.endpoints.some((each) => endpoints.includes(each))) ?? null;
 }
@@ -28,30 +31,30 @@ export function knownCluster(endpoints: readonly string[], existing: Inventory |
  * Writes the new containers. If there are none, it may still make a backup job for the others. Throws InputError when nothing
  * was done.
  */
-export async function addContainers(
+export async function addNewGuests(
   cluster: Cluster,
   inventory: Inventory,
   context: InitContext,
 ): Promise<InitResult> {
-  const { containers } = inventory;
-  const { dir, flags, invocation, tell } = context;
+  const { guests } = inventory;
+  const { dir, flags, invocation, log } = context;
   const { runtime, signal } = invocation;
-  const listed = Object.values(containers).filter((one) => one.cluster === cluster.name);
-  const { api } = await connectTo(cluster, invocation);
+  const listed = Object.values(guests).filter((guest) => guest.cluster === cluster.name);
+  const { api } = await connectCluster(cluster, invocation);
   try {
     const before9 = Number.parseInt(await api.version({ signal }), 10) < 9;
-    const held = await api.inspect.privileges({ signal });
-    if (lacksRights(held, storagesIn(inventory, cluster.name), before9))
-      await offerRights({ ...context, flags: { ...flags, cluster: cluster.name } });
+    const granted = await api.inspect.privileges({ signal });
+    if (lacksPrivileges(granted, storagesUsedIn(inventory, cluster.name), before9))
+      await offerPrivileges({ ...context, flags: { ...flags, cluster: cluster.name } });
     const surveyed = await surveyCluster(await api.survey.names({ signal }), {
       api,
       runtime,
       signal,
       ports: flags.skipPorts ? null : flags.ports,
       except: new Set(listed.map(({ vmid }) => vmid)),
-      progress: tell,
+      progress: log,
     });
-    for (const problem of surveyed.problems) tell(`not read: ${problem}`);
+    for (const problem of surveyed.problems) log(`not read: ${problem}`);
     const draft = buildDraft(surveyed, {
       cluster: cluster.name,
       date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
@@ -61,9 +64,9 @@ export async function addContainers(
       pinned: new Map(),
       backupStorage: chooseStorage(surveyed, 'backup', undefined),
       restoreStorage: chooseStorage(surveyed, 'rootdir', undefined),
-      taken: Object.keys(containers),
+      taken: Object.keys(guests),
     });
-    const state = await stateOf(context);
+    const state = await readExistingState(context);
     const { asker } = context;
     const canBeRoot = asker !== null || flags.passwordFile !== undefined;
     const offer = {
@@ -80,33 +83,35 @@ export async function addContainers(
         ...draft.containers.filter(({ mode }) => mode !== 'off'),
       ],
       storage: listed[0]?.backup.storage ?? draft.backupStorage.storage,
-      asRoot: canBeRoot ? (work: (root: PveApi) => Promise<void>) => asRoot(cluster, context, work) : null,
+      asRoot: canBeRoot
+        ? (work: (root: PveApi) => Promise<void>) => withRootClient(cluster, context, work)
+        : null,
       asksPassword: true,
     };
-    const isMade = await offerJob(api, offer, context);
+    const isJobCreated = await offerBackupJob(api, offer, context);
     const common = { draft, tokenFile: null, isNew: false };
     if (draft.containers.length === 0) {
-      if (isMade) return { ...common, text: '', reviews: 0, file: cluster.file };
-      throw nothingNew(cluster.name, draft.leftOut, state);
+      if (isJobCreated) return { ...common, text: '', reviews: 0, file: cluster.file };
+      throw nothingNewError(cluster.name, draft.leftOut, state);
     }
-    const text = moreText(draft);
-    const file = freeFile(cluster.name, dir);
-    if (!flags.dryRun) writeNew(file, dir, text);
-    return { ...common, text, reviews: reviews(text), file };
+    const text = additionalFileText(draft);
+    const file = nextInventoryFile(cluster.name, dir);
+    if (!flags.dryRun) writeInventoryFile(file, dir, text);
+    return { ...common, text, reviews: countReviewMarks(text), file };
   } finally {
     await api.close();
   }
 }
 
 /** Null: nothing has run here yet. */
-async function stateOf({ stateDir, invocation }: InitContext): Promise<State | null> {
+async function readExistingState({ stateDir, invocation }: InitContext): Promise<State | null> {
   if (!existsSync(stateDir)) return null;
   const { clock } = invocation.runtime;
-  return asOwner(stateDir, () => Promise.resolve(openState(stateDir, { clock }).read()));
+  return runAsOwner(stateDir, () => Promise.resolve(openState(stateDir, { clock }).read()));
 }
 
 /** Somebody may have broken off the first `init`, and types it again to go on. */
-function nothingNew(cluster: string, leftOut: readonly string[], state: State | null): InputError {
+function nothingNewError(cluster: string, leftOut: readonly string[], state: State | null): InputError {
   const hints = [
     ...(state?.lastRunAt == null
       ? [
@@ -122,10 +127,10 @@ function nothingNew(cluster: string, leftOut: readonly string[], state: State | 
 }
 
 /** Offers missing rights, since a newer version may need more than an earlier one. */
-async function offerRights(context: InitContext): Promise<void> {
-  const { asker, flags, tell } = context;
-  tell(`The token of ${flags.cluster ?? ''} lacks rights that this version needs.`);
-  if (asker === null || flags.dryRun) tell('`proxwarden init --rights` gives them.');
-  else if (await agreed(asker, 'Give them now, with the password of root?', true))
-    tell(await completeCluster(context));
+async function offerPrivileges(context: InitContext): Promise<void> {
+  const { asker, flags, log } = context;
+  log(`The token of ${flags.cluster ?? ''} lacks rights that this version needs.`);
+  if (asker === null || flags.dryRun) log('`proxwarden init --rights` gives them.');
+  else if (await askYesNo(asker, 'Give them now, with the password of root?', true))
+    log(await updateClusterPrivileges(context));
 }

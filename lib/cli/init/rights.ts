@@ -4,52 +4,66 @@
  */
 import { rmSync } from 'node:fs';
 import { InputError, InterruptedError } from '../../errors.ts';
-import { noteMade } from '../../install/rights/made.ts';
-import { makeRights, readThere } from '../../install/rights/make.ts';
-import { changesWhatIsThere, isComplete, planRights, type RightsPlan } from '../../install/rights/plan.ts';
-import { planText } from '../../install/rights/text.ts';
+import { recordCreatedResources } from '../../install/rights/made.ts';
+import { applyPrivilegePlan, readAccessConfig } from '../../install/rights/make.ts';
+import {
+  extendsExistingAccess,
+  isEmptyPrivilegePlan,
+  planPrivileges,
+  type PrivilegePlan,
+} from '../../install/rights/plan.ts';
+import { privilegePlanText } from '../../install/rights/text.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { registerSecret } from '../../redact.ts';
-import { asOwner } from '../../state/folder/owner.ts';
+import { runAsOwner } from '../../state/folder/owner.ts';
 import { plainText } from '../../text.ts';
 import { rewriteFile } from '../../write.ts';
-import { agreed } from '../ask.ts';
-import { fileOf, freeFile, heldToken, placeForToken, reserveTokenFile } from './token-file.ts';
+import { askYesNo } from '../ask.ts';
+import {
+  defaultTokenPath,
+  freeTokenPath,
+  readStoredToken,
+  resolveTokenPath,
+  reserveTokenFile,
+} from './token-file.ts';
 import type { InitContext } from './types.ts';
 
 /** ProxWarden's user in the cluster. */
-export const OWN_USER = 'proxwarden@pve';
+export const PROXWARDEN_USER = 'proxwarden@pve';
 
 /**
  * Makes the missing parts, and the token, which is only written into a file of its own. Returns the file. A token of an earlier
  * `init` is used again if its secret is still in its file. Throws InputError when the person says no.
  */
-export async function makeOwnToken(
+export async function createDedicatedToken(
   root: PveApi,
   { cluster, storages }: { readonly cluster: string; readonly storages: readonly string[] },
   context: InitContext,
 ): Promise<string> {
   const { signal } = context.invocation;
-  const there = await readThere(root, signal);
+  const existing = await readAccessConfig(root, signal);
   const { tokenFile } = context.flags;
-  const usual = tokenFile === undefined ? fileOf(cluster, context.dir) : placeForToken(tokenFile, context);
-  const held = heldToken(usual);
-  const known = held !== null && there.users.get(held.user)?.some(({ name }) => name === held.name) === true;
-  const plan = planRights(
-    { user: known ? held.user : OWN_USER, token: known ? held.name : null, storages },
-    there,
+  const defaultPath =
+    tokenFile === undefined ? defaultTokenPath(cluster, context.dir) : resolveTokenPath(tokenFile, context);
+  const storedToken = readStoredToken(defaultPath);
+  const known =
+    storedToken !== null &&
+    existing.users.get(storedToken.user)?.some(({ name }) => name === storedToken.name) === true;
+  const plan = planPrivileges(
+    { user: known ? storedToken.user : PROXWARDEN_USER, token: known ? storedToken.name : null, storages },
+    existing,
   );
-  await agree(plan, cluster, context);
-  const path = known || tokenFile !== undefined ? usual : freeFile(cluster, null, context.dir);
+  await confirmPlan(plan, cluster, context);
+  const path = known || tokenFile !== undefined ? defaultPath : freeTokenPath(cluster, null, context.dir);
   if (context.flags.dryRun) return path;
   if (plan.token === null) {
-    await make(plan, root, cluster, context);
+    await applyPlan(plan, root, cluster, context);
     return path;
   }
   // The file comes first, since the token is shown only once.
   reserveTokenFile(path);
   try {
-    const secret = (await make(plan, root, cluster, context)) ?? '';
+    const secret = (await applyPlan(plan, root, cluster, context)) ?? '';
     registerSecret(secret);
     rewriteFile(path, `${plan.user}!${plan.token}=${secret}\n`);
   } catch (error) {
@@ -60,7 +74,7 @@ export async function makeOwnToken(
 }
 
 /** Gives the token in use its missing rights. Returns whether any were missing. Throws InputError when the person says no. */
-export async function completeRights(
+export async function grantMissingPrivileges(
   root: PveApi,
   {
     tokenId,
@@ -70,23 +84,23 @@ export async function completeRights(
 ): Promise<boolean> {
   const [user = tokenId, token] = tokenId.split('!');
   // A user who logs in with a password needs no token.
-  const wish = { user, token: token ?? '', storages: about.storages };
-  const plan = planRights(wish, await readThere(root, context.invocation.signal));
-  if (isComplete(plan)) return false;
-  await agree(plan, about.cluster, context);
-  if (!context.flags.dryRun) await make(plan, root, about.cluster, context);
+  const request = { user, token: token ?? '', storages: about.storages };
+  const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));
+  if (isEmptyPrivilegePlan(plan)) return false;
+  await confirmPlan(plan, about.cluster, context);
+  if (!context.flags.dryRun) await applyPlan(plan, root, about.cluster, context);
   return true;
 }
 
-async function make(
-  plan: RightsPlan,
+async function applyPlan(
+  plan: PrivilegePlan,
   root: PveApi,
   cluster: string,
   { invocation: { runtime, signal }, stateDir }: InitContext,
 ): Promise<string | null> {
-  await asOwner(stateDir, async () => noteMade(stateDir, runtime.clock, cluster, plan));
+  await runAsOwner(stateDir, async () => recordCreatedResources(stateDir, runtime.clock, cluster, plan));
   try {
-    return await makeRights(plan, root, signal);
+    return await applyPrivilegePlan(plan, root, signal);
   } catch (error) {
     if (!signal.aborted) throw error;
     throw new InterruptedError(`interrupted: a part of it has been made in ${cluster}`, {
@@ -96,17 +110,21 @@ async function make(
   }
 }
 
-async function agree(plan: RightsPlan, cluster: string, { asker, flags, tell }: InitContext): Promise<void> {
-  if (isComplete(plan)) return;
-  tell(
+async function confirmPlan(
+  plan: PrivilegePlan,
+  cluster: string,
+  { asker, flags, log }: InitContext,
+): Promise<void> {
+  if (isEmptyPrivilegePlan(plan)) return;
+  log(
     `${flags.dryRun ? 'This would be made' : 'This will be made'} in ${plainText(cluster)}, and nothing else:`,
   );
-  for (const line of planText(plan)) tell(line);
+  for (const line of privilegePlanText(plan)) log(line);
   if (flags.dryRun || flags.yes) return;
   if (asker !== null) {
-    if (!(await agreed(asker, 'Make it?', true)))
+    if (!(await askYesNo(asker, 'Make it?', true)))
       throw new InputError('nothing was made, nothing was written');
-  } else if (changesWhatIsThere(plan))
+  } else if (extendsExistingAccess(plan))
     throw new InputError(
       `${plan.user} or a role of it is there already and would get more rights; nothing was made`,
       {

@@ -1,25 +1,25 @@
 /** Which storages a new inventory names. */
 import { chooseStorage, NO_STORAGE, storageCandidates } from '../../inventory/draft/build.ts';
-import type { Draft, Surveyed } from '../../inventory/draft/draft.ts';
+import type { Draft, SurveyedCluster } from '../../inventory/draft/draft.ts';
 import type { InitContext } from './types.ts';
 
 /** The storage of a flag, of a person's choice among several, or the best one. */
-export async function storageFor(
+export async function selectStorage(
   content: 'backup' | 'rootdir',
-  surveyed: Surveyed,
+  surveyed: SurveyedCluster,
   flag: string | undefined,
-  { asker, tell }: InitContext,
+  { asker, log }: InitContext,
 ): Promise<Draft['backupStorage']> {
   const proposed = chooseStorage(surveyed, content, flag);
   const candidates = storageCandidates(surveyed, content).map(({ storage }) => storage);
   if (flag !== undefined || asker === null || candidates.length < 2) {
-    if (proposed.storage === NO_STORAGE) tell(proposed.review ?? '');
+    if (proposed.storage === NO_STORAGE) log(proposed.review ?? '');
     return proposed;
   }
   const what = content === 'backup' ? 'Storage of the backups' : "Storage for the copies' disks";
   for (;;) {
     const answer = await asker.ask(`${what} (${candidates.join(', ')})`, proposed.storage);
     if (candidates.includes(answer)) return chooseStorage(surveyed, content, answer);
-    tell(`There is no such storage: ${candidates.join(', ')}.`);
+    log(`There is no such storage: ${candidates.join(', ')}.`);
   }
 }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { counted as count } from '../../text.ts';
-import { wordFor } from '../../model/guest-kind.ts';
+import { guestNoun } from '../../model/guest-kind.ts';
 import type { InitResult } from './init.ts';
 import { toJson } from '../../tell/json.ts';
 
@@ -13,7 +13,7 @@ export function initSummary(result: InitResult, file: string, where: string, nex
   const off = draft.containers.filter(({ mode }) => mode === 'off').length;
   const hasSchema = existsSync(join(dirname(result.file), 'schema.json'));
   return [
-    `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, wordFor(draft.containers))}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
+    `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, guestNoun(draft.containers))}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
     ...(tokenFile === null ? [] : [`wrote ${tokenFile}: the API token, mode 600`]),
     ...(draft.token.startsWith('env:')
       ? [`the token is read from ${draft.token.slice('env:'.length)}: keep it set`]

@@ -6,7 +6,7 @@ import { InventoryError, loadInventory } from '../../inventory/load.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { errnoOf } from '../../state/durable.ts';
 import type { InitContext } from './types.ts';
-import { makeFolder } from '../../folder.ts';
+import { createDirectory } from '../../folder.ts';
 import { createFile } from '../../write.ts';
 
 /** The folder's present inventory; null when there is none. Throws InputError for one with problems. */
@@ -26,9 +26,9 @@ export function existingInventory({ dir, invocation }: InitContext): Inventory |
 }
 
 /** The file for that cluster. Throws InputError when it exists, or when another file is about this cluster. */
-export function fileFor(cluster: string, dir: string, existing: Inventory | null): string {
+export function inventoryFileFor(cluster: string, dir: string, existing: Inventory | null): string {
   const file = join(dir, `${cluster}.yaml`);
-  if (existsSync(file)) throw taken(file);
+  if (existsSync(file)) throw fileExistsError(file);
   const known = existing?.clusters[cluster];
   if (known !== undefined)
     throw new InputError(`${known.file} is about the cluster ${cluster} already; nothing was written`, {
@@ -38,26 +38,26 @@ export function fileFor(cluster: string, dir: string, existing: Inventory | null
 }
 
 /** A further file for a cluster that has one: `home-2.yaml`. */
-export function freeFile(cluster: string, dir: string): string {
+export function nextInventoryFile(cluster: string, dir: string): string {
   for (let n = 2; ; n += 1) {
     const file = join(dir, `${cluster}-${n}.yaml`);
     if (!existsSync(file)) return file;
   }
 }
 
-function taken(file: string): InputError {
+function fileExistsError(file: string): InputError {
   return new InputError(`${file} exists already, and init never overwrites; nothing was written`, {
     hint: 'move it away, or name another folder with --output; --dry-run prints the file instead',
   });
 }
 
 /** Throws InputError when the inventory has one of these endpoints already, and so knows this cluster. */
-export function refuseKnown(endpoints: readonly string[], existing: Inventory | null): void {
+export function assertNewEndpoints(endpoints: readonly string[], existing: Inventory | null): void {
   for (const cluster of Object.values(existing?.clusters ?? {})) {
-    const both = cluster.endpoints.find((endpoint) => endpoints.includes(endpoint));
-    if (both !== undefined)
+    const duplicate = cluster.endpoints.find((endpoint) => endpoints.includes(endpoint));
+    if (duplicate !== undefined)
       throw new InputError(
-        `${cluster.file} has ${both} already, as cluster ${cluster.name}; nothing was written`,
+        `${cluster.file} has ${duplicate} already, as cluster ${cluster.name}; nothing was written`,
         {
           hint: 'init writes whole files and changes none; --output DIR writes into another folder',
         },
@@ -66,12 +66,12 @@ export function refuseKnown(endpoints: readonly string[], existing: Inventory | 
 }
 
 /** Writes a new file, and makes its folder if necessary. */
-export function writeNew(file: string, dir: string, text: string): void {
+export function writeInventoryFile(file: string, dir: string, text: string): void {
   try {
-    makeFolder(dir);
+    createDirectory(dir);
     createFile(file, text, 0o644);
   } catch (error) {
-    if (errnoOf(error) === 'EEXIST') throw taken(file);
+    if (errnoOf(error) === 'EEXIST') throw fileExistsError(file);
     throw new FailedError(`cannot write ${file}: ${messageOf(error)}; nothing was written`, { cause: error });
   }
 }

@@ -4,15 +4,15 @@ import { homedir } from 'node:os';
 import { isAbsolute, resolve } from 'node:path';
 import { InputError } from '../../errors.ts';
 import { secretRef } from '../../inventory/schema/fields.ts';
-import { placeInside } from '../../inventory/programs.ts';
+import { resolveInside } from '../../inventory/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
 import { isToken } from '../../pve/login.ts';
 import { registerSecret } from '../../redact.ts';
-import { agreed, type Asker } from '../ask.ts';
-import { freeFile, holds, placeForToken, type TokenFile } from './token-file.ts';
+import { askYesNo, type Prompter } from '../ask.ts';
+import { freeTokenPath, fileContainsToken, resolveTokenPath, type TokenFile } from './token-file.ts';
 import type { InitContext } from './types.ts';
 
-export interface Token {
+export interface TokenInput {
   readonly value: string;
   /** The reference for the inventory; null: the token was typed. */
   readonly ref: string | null;
@@ -21,27 +21,31 @@ export interface Token {
 /** The value that `pveum user token add` shows. */
 const SECRET = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 /** The name of the token in the set-up page. */
-const USUAL_ID = 'proxwarden@pve!cli';
+const DEFAULT_TOKEN_ID = 'proxwarden@pve!cli';
 
 /** Reads a person's input: a token, its secret alone, or a reference to it. null: it is none of these, and may be root's password. */
-export async function typedToken(given: string, asker: Asker, context: InitContext): Promise<Token | null> {
+export async function parseTokenInput(
+  given: string,
+  asker: Prompter,
+  context: InitContext,
+): Promise<TokenInput | null> {
   if (/^(file|env):/.test(given)) {
-    if (exists(given, context)) return referred(given, context);
+    if (referenceExists(given, context)) return tokenFromReference(given, context);
     // A password may start like a reference, so the input is not repeated.
-    if (await agreed(asker, "That names no variable or file. Is it root's password?", false)) return null;
+    if (await askYesNo(asker, "That names no variable or file. Is it root's password?", false)) return null;
     throw new InputError('the variable or file with the token does not exist');
   }
   // The lab, for example, shows where its token is; no password is the path of a file.
-  if (isAbsolute(given) && existsSync(given)) return referred(`file:${given}`, context);
+  if (isAbsolute(given) && existsSync(given)) return tokenFromReference(`file:${given}`, context);
   const value = SECRET.test(given)
-    ? `${await asker.ask('That is the secret of a token. Whose?', USUAL_ID)}=${given}`
+    ? `${await asker.ask('That is the secret of a token. Whose?', DEFAULT_TOKEN_ID)}=${given}`
     : given;
   if (!isToken(value)) return null;
-  register(value);
+  registerTokenSecret(value);
   return { ref: null, value };
 }
 
-function register(value: string): void {
+function registerTokenSecret(value: string): void {
   registerSecret(value);
   registerSecret(value.slice(value.indexOf('=') + 1));
 }
@@ -51,20 +55,20 @@ function register(value: string): void {
  * be in the person's working directory.
  * @throws InputError when the text is a token itself, or names one that can't be read
  */
-export function referred(written: string, context: InitContext): Token {
-  const ref = located(written, context);
+export function tokenFromReference(written: string, context: InitContext): TokenInput {
+  const ref = resolveReference(written, context);
   return { ref, value: readRef(ref, context) };
 }
 
-function located(written: string, { dir, invocation }: InitContext): string {
+function resolveReference(written: string, { dir, invocation }: InitContext): string {
   const path = /^file:(?!\/)(.+)$/.exec(written)?.[1];
   const here = path === undefined ? '' : resolve(invocation.cwd, path.replace(/^~(?=\/)/, homedir()));
   const isHere = path !== undefined && !existsSync(resolve(dir, path)) && existsSync(here);
   return isHere ? `file:${here}` : written;
 }
 
-function exists(written: string, context: InitContext): boolean {
-  const { data: ref } = secretRef.safeParse(located(written, context));
+function referenceExists(written: string, context: InitContext): boolean {
+  const { data: ref } = secretRef.safeParse(resolveReference(written, context));
   if (ref?.kind === 'env') return context.invocation.runtime.env[ref.name] !== undefined;
   return ref !== undefined && existsSync(resolve(context.dir, ref.path));
 }
@@ -72,7 +76,7 @@ function exists(written: string, context: InitContext): boolean {
 function readRef(written: string, { dir, invocation }: InitContext): string {
   const parsed = secretRef.safeParse(written);
   if (!parsed.success) {
-    register(written);
+    registerTokenSecret(written);
     throw new InputError(
       'the API token is given by reference: env:NAME or file:PATH (absolute, or inside the inventory)',
       {
@@ -82,22 +86,24 @@ function readRef(written: string, { dir, invocation }: InitContext): string {
   }
   const ref = parsed.data;
   const value = readSecret(
-    ref.kind === 'file' && !isAbsolute(ref.path) ? { kind: 'file', path: inside(dir, ref.path) } : ref,
+    ref.kind === 'file' && !isAbsolute(ref.path)
+      ? { kind: 'file', path: resolveInsideInventory(dir, ref.path) }
+      : ref,
     invocation.runtime.env,
   );
-  register(value);
+  registerTokenSecret(value);
   return value;
 }
 
-function inside(dir: string, path: string): string {
-  const found = placeInside(dir, path);
+function resolveInsideInventory(dir: string, path: string): string {
+  const found = resolveInside(dir, path);
   if ('path' in found) return found.path;
   throw new InputError(`the token's file ${path} ${found.message}`, { hint: found.fix });
 }
 
 /** The inventory's reference to a typed token, and the file to write for it, if any. */
-export async function keepToken(
-  token: Token,
+export async function chooseTokenStorage(
+  token: TokenInput,
   cluster: string,
   context: InitContext,
 ): Promise<{ ref: string; file: TokenFile | null }> {
@@ -105,7 +111,13 @@ export async function keepToken(
   const { asker, flags } = context;
   if (asker === null || flags.dryRun)
     return { ref: `env:PROXWARDEN_${cluster.toUpperCase().replaceAll('-', '_')}_TOKEN`, file: null };
-  const answer = await asker.ask('File for the token, mode 600', freeFile(cluster, token.value, context.dir));
-  const path = placeForToken(answer, context);
-  return { ref: `file:${path}`, file: holds(path, token.value) ? null : { path, value: token.value } };
+  const answer = await asker.ask(
+    'File for the token, mode 600',
+    freeTokenPath(cluster, token.value, context.dir),
+  );
+  const path = resolveTokenPath(answer, context);
+  return {
+    ref: `file:${path}`,
+    file: fileContainsToken(path, token.value) ? null : { path, value: token.value },
+  };
 }

@@ -5,74 +5,80 @@ import { FailedError, InputError, messageOf } from '../../errors.ts';
 import { readRegularFile } from '../../file.ts';
 import { parseFingerprint } from '../../inventory/addresses.ts';
 import type { Tls } from '../../model/inventory.ts';
-import type { ShownCertificate } from '../../model/runtime.ts';
+import type { PeerCertificateInfo } from '../../model/runtime.ts';
 import type { InitContext } from './types.ts';
 
-export interface Trust {
+export interface EndpointTrust {
   /** The check that the client makes; the path of a CA is absolute. */
   readonly tls: Tls;
   /** The same as the inventory writes it. */
   readonly written: Tls;
   /** PEM text of the CA. */
   readonly ca: string | undefined;
-  readonly shown: ShownCertificate;
+  readonly shown: PeerCertificateInfo;
   /** Why the endpoint is trusted: `confirmed by you`. */
   readonly how: string;
 }
 
-const COMPARE = 'compare it on the node: `pvenode cert info`, or System → Certificates in its web interface';
+const COMPARE_HINT =
+  'compare it on the node: `pvenode cert info`, or System → Certificates in its web interface';
 
 /**
  * Reads the certificate of the first endpoint and decides on it, by the flags or by asking.
  * @throws FailedError when it is not the right one, or is not confirmed; nothing has been sent then
  */
-export async function trustFirst(endpoint: string, context: InitContext): Promise<Trust> {
+export async function establishTrust(endpoint: string, context: InitContext): Promise<EndpointTrust> {
   const { flags } = context;
-  if (flags.fingerprint !== undefined) return byFingerprint(endpoint, flags.fingerprint, context);
-  if (flags.ca !== undefined) return byCa(endpoint, flags.ca, context);
-  const shown = await read(endpoint, undefined, context);
+  if (flags.fingerprint !== undefined) return trustByFingerprint(endpoint, flags.fingerprint, context);
+  if (flags.ca !== undefined) return trustByCa(endpoint, flags.ca, context);
+  const shown = await fetchCertificate(endpoint, undefined, context);
   const tls: Tls = { kind: 'system' };
   if (flags.systemRoots) {
     if (shown.distrusted !== null)
-      throw refused(endpoint, shown, `this system's roots don't vouch for it (${shown.distrusted})`);
+      throw untrustedError(endpoint, shown, `this system's roots don't vouch for it (${shown.distrusted})`);
     return { tls, written: tls, ca: undefined, shown, how: 'signed by a public CA' };
   }
-  return byAsking(endpoint, shown, context);
+  return trustByPrompt(endpoint, shown, context);
 }
 
-function read(
+function fetchCertificate(
   endpoint: string,
   ca: string | undefined,
   { invocation: { runtime, signal } }: InitContext,
-): Promise<ShownCertificate> {
+): Promise<PeerCertificateInfo> {
   return runtime.certificate(endpoint, { ca, signal });
 }
 
-function refused(endpoint: string, shown: ShownCertificate, why: string): FailedError {
+function untrustedError(endpoint: string, shown: PeerCertificateInfo, why: string): FailedError {
   return new FailedError(
     `the certificate of ${endpoint} is not trusted: ${why}; nothing was sent to it, nothing was written`,
-    { hint: `its SHA-256 is ${shown.sha256}; ${COMPARE}` },
+    { hint: `its SHA-256 is ${shown.sha256}; ${COMPARE_HINT}` },
   );
 }
 
-async function byFingerprint(endpoint: string, given: string, context: InitContext): Promise<Trust> {
+async function trustByFingerprint(
+  endpoint: string,
+  given: string,
+  context: InitContext,
+): Promise<EndpointTrust> {
   const sha256 = parseFingerprint(given);
   if (sha256 === undefined)
     throw new InputError(
       '--fingerprint is not a SHA-256 fingerprint: 64 hexadecimal digits, with or without colons',
     );
-  const shown = await read(endpoint, undefined, context);
-  if (shown.sha256 !== sha256) throw refused(endpoint, shown, 'it is not the one that --fingerprint names');
+  const shown = await fetchCertificate(endpoint, undefined, context);
+  if (shown.sha256 !== sha256)
+    throw untrustedError(endpoint, shown, 'it is not the one that --fingerprint names');
   const tls: Tls = { kind: 'fingerprint', sha256: [sha256] };
   return { tls, written: tls, ca: undefined, shown, how: 'given by --fingerprint' };
 }
 
-async function byCa(endpoint: string, given: string, context: InitContext): Promise<Trust> {
+async function trustByCa(endpoint: string, given: string, context: InitContext): Promise<EndpointTrust> {
   const path = resolve(context.invocation.cwd, given);
   const ca = readCa(path);
-  const shown = await read(endpoint, ca, context);
+  const shown = await fetchCertificate(endpoint, ca, context);
   if (shown.distrusted !== null)
-    throw refused(endpoint, shown, `${given} doesn't vouch for it (${shown.distrusted})`);
+    throw untrustedError(endpoint, shown, `${given} doesn't vouch for it (${shown.distrusted})`);
   const inside = relative(context.dir, path);
   const isInside = inside !== '' && inside !== '..' && !inside.startsWith(`..${sep}`) && !isAbsolute(inside);
   const written: Tls = { kind: 'ca', path: isInside ? inside : path };
@@ -92,19 +98,23 @@ function readCa(path: string): string {
   }
 }
 
-async function byAsking(endpoint: string, shown: ShownCertificate, context: InitContext): Promise<Trust> {
-  const { asker, tell } = context;
-  const unasked = refused(endpoint, shown, 'nobody has confirmed it');
-  if (asker === null) throw unasked;
-  tell(`${endpoint} shows this certificate; nothing has been sent to it yet:`);
+async function trustByPrompt(
+  endpoint: string,
+  shown: PeerCertificateInfo,
+  context: InitContext,
+): Promise<EndpointTrust> {
+  const { asker, log } = context;
+  const unconfirmedError = untrustedError(endpoint, shown, 'nobody has confirmed it');
+  if (asker === null) throw unconfirmedError;
+  log(`${endpoint} shows this certificate; nothing has been sent to it yet:`);
   // In two halves, so that it fits on a line and can be compared by eye.
-  tell(`  SHA-256    ${shown.sha256.slice(0, 48)}`);
-  tell(`             ${shown.sha256.slice(48)}`);
-  tell(`  subject    ${shown.subject}`);
-  tell(`  issuer     ${shown.issuer}${shown.distrusted === null ? ' (this system trusts it)' : ''}`);
-  tell(`  valid till ${shown.validTo}`);
-  tell(`${COMPARE[0]?.toUpperCase()}${COMPARE.slice(1)}.`);
-  if (!(await asker.confirm('Is it the same there?'))) throw unasked;
+  log(`  SHA-256    ${shown.sha256.slice(0, 48)}`);
+  log(`             ${shown.sha256.slice(48)}`);
+  log(`  subject    ${shown.subject}`);
+  log(`  issuer     ${shown.issuer}${shown.distrusted === null ? ' (this system trusts it)' : ''}`);
+  log(`  valid till ${shown.validTo}`);
+  log(`${COMPARE_HINT[0]?.toUpperCase()}${COMPARE_HINT.slice(1)}.`);
+  if (!(await asker.confirm('Is it the same there?'))) throw unconfirmedError;
   const tls: Tls =
     shown.distrusted === null ? { kind: 'system' } : { kind: 'fingerprint', sha256: [shown.sha256] };
   return { tls, written: tls, ca: undefined, shown, how: 'confirmed by you' };
@@ -115,13 +125,13 @@ async function byAsking(endpoint: string, shown: ShownCertificate, context: Init
  * for its cluster. Sends nothing.
  * @throws FailedError when the certificate can't be read (the node may be down)
  */
-export async function doubtAbout(
+export async function checkEndpointTrust(
   endpoint: string,
-  trust: Trust,
+  trust: EndpointTrust,
   known: ReadonlySet<string>,
   context: InitContext,
-): Promise<{ doubt: string | null; shown: ShownCertificate }> {
-  const shown = await read(endpoint, trust.ca, context);
+): Promise<{ doubt: string | null; shown: PeerCertificateInfo }> {
+  const shown = await fetchCertificate(endpoint, trust.ca, context);
   if (trust.tls.kind !== 'fingerprint')
     return {
       shown,

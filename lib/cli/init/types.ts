@@ -1,4 +1,4 @@
-import type { Asker } from '../ask.ts';
+import type { Prompter } from '../ask.ts';
 import type { Invocation } from '../command.ts';
 
 /** The flags of `init`. Undefined ones are asked for, or missing. */
@@ -33,7 +33,7 @@ export interface InitContext {
   readonly stateDir: string;
   readonly invocation: Invocation;
   /** null: there is nobody to ask. */
-  readonly asker: Asker | null;
+  readonly asker: Prompter | null;
   /** Prints progress and remarks, one sentence each. */
-  readonly tell: (text: string) => void;
+  readonly log: (text: string) => void;
 }

@@ -1,23 +1,23 @@
 /** Which backup is used, and why not the others. Pure. Rule 7: the right backup. */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { formatDuration } from '../../units.ts';
 import type { BackupView } from '../../model/storage.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { clustersOf, containerIn } from '../copies/clusters-and-vmids.ts';
+import type { Copy } from '../../model/decision.ts';
+import { clustersOf, guestForCluster } from '../copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { clockText, isClockInDoubt, madeByOurs } from './clocks.ts';
-import { smallness } from './damaged.ts';
-import { isOf, isOfItsTime, NO_MACS, otherMacs, whoseIs } from './identity.ts';
+import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
+import { suspiciousSize } from './damaged.ts';
+import { isEpochOfCopy, postdatesCopy, NO_MACS, macMismatch, identifyBackup } from './identity.ts';
 
 /** Clocks of runner and cluster may differ by this much before a backup counts as made in the future. */
 export const CLOCK_SLACK_MS = 60_000;
 /** If a copy has been silent for less than this, the age of its backup is near enough to what would be lost. */
-const TOLD_MS = 3_600_000;
+const MENTION_SILENCE_AFTER_MS = 3_600_000;
 const HOUR_MS = 3_600_000;
 
 export interface BackupRules {
-  readonly container: Container;
-  readonly current: Incarnation;
+  readonly guest: ProtectedGuest;
+  readonly current: Copy;
   /** MACs that identify the container's backups; empty: not known. */
   readonly macs: readonly string[];
   readonly now: number;
@@ -49,11 +49,11 @@ export interface BackupChoice {
  * none of its own, it takes the backup that the copy was restored from; older ones only a person can accept.
  */
 export function chooseBackup(backups: readonly BackupView[], rules: BackupRules): BackupChoice {
-  const own = choose(ofCurrent(backups, rules), rules, ownProblem);
+  const own = chooseFrom(backupsOfCurrentCopy(backups, rules), rules, currentCopyProblem);
   if (own.chosen !== null || own.tooOld !== null || own.isClockWrong === true || rules.ownOnly === true)
     return own;
-  const found = ofEarlier(backups, rules);
-  const earlier = choose(found, rules, earlierProblem);
+  const found = backupsOfEarlierCopies(backups, rules);
+  const earlier = chooseFrom(found, rules, earlierCopyProblem);
   // Where copies keep the vmid, backups of earlier copies were among these already.
   const others = own.rejected.filter(({ what }) => !found.some(({ volid }) => volid === what));
   const rejected = [...others, ...earlier.rejected];
@@ -62,12 +62,12 @@ export function chooseBackup(backups: readonly BackupView[], rules: BackupRules)
 }
 
 /** Why a sound backup may not be used for the current copy; `loss`: only because of what would be lost with it. */
-type Problem = { readonly why: string; readonly loss: boolean; readonly isUnclaimed?: true } | null;
+type BackupProblem = { readonly why: string; readonly loss: boolean; readonly isUnclaimed?: true } | null;
 
-function choose(
+function chooseFrom(
   found: readonly BackupView[],
   rules: BackupRules,
-  problemOf: (backup: BackupView, rules: BackupRules) => Problem,
+  problemOf: (backup: BackupView, rules: BackupRules) => BackupProblem,
 ): BackupChoice {
   const rejected: { what: string; why: string }[] = [];
   let chosen: BackupView | null = null;
@@ -75,7 +75,7 @@ function choose(
   let unclaimed: BackupView | undefined;
   const candidates = found.toSorted((a, b) => b.at - a.at);
   for (const backup of candidates) {
-    const problem = soundness(backup, rules) ?? problemOf(backup, rules);
+    const problem = integrityProblem(backup, rules) ?? problemOf(backup, rules);
     if (problem !== null) {
       rejected.push({ what: backup.volid, why: problem.why });
       if (problem.loss) tooOld ??= backup;
@@ -88,11 +88,11 @@ function choose(
     ) {
       // An older backup would lose the data that this one has, only because of a clock that a time server sets right
       // in a moment.
-      rejected.push({ what: backup.volid, why: clockText(backup, rules.now) });
+      rejected.push({ what: backup.volid, why: clockSkewText(backup, rules.now) });
       return { chosen: null, rejected, tooOld: null, doubt: null, isClockWrong: true };
     } else chosen = backup;
   }
-  const doubt = chosen === null ? null : smallness(chosen, candidates);
+  const doubt = chosen === null ? null : suspiciousSize(chosen, candidates);
   return { chosen, rejected, tooOld, doubt, ...(unclaimed === undefined ? {} : { unclaimed }) };
 }
 
@@ -100,9 +100,9 @@ function choose(
  * Backups with the current copy's vmid. A backup that several clusters list counts once, as its own cluster lists it
  * if that can be asked.
  */
-function ofCurrent(backups: readonly BackupView[], { container, current }: BackupRules): BackupView[] {
+function backupsOfCurrentCopy(backups: readonly BackupView[], { guest, current }: BackupRules): BackupView[] {
   const found: BackupView[] = [];
-  for (const cluster of new Set([current.cluster, ...clustersOf(container, undefined)])) {
+  for (const cluster of new Set([current.cluster, ...clustersOf(guest, undefined)])) {
     const known = new Set(found.map(({ volid }) => archiveOf(volid)));
     found.push(
       ...backups.filter(
@@ -114,43 +114,43 @@ function ofCurrent(backups: readonly BackupView[], { container, current }: Backu
 }
 
 /** Backups of the container's earlier copies, and the one that a person has named. */
-function ofEarlier(backups: readonly BackupView[], rules: BackupRules): BackupView[] {
+function backupsOfEarlierCopies(backups: readonly BackupView[], rules: BackupRules): BackupView[] {
   const { current, named } = rules;
   return backups.filter(
     (b) =>
       b.cluster === current.cluster &&
-      (whoseIs(b, rules).kind === 'retired' ||
+      (identifyBackup(b, rules).kind === 'retired' ||
         (b.vmid !== current.vmid && named !== undefined && archiveOf(b.volid) === archiveOf(named.volid))),
   );
 }
 
 /** Why the backup may not be used for any copy; null: it may. */
-function soundness(backup: BackupView, { container, now, named }: BackupRules): Problem {
-  const never = (why: string): Problem => ({ why, loss: false });
+function integrityProblem(backup: BackupView, { guest, now, named }: BackupRules): BackupProblem {
+  const never = (why: string): BackupProblem => ({ why, loss: false });
   if (named !== undefined && archiveOf(backup.volid) !== archiveOf(named.volid))
     return never('another one was named');
-  const { storage } = containerIn(container, backup.cluster).backup;
+  const { storage } = guestForCluster(guest, backup.cluster).backup;
   if (backup.storage !== storage) return never(`not on ${storage}`);
   if (backup.unfinished !== null) return never(`not finished: ${backup.unfinished}`);
   // A person who names a damaged backup may know better.
   if (backup.damaged !== null && named === undefined)
     return never(`damaged: restores break off in it (${backup.damaged})`);
-  const made = madeByOurs(backup);
+  const made = createdAtByHostClock(backup);
   if (made > now + CLOCK_SLACK_MS && !isClockInDoubt(backup, now))
     return never(
       `made ${formatDuration(made - now)} in the future: check the clocks and the time zones of the nodes`,
     );
   if (backup.verification === 'failed') return never('its verification failed');
-  if (container.backup.requireVerified && backup.verification !== 'ok')
+  if (guest.backup.requireVerified && backup.verification !== 'ok')
     return never('not verified, and the inventory demands it');
   return backup.archived === null ? never(backup.problem ?? 'its config has not been read') : null;
 }
 
 /** Why a backup may not be used as one of the current copy; null: it may. */
-function ownProblem(backup: BackupView, rules: BackupRules): Problem {
-  const { container, current, macs, named } = rules;
-  const why = isOfItsTime(backup, current)
-    ? identityProblem(backup.archived, current, macs, container.name)
+function currentCopyProblem(backup: BackupView, rules: BackupRules): BackupProblem {
+  const { guest, current, macs, named } = rules;
+  const why = postdatesCopy(backup, current)
+    ? identityProblem(backup.archived, current, macs, guest.name)
     : `made before this copy (epoch ${current.epoch}) came into being`;
   if (why !== null) return { why, loss: false };
   if (macs.length === 0 && named === undefined) return { why: NO_MACS, loss: false, isUnclaimed: true };
@@ -161,9 +161,9 @@ function ownProblem(backup: BackupView, rules: BackupRules): Problem {
  * Why a backup may not be used as one of an earlier copy. The backup that the current copy was restored from holds
  * all that this copy began with. Older ones lack data that later copies wrote, so only a person may go back to them.
  */
-function earlierProblem(backup: BackupView, rules: BackupRules): Problem {
+function earlierCopyProblem(backup: BackupView, rules: BackupRules): BackupProblem {
   const { current, named } = rules;
-  const whose = whoseIs(backup, rules);
+  const whose = identifyBackup(backup, rules);
   const isUnclaimed = named !== undefined && 'why' in whose && whose.isUnclaimed === true;
   if (whose.kind !== 'retired' && !isUnclaimed)
     return { why: 'why' in whose ? whose.why : `it is of epoch ${whose.epoch}`, loss: false };
@@ -175,26 +175,27 @@ function earlierProblem(backup: BackupView, rules: BackupRules): Problem {
 
 function identityProblem(
   archived: BackupView['archived'],
-  current: Incarnation,
+  current: Copy,
   macs: readonly string[],
   name: string,
 ): string | null {
   if (archived === null) return 'its config has not been read';
   const { lineage } = archived;
-  if (lineage !== null && (lineage.container !== name || !isOf(current, lineage.epoch)))
+  if (lineage !== null && (lineage.container !== name || !isEpochOfCopy(current, lineage.epoch)))
     return `it is of ${lineage.container}, epoch ${lineage.epoch}`;
   // A clone of the whole cluster has the same names, vmids and MACs, and perhaps the same datastore.
   if (lineage !== null && lineage.cluster !== current.cluster)
     return `it is of a ${name} in cluster ${lineage.cluster}`;
-  if (lineage === null && !isOf(current, 0)) return `it lacks the lineage line of epoch ${current.epoch}`;
-  return macs.length === 0 ? null : otherMacs(archived.macs, macs);
+  if (lineage === null && !isEpochOfCopy(current, 0))
+    return `it lacks the lineage line of epoch ${current.epoch}`;
+  return macs.length === 0 ? null : macMismatch(archived.macs, macs);
 }
 
-function ageProblem(backup: BackupView, rules: BackupRules): Problem {
-  const { container, named } = rules;
-  const limit = Math.max(container.backup.maxAgeMs, named?.acceptAgeMs ?? 0);
-  if (lossOf(backup, rules) <= limit) return null;
-  const why = `${ageText(backup, rules)}, older than backup.maxAge (${formatDuration(limit)})`;
+function ageProblem(backup: BackupView, rules: BackupRules): BackupProblem {
+  const { guest, named } = rules;
+  const limit = Math.max(guest.backup.maxAgeMs, named?.acceptAgeMs ?? 0);
+  if (dataLossMs(backup, rules) <= limit) return null;
+  const why = `${backupAgeText(backup, rules)}, older than backup.maxAge (${formatDuration(limit)})`;
   return { why, loss: true };
 }
 
@@ -202,22 +203,22 @@ function ageProblem(backup: BackupView, rules: BackupRules): Problem {
  * The time (ms) since the backup in which the copy may have written. Everything from that time is lost when the
  * backup takes its place.
  */
-export function lossOf(
+export function dataLossMs(
   backup: Pick<BackupView, 'at' | 'clock'>,
   { now, wroteUntil = now }: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): number {
-  return Math.max(wroteUntil - madeByOurs(backup), 0);
+  return Math.max(wroteUntil - createdAtByHostClock(backup), 0);
 }
 
 /** The backup's age, `9 h old`, with the age that it had when the copy fell silent, if that was long ago. */
-export function ageText(
+export function backupAgeText(
   backup: Pick<BackupView, 'at' | 'clock'>,
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): string {
-  const [age, then] = [Math.max(rules.now - madeByOurs(backup), 0), lossOf(backup, rules)].map(
+  const [age, then] = [Math.max(rules.now - createdAtByHostClock(backup), 0), dataLossMs(backup, rules)].map(
     formatDuration,
   );
-  const long = rules.now - (rules.wroteUntil ?? rules.now) >= TOLD_MS;
+  const long = rules.now - (rules.wroteUntil ?? rules.now) >= MENTION_SILENCE_AFTER_MS;
   return long ? `${age} old (${then} when its node fell silent)` : `${age} old`;
 }
 
@@ -227,13 +228,13 @@ export function acceptedBackup(
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): NonNullable<BackupRules['named']> {
   // Adds a minute, since `doctor` names the command before the node has died.
-  const hours = Math.ceil((lossOf(backup, rules) + 60_000) / HOUR_MS);
+  const hours = Math.ceil((dataLossMs(backup, rules) + 60_000) / HOUR_MS);
   return { volid: backup.volid, acceptAgeMs: hours * HOUR_MS };
 }
 
 /** The same as a command. */
-export function acceptance(
-  { name }: Container,
+export function acceptLossCommand(
+  { name }: ProtectedGuest,
   backup: BackupView,
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): string {

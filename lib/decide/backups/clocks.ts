@@ -7,7 +7,7 @@ import type { BackupView } from '../../model/storage.ts';
 import { formatDuration } from '../../units.ts';
 
 /** A smaller difference is only a slow answer, and too little to matter for an age. */
-const OFF_MS = 300_000;
+const SIGNIFICANT_OFFSET_MS = 300_000;
 /** Two clocks agree when they differ by less than this. */
 const AGREE_MS = 60_000;
 
@@ -30,14 +30,14 @@ export function clusterClock(
 ): ClusterClock | null {
   const sorted = aheads.toSorted((a, b) => a - b);
   const aheadMs = sorted[Math.floor(sorted.length / 2)];
-  if (aheadMs === undefined || Math.abs(aheadMs) < OFF_MS) return null;
-  const those = sorted.filter((one) => Math.abs(one - aheadMs) <= AGREE_MS);
+  if (aheadMs === undefined || Math.abs(aheadMs) < SIGNIFICANT_OFFSET_MS) return null;
+  const agreeing = sorted.filter((one) => Math.abs(one - aheadMs) <= AGREE_MS);
   const isYounger = made.some((at) => at > now + aheadMs + AGREE_MS);
-  return { aheadMs, isSure: those.length >= 2 && those.length * 2 > sorted.length && !isYounger };
+  return { aheadMs, isSure: agreeing.length >= 2 && agreeing.length * 2 > sorted.length && !isYounger };
 }
 
 /** When the backup was made, by this machine's clock. */
-export function madeByOurs({ at, clock }: Pick<BackupView, 'at' | 'clock'>): number {
+export function createdAtByHostClock({ at, clock }: Pick<BackupView, 'at' | 'clock'>): number {
   return clock?.isSure === true ? at - clock.aheadMs : at;
 }
 
@@ -49,7 +49,7 @@ export function isClockInDoubt({ at, clock }: Pick<BackupView, 'at' | 'clock'>, 
   return clock !== undefined && !clock.isSure && at <= now + clock.aheadMs + AGREE_MS;
 }
 
-export function clockText({ at, clock }: Pick<BackupView, 'at' | 'clock'>, now: number): string {
+export function clockSkewText({ at, clock }: Pick<BackupView, 'at' | 'clock'>, now: number): string {
   const aheadMs = clock?.aheadMs ?? 0;
   return `made ${formatDuration(at - now)} in the future by the clock of this machine, which is ${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'behind' : 'ahead of'} that of the nodes`;
 }

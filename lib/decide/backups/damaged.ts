@@ -6,7 +6,7 @@
 import type { BackupView } from '../../model/storage.ts';
 import { formatSize } from '../../units.ts';
 
-export interface ReadError {
+export interface ArchiveReadError {
   /** The place where the restore broke off. */
   readonly why: string;
   /**
@@ -17,7 +17,7 @@ export interface ReadError {
 }
 
 /** Messages of the Proxmox Backup Server's client about bad chunks (recordings/pbs). A verification renames corrupt ones. */
-const CHUNKS: readonly (readonly [pattern: RegExp, error: ReadError])[] = [
+const CHUNK_ERRORS: readonly (readonly [pattern: RegExp, error: ArchiveReadError])[] = [
   [
     /reading file ".*\/\.chunks\/.*" failed: No such file/,
     { why: 'the backup server lacks a chunk of it', gone: true },
@@ -27,7 +27,7 @@ const CHUNKS: readonly (readonly [pattern: RegExp, error: ReadError])[] = [
 ];
 
 /** Messages of the unpacking programs about an archive that is cut short or changed. */
-const BROKEN = [
+const CORRUPT_ARCHIVE_ERRORS = [
   /premature end|short vma extent/i,
   /unexpected (end of file|EOF)/i,
   /(crc|checksum|digest|length) (error|mismatch)/i,
@@ -37,56 +37,56 @@ const BROKEN = [
   /unable to read chunk|missing chunk|wrong (crc|digest|chunk)/i,
 ];
 /** Messages about trouble of the storage, the network or the target. The archive may be whole then. */
-const ELSEWHERE =
+const ENVIRONMENT_ERRORS =
   /input\/output error|stale file handle|timed? ?out|transport endpoint|connection|broken pipe|no route to host|host is down|no space left|quota exceeded|cannot allocate memory|no such device|permission denied|interrupted by signal|received interrupt|read-only file system/i;
 
 /** Finds the error in a failed restore's log that speaks against the archive itself; null: the archive may be whole. */
-export function readErrorIn(log: readonly string[]): ReadError | null {
-  if (log.some((line) => ELSEWHERE.test(line))) return null;
-  const chunk = CHUNKS.find(([pattern]) => log.some((line) => pattern.test(line)));
+export function readErrorIn(log: readonly string[]): ArchiveReadError | null {
+  if (log.some((line) => ENVIRONMENT_ERRORS.test(line))) return null;
+  const chunk = CHUNK_ERRORS.find(([pattern]) => log.some((line) => pattern.test(line)));
   if (chunk !== undefined) return chunk[1];
-  const line = log.find((each) => BROKEN.some((pattern) => pattern.test(each)));
+  const line = log.find((each) => CORRUPT_ARCHIVE_ERRORS.some((pattern) => pattern.test(each)));
   return line === undefined ? null : { why: line.trim(), gone: false };
 }
 
-const MARK = 'ProxWarden: damaged, ';
+const DAMAGE_MARK = 'ProxWarden: damaged, ';
 /** Separates our mark from the rest of the line. */
-const BEFORE = ' | ';
+const MARK_SEPARATOR = ' | ';
 const LINE_MAX = 200;
 
 /**
  * Returns a backup's notes with our mark at the beginning of their first line, since lists of a Proxmox Backup Server
  * show only that line. The old text stays.
  */
-export function withDamage(notes: string, why: string): string {
-  if (damageIn(notes) !== null) return notes;
-  const mark = `${MARK}${why.replaceAll(/[\s|]+/g, ' ').slice(0, LINE_MAX)}`;
-  return notes === '' ? mark : `${mark}${BEFORE}${notes}`;
+export function withDamageMark(notes: string, why: string): string {
+  if (parseDamageMark(notes) !== null) return notes;
+  const mark = `${DAMAGE_MARK}${why.replaceAll(/[\s|]+/g, ' ').slice(0, LINE_MAX)}`;
+  return notes === '' ? mark : `${mark}${MARK_SEPARATOR}${notes}`;
 }
 
 /** The damage that a runner has noted there; null: none. Earlier versions gave it a line of its own. */
-export function damageIn(notes: string): string | null {
-  const line = notes.split(/\r?\n/).find((each) => each.startsWith(MARK));
-  return line?.slice(MARK.length).split(BEFORE, 1)[0]?.trim() ?? null;
+export function parseDamageMark(notes: string): string | null {
+  const line = notes.split(/\r?\n/).find((each) => each.startsWith(DAMAGE_MARK));
+  return line?.slice(DAMAGE_MARK.length).split(MARK_SEPARATOR, 1)[0]?.trim() ?? null;
 }
 
 /** The first line as it was before the mark. */
-export function firstLine(notes: string): string {
+export function firstLineWithoutMark(notes: string): string {
   const [line = ''] = notes.split(/\r?\n/, 1);
-  return line.startsWith(MARK) && line.includes(BEFORE)
-    ? line.slice(line.indexOf(BEFORE) + BEFORE.length)
+  return line.startsWith(DAMAGE_MARK) && line.includes(MARK_SEPARATOR)
+    ? line.slice(line.indexOf(MARK_SEPARATOR) + MARK_SEPARATOR.length)
     : line;
 }
 
 /** A container may shrink, but hardly to less than a quarter of its size within a few backups. */
-const FAR_BELOW = 0.25;
+const MIN_SIZE_RATIO = 0.25;
 const NEIGHBOURS = 4;
 
 /**
  * Why a backup's size raises a doubt that it is whole: it is far below that of its neighbours in time. Null: it
  * isn't, or there are fewer than two neighbours.
  */
-export function smallness(backup: BackupView, all: readonly BackupView[]): string | null {
+export function suspiciousSize(backup: BackupView, all: readonly BackupView[]): string | null {
   const distance = (one: BackupView): number => Math.abs(one.at - backup.at);
   const sizes = all
     .filter(
@@ -103,6 +103,6 @@ export function smallness(backup: BackupView, all: readonly BackupView[]): strin
     .map((b) => b.size)
     .toSorted((a, b) => a - b);
   const middle = sizes[Math.floor(sizes.length / 2)];
-  if (sizes.length < 2 || middle === undefined || backup.size >= middle * FAR_BELOW) return null;
+  if (sizes.length < 2 || middle === undefined || backup.size >= middle * MIN_SIZE_RATIO) return null;
   return `it has ${formatSize(backup.size)}, those beside it ${formatSize(middle)}: it may be cut short`;
 }

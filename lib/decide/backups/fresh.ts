@@ -1,38 +1,38 @@
 /** Whether a fresh backup of a living source can be made. This is checked before the source is stopped for it. Pure. */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { formatSize } from '../../units.ts';
 import { fail, pass } from '../gate.ts';
-import { containerIn } from '../copies/clusters-and-vmids.ts';
+import { guestForCluster } from '../copies/clusters-and-vmids.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
-import type { Gate, Incarnation } from '../../model/decision.ts';
-import type { ContainerState } from '../../model/state.ts';
-import { inDanger } from './keep.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
+import type { GuestState } from '../../model/state.ts';
+import { backupAtRiskOfPruning } from './keep.ts';
 
 /** A container may grow by this factor between two backups. */
-const GROWTH = 1.2;
+const GROWTH_FACTOR = 1.2;
 
 /** Folders for temporary files and caches: programs create their content anew. */
-const MADE_ANEW = /^\/?(tmp|var\/tmp|var\/cache|run|var\/run|var\/lock|proc|sys|dev|lost\+found)(\/|$)/;
+const TRANSIENT_PATHS = /^\/?(tmp|var\/tmp|var\/cache|run|var\/run|var\/lock|proc|sys|dev|lost\+found)(\/|$)/;
 
 /** Whether programs create the content of that path anew. */
-export function madeAnew(path: string): boolean {
-  return MADE_ANEW.test(path);
+export function isTransientPath(path: string): boolean {
+  return TRANSIENT_PATHS.test(path);
 }
 
 /** Paths that a node leaves out of every backup and a container may miss; none when the node's setting has not been read. */
-export function lostPaths(view: Pick<ClusterView, 'nodes'>, node: string): string[] {
+export function excludedDataPaths(view: Pick<ClusterView, 'nodes'>, node: string): string[] {
   const { leftOut = [] } = view.nodes.find((n) => n.name === node) ?? {};
-  return leftOut.filter((path) => !madeAnew(path));
+  return leftOut.filter((path) => !isTransientPath(path));
 }
 
 /** The gate `backup` of a failover whose source lives. Without it the source could be stopped for nothing. */
 export function freshBackupGate(
   view: ClusterView,
-  { name, backup: { storage: id, keep }, failover }: Container,
-  current: Incarnation,
+  { name, backup: { storage: id, keep }, failover }: ProtectedGuest,
+  current: Copy,
   backups: readonly BackupView[],
-  record: Pick<ContainerState, 'kept'>,
+  record: Pick<GuestState, 'kept'>,
 ): Gate {
   const { node } = current;
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
@@ -47,7 +47,7 @@ export function freshBackupGate(
       `storage ${id} takes no backups (its content is ${storage.content.join(', ')})`,
       fix,
     );
-  const missing = lostPaths(view, node);
+  const missing = excludedDataPaths(view, node);
   const without = `/etc/vzdump.conf of ${node} leaves ${missing.join(', ')} out of every backup`;
   if (missing.length > 0 && !failover.acceptLoss.includes('exclude-path'))
     return fail(
@@ -55,7 +55,7 @@ export function freshBackupGate(
       `${without}, so the copy would come up without it`,
       `take it out of exclude-path there; if ${name} has nothing there that matters, failover.acceptLoss: [exclude-path] says so`,
     );
-  const lost = inDanger(record, backups);
+  const lost = backupAtRiskOfPruning(record, backups);
   if (lost !== null)
     return fail(
       'backup',
@@ -66,7 +66,7 @@ export function freshBackupGate(
     'backup',
     `a fresh one is made on ${id} once it is stopped${missing.length === 0 ? '' : `; ${without}, which the inventory accepts`}`,
   );
-  const full = lacksRoom(view, id, current, backups);
+  const full = backupSpaceProblem(view, id, current, backups);
   return full === null
     ? made
     : fail(
@@ -79,20 +79,20 @@ export function freshBackupGate(
 }
 
 /** Why nobody knows which backups the container has; null: they are known. */
-export function unreadList(
+export function backupListProblem(
   { unlisted = [] }: Pick<Observation, 'unlisted'>,
-  container: Container,
-  { cluster }: Pick<Incarnation, 'cluster'>,
+  guest: ProtectedGuest,
+  { cluster }: Pick<Copy, 'cluster'>,
 ): string | null {
-  const { storage } = containerIn(container, cluster).backup;
+  const { storage } = guestForCluster(guest, cluster).backup;
   return unlisted.find((one) => one.cluster === cluster && one.storage === storage)?.why ?? null;
 }
 
 /** Why the next backup of that copy does not fit onto the storage (`0 B free, and …`); null: it fits, or nobody knows. */
-export function lacksRoom(
+export function backupSpaceProblem(
   view: ClusterView,
   id: string,
-  { cluster, node, vmid }: Incarnation,
+  { cluster, node, vmid }: Copy,
   backups: readonly BackupView[],
 ): string | null {
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
@@ -103,7 +103,7 @@ export function lacksRoom(
   const used = view.guests.find((g) => g.vmid === vmid && g.node === node)?.diskUsed ?? null;
   // A backup server stores only the changes, so the last backup's size says nothing about the next one.
   const incremental = storage?.type === 'pbs' && last !== undefined;
-  const need = incremental ? 1 : last !== undefined ? last.size * GROWTH : used;
+  const need = incremental ? 1 : last !== undefined ? last.size * GROWTH_FACTOR : used;
   if (free === null || need === null || free >= need) return null;
   const why = incremental
     ? 'it is full'

@@ -1,30 +1,30 @@
 /** Finds out which copy of a container a backup was made of, by the config inside it. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { outdatedCopy } from '../../model/outdated.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { GuestState } from '../../model/state.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 
 /** `unknown`: the config inside could not be read, or proves nothing. */
-export type Whose =
+export type BackupOwner =
   | { readonly kind: 'current'; readonly epoch: number }
   | { readonly kind: 'retired'; readonly epoch: number }
   /** `isUnclaimed`: nothing speaks against the backup, but the guest's MACs are not known. */
   | { readonly kind: 'foreign' | 'unknown'; readonly why: string; readonly isUnclaimed?: true };
 
-export interface WhoseRules {
-  readonly container: Container;
-  readonly current: Incarnation;
+export interface BackupOwnerRules {
+  readonly guest: ProtectedGuest;
+  readonly current: Copy;
   /** MACs that identify the container's backups; empty: not known. */
   readonly macs: readonly string[];
 }
 
 /** The MACs inside are the proof: vmid, hostname and notes may be those of another cluster on the same datastore. */
-export function whoseIs(backup: BackupView, { container, current, macs }: WhoseRules): Whose {
+export function identifyBackup(backup: BackupView, { guest, current, macs }: BackupOwnerRules): BackupOwner {
   const { archived } = backup;
   if ((backup.type ?? 'lxc') !== (current.type ?? 'lxc'))
     return {
@@ -34,23 +34,28 @@ export function whoseIs(backup: BackupView, { container, current, macs }: WhoseR
   if (archived === null)
     return { kind: 'unknown', why: backup.problem ?? backup.unfinished ?? 'its config has not been read' };
   const { lineage } = archived;
-  if (lineage !== null && (lineage.container !== container.name || lineage.vmid !== backup.vmid))
+  if (lineage !== null && (lineage.container !== guest.name || lineage.vmid !== backup.vmid))
     return {
       kind: 'foreign',
-      why: `it is of ${lineage.container}, epoch ${lineage.epoch} (${ctOrVm({ ...lineage, type: backup.type })})`,
+      why: `it is of ${lineage.container}, epoch ${lineage.epoch} (${guestLabel({ ...lineage, type: backup.type })})`,
     };
   // Copies of the container can't be in that cluster, so the backup is of another container with the same name.
-  if (lineage !== null && ![backup.cluster, ...clustersOf(container, undefined)].includes(lineage.cluster))
-    return { kind: 'foreign', why: `it is of a ${container.name} in cluster ${lineage.cluster}` };
+  if (lineage !== null && ![backup.cluster, ...clustersOf(guest, undefined)].includes(lineage.cluster))
+    return { kind: 'foreign', why: `it is of a ${guest.name} in cluster ${lineage.cluster}` };
   if (macs.length === 0) return { kind: 'unknown', why: NO_MACS, isUnclaimed: true };
-  const other = otherMacs(archived.macs, macs);
+  const other = macMismatch(archived.macs, macs);
   if (other !== null) return { kind: 'foreign', why: other };
-  const epoch = lineage?.epoch ?? (backup.vmid === container.vmid ? 0 : null);
+  const epoch = lineage?.epoch ?? (backup.vmid === guest.vmid ? 0 : null);
   if (epoch === null)
-    return { kind: 'unknown', why: `${ctOrVm(backup)} is no original, and it lacks a lineage line` };
-  if (epoch < current.epoch && !isOf(current, epoch)) return { kind: 'retired', epoch };
+    return { kind: 'unknown', why: `${guestLabel(backup)} is no original, and it lacks a lineage line` };
+  if (epoch < current.epoch && !isEpochOfCopy(current, epoch)) return { kind: 'retired', epoch };
   const there = lineage === null || lineage.cluster === current.cluster;
-  if (there && isOf(current, epoch) && backup.vmid === current.vmid && isOfItsTime(backup, current))
+  if (
+    there &&
+    isEpochOfCopy(current, epoch) &&
+    backup.vmid === current.vmid &&
+    postdatesCopy(backup, current)
+  )
     return { kind: 'current', epoch };
   return { kind: 'unknown', why: `it is of epoch ${epoch}, and not of the current copy` };
 }
@@ -59,9 +64,9 @@ export function whoseIs(backup: BackupView, { container, current, macs }: WhoseR
  * Whether the backup was made after the copy came into being. A backup with the copy's very own line inside was,
  * whatever the clocks say: this machine's may have been ahead then, and autumn has an hour twice.
  */
-export function isOfItsTime(
+export function postdatesCopy(
   { at, archived }: Pick<BackupView, 'at' | 'archived'>,
-  { operation, since, was }: Incarnation,
+  { operation, since, was }: Copy,
 ): boolean {
   const line = archived?.lineage ?? null;
   if (line !== null && line.phase === 'live' && line.operation === operation && line.at === since)
@@ -71,7 +76,7 @@ export function isOfItsTime(
 }
 
 /** Whether backups of that epoch are of the current copy, either as it is now or as it was before it took over again. */
-export function isOf({ epoch, was }: Pick<Incarnation, 'epoch' | 'was'>, of: number): boolean {
+export function isEpochOfCopy({ epoch, was }: Pick<Copy, 'epoch' | 'was'>, of: number): boolean {
   return of === epoch || of === was?.epoch;
 }
 
@@ -80,12 +85,12 @@ export function isOf({ epoch, was }: Pick<Incarnation, 'epoch' | 'was'>, of: num
  * it was last read.
  */
 export function knownMacs(
-  container: Container,
-  current: Incarnation,
+  guest: ProtectedGuest,
+  current: Copy,
   observation: Pick<Observation, 'clusters'>,
-  cached: ContainerState | undefined,
+  cached: GuestState | undefined,
 ): string[] {
-  if (container.macs.length > 0) return [...container.macs];
+  if (guest.macs.length > 0) return [...guest.macs];
   // An outdated view has an older config at that vmid, such as a standby's with other MACs.
   const isOutdated = outdatedCopy(observation, current) !== undefined;
   const detail = isOutdated ? undefined : detailOfCopy(observation, current);
@@ -104,7 +109,7 @@ export const NO_MACS =
  * Why archived interfaces aren't those of a container with `known` MACs, or null when they are. One common MAC is
  * enough, since a container gets further network cards, and loses some.
  */
-export function otherMacs(archived: readonly string[], known: readonly string[]): string | null {
+export function macMismatch(archived: readonly string[], known: readonly string[]): string | null {
   const wanted = new Set(known.map((mac) => mac.toUpperCase()));
   const inside = archived.map((mac) => mac.toUpperCase());
   if (inside.some((mac) => wanted.has(mac))) return null;

@@ -1,11 +1,11 @@
 /** Tells whether a scheduled job of Proxmox VE backs up the new copy after a failover. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { BackupJob, JobChange } from '../../model/storage.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { leastEpochOf } from '../copies/next-copy.ts';
+import type { Copy } from '../../model/decision.ts';
+import { lowestEpochOf } from '../copies/next-copy.ts';
 
-export interface Uncovered {
+export interface UncoveredCopy {
   /** The gap, in a sentence. */
   readonly what: string;
   /** The command that lets the job cover the copy. */
@@ -13,12 +13,12 @@ export interface Uncovered {
 }
 
 /** A container's current copy. */
-export interface Moved {
-  readonly container: Container;
-  readonly copy: Pick<Incarnation, 'vmid' | 'type' | 'node'>;
+export interface GuestWithCopy {
+  readonly guest: ProtectedGuest;
+  readonly copy: Pick<Copy, 'vmid' | 'type' | 'node'>;
 }
 
-interface Gap extends Moved {
+interface CoverageGap extends GuestWithCopy {
   readonly job: BackupJob;
   /** The vmid of this container that the job covers. */
   readonly known: number;
@@ -29,19 +29,19 @@ interface Gap extends Moved {
  * the failover has changed nothing, and `doctor` reports it. A job's command names all copies that it lacks, since a second
  * command would take away what the first one has added.
  */
-export function uncovered(
-  copies: readonly Moved[],
+export function findUncoveredCopies(
+  copies: readonly GuestWithCopy[],
   jobs: readonly BackupJob[],
-): ReadonlyMap<string, Uncovered> {
+): ReadonlyMap<string, UncoveredCopy> {
   const enabled = jobs.filter((job) => job.enabled);
-  const gaps = copies.flatMap((one) => gapOf(one, enabled) ?? []);
+  const gaps = copies.flatMap((copy) => coverageGapOf(copy, enabled) ?? []);
   return new Map(
-    gaps.map(({ container, copy, job, known }) => [
-      container.name,
+    gaps.map(({ guest, copy, job, known }) => [
+      guest.name,
       {
-        what: `no backup job covers ${ctOrVm(copy)}, the current copy of ${container.name}; ${job.id} covers ${ctOrVm({ ...copy, vmid: known })}`,
-        command: commandOf(
-          { ...job, storage: job.storage ?? container.backup.storage },
+        what: `no backup job covers ${guestLabel(copy)}, the current copy of ${guest.name}; ${job.id} covers ${guestLabel({ ...copy, vmid: known })}`,
+        command: coverageCommand(
+          { ...job, storage: job.storage ?? guest.backup.storage },
           gaps.filter((gap) => gap.job === job).map((gap) => gap.copy.vmid),
         ),
       },
@@ -50,41 +50,44 @@ export function uncovered(
 }
 
 /** Jobs of deleted guests cover nothing, so the vmids have to exist as well. */
-function gapOf({ container, copy }: Moved, enabled: readonly BackupJob[]): Gap | null {
-  if (enabled.some((job) => covered(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node))
+function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJob[]): CoverageGap | null {
+  if (enabled.some((job) => coveredVmids(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node))
     return null;
   const found = enabled.flatMap((job) => {
-    const ours = covered(job).flatMap((one) => {
-      const epoch = leastEpochOf(container, container.cluster, one);
+    const ours = coveredVmids(job).flatMap((one) => {
+      const epoch = lowestEpochOf(guest, guest.cluster, one);
       return epoch === null ? [] : [{ one, epoch }];
     });
     const known = ours.toSorted((a, b) => a.epoch - b.epoch)[0]?.one;
-    return known === undefined ? [] : [{ container, copy, job, known }];
+    return known === undefined ? [] : [{ guest, copy, job, known }];
   });
-  return found.find(({ job }) => job.storage === container.backup.storage) ?? found[0] ?? null;
+  return found.find(({ job }) => job.storage === guest.backup.storage) ?? found[0] ?? null;
 }
 
-function covered({ guests, vmids }: BackupJob): number[] {
+function coveredVmids({ guests, vmids }: BackupJob): number[] {
   return [...guests, ...vmids];
 }
 
-function commandOf(job: BackupJob, vmids: readonly number[]): string {
-  const change = job.node === undefined ? extension(job, vmids) : companion(job, vmids);
+function coverageCommand(job: BackupJob, vmids: readonly number[]): string {
+  const change = job.node === undefined ? extendJob(job, vmids) : companionJob(job, vmids);
   if (change !== null) return jobCommand(change);
   if (job.pool !== null) return `pvesh set /pools --poolid ${job.pool} --vms ${vmids.join(',')}`;
   return `pvesh get /cluster/backup/${job.id}`;
 }
 
 /** A job that is limited to one node can't follow its guests, so they get a job with the same settings and no limit. */
-function companion({ storage, schedule, mode, retention }: BackupJob, vmids: readonly number[]): JobChange {
-  const keeps = Object.entries(retention ?? {}).map(([rule, count]) => `${rule}=${count}`);
+function companionJob(
+  { storage, schedule, mode, retention }: BackupJob,
+  vmids: readonly number[],
+): JobChange {
+  const retentionRules = Object.entries(retention ?? {}).map(([rule, count]) => `${rule}=${count}`);
   const params = {
     vmid: vmids.join(','),
     storage,
     schedule,
     mode,
     compress: 'zstd',
-    'prune-backups': keeps.join(','),
+    'prune-backups': retentionRules.join(','),
   };
   return {
     id: `proxwarden-${Math.min(...vmids)}`,
@@ -99,7 +102,7 @@ function companion({ storage, schedule, mode, retention }: BackupJob, vmids: rea
  * Changes a job so that it backs up these guests, too; null: changing its lists can't do that. A list can only be replaced as a
  * whole, so the change repeats all guests that the job names.
  */
-export function extension(
+export function extendJob(
   { id, vmids, excluded = [] }: BackupJob,
   more: readonly number[],
 ): JobChange | null {
@@ -112,11 +115,10 @@ export function extension(
 
 /** The command with which root makes that change on a node. */
 export function jobCommand({ id, isNew, params }: JobChange): string {
-  const words = Object.entries(params).map(([name, value]) =>
+  const args = Object.entries(params).map(([name, value]) =>
     /^[\w,=.-]+$/.test(value) ? `--${name} ${value}` : `--${name} '${value}'`,
   );
-  return [
-    `pvesh ${isNew ? `create /cluster/backup --id ${id}` : `set /cluster/backup/${id}`}`,
-    ...words,
-  ].join(' ');
+  return [`pvesh ${isNew ? `create /cluster/backup --id ${id}` : `set /cluster/backup/${id}`}`, ...args].join(
+    ' ',
+  );
 }

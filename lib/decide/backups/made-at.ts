@@ -1,14 +1,14 @@
 /** When a backup was made, where the nodes are in several time zones. Pure. */
 import type { ClusterView } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
-import { isSnapshot } from '../../model/volid.ts';
+import { isPbsSnapshot } from '../../model/volid.ts';
 
 /**
  * When the backup was made, epoch ms. Proxmox VE reads the time of a file from its name, which has the local time of
  * the node that made it, and takes that for the local time of the node that lists it (`lister`). If a zone is not
  * known, the time stays as listed. A snapshot on a backup server is named in UTC.
  */
-export function madeAt(
+export function backupCreatedAt(
   { volid, vmid, at }: Pick<BackupView, 'volid' | 'vmid' | 'at'>,
   { guests, nodes }: Pick<ClusterView, 'guests' | 'nodes'>,
   lister: string,
@@ -17,7 +17,7 @@ export function madeAt(
   const zoneOf = (name: string | undefined): string | undefined =>
     nodes.find((n) => n.name === name)?.version?.zone;
   const [made, listed] = [zoneOf(maker), zoneOf(lister)];
-  if (isSnapshot(volid) || made === undefined || listed === undefined || made === listed) return at;
+  if (isPbsSnapshot(volid) || made === undefined || listed === undefined || made === listed) return at;
   const [east, here] = [offsetMs(made, at), offsetMs(listed, at)];
   return east === null || here === null ? at : at - (east - here);
 }

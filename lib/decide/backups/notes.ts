@@ -1,6 +1,6 @@
 /** The notes of the backups that ProxWarden makes. They say what a backup is for, and prune recognises it by them. Pure. */
 
-import { firstLine } from './damaged.ts';
+import { firstLineWithoutMark } from './damaged.ts';
 
 /** The reason why a backup was made. */
 export type BackupPurpose = 'by hand' | 'before a failover' | 'of a new copy';
@@ -16,15 +16,15 @@ export interface BackupNotes {
  * Writes the notes as one line of some hundred characters (PVE takes 1024), since PVE's lists show no more than the
  * first line.
  */
-export function formatNotes({ container, epoch, purpose, operation }: BackupNotes): string {
+export function formatBackupNotes({ container, epoch, purpose, operation }: BackupNotes): string {
   return `ProxWarden: ${container} epoch ${epoch}, ${purpose}, ${operation}`;
 }
 
 /** The container and epoch by our notes, or null when we have not written them. Further lines belong to people. */
-export function parseNotes(notes: string): Pick<BackupNotes, 'container' | 'epoch'> | null {
+export function parseBackupNotes(notes: string): Pick<BackupNotes, 'container' | 'epoch'> | null {
   const [, container, epoch] =
     /^ProxWarden: ([a-z0-9][a-z0-9-]*) epoch (\d{1,6}), (?:by hand|before a failover|of a new copy), op-[0-9T]+-[0-9a-f]+$/.exec(
-      firstLine(notes).trimEnd(),
+      firstLineWithoutMark(notes).trimEnd(),
     ) ?? [];
   return container === undefined || epoch === undefined ? null : { container, epoch: Number(epoch) };
 }

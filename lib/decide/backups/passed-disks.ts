@@ -3,7 +3,7 @@ import type { Mount } from '../../model/guest-config.ts';
 import { listed } from '../../text.ts';
 import { formatSize } from '../../units.ts';
 
-export interface PassedDisks {
+export interface PassthroughDisks {
   /** `scsi1 (3.6 TiB) and scsi2 (3.6 TiB)` */
   readonly names: string;
   /** The commands that exclude them from backups. */
@@ -11,7 +11,7 @@ export interface PassedDisks {
 }
 
 /** Null: no backup of the guest contains such a disk. */
-export function passedDisks(vmid: number, mounts: readonly Mount[]): PassedDisks | null {
+export function passthroughDisks(vmid: number, mounts: readonly Mount[]): PassthroughDisks | null {
   const disks = mounts.filter(({ dumped }) => dumped);
   if (disks.length === 0) return null;
   return {

@@ -1,16 +1,16 @@
 /** Which backups `backup prune` removes, and why it spares the others. Pure. */
-import type { KeepPolicy } from '../../model/inventory.ts';
+import type { RetentionPolicy } from '../../model/inventory.ts';
 import { chooseBackup, CLOCK_SLACK_MS } from './choose.ts';
-import { madeByOurs } from './clocks.ts';
-import { parseIncarnationKey } from '../copies/names.ts';
+import { createdAtByHostClock } from './clocks.ts';
+import { parseCopyKey } from '../copies/names.ts';
 import type { BackupView } from '../../model/storage.ts';
 import type { Lineage } from '../../model/lineage.ts';
-import { parseNotes } from './notes.ts';
+import { parseBackupNotes } from './notes.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { whoseIs, type WhoseRules } from './identity.ts';
+import { identifyBackup, type BackupOwnerRules } from './identity.ts';
 
-export interface PruneRules extends WhoseRules {
-  readonly keep: KeepPolicy;
+export interface PruneRules extends BackupOwnerRules {
+  readonly keep: RetentionPolicy;
   /** Also removes backups that other jobs made. */
   readonly all: boolean;
   /** Volids that operations under way use, as any cluster calls them. */
@@ -36,17 +36,17 @@ export interface PruneEntry {
  */
 export function prunePlan(backups: readonly BackupView[], rules: PruneRules): PruneEntry[] {
   const newestFirst = backups.toSorted((a, b) => b.at - a.at);
-  const heirOf = heirs(newestFirst, rules);
-  const spared = new Map(newestFirst.map((backup) => [backup, spareReason(backup, rules, heirOf)]));
+  const successors = successorsByEpoch(newestFirst, rules);
+  const spared = new Map(newestFirst.map((backup) => [backup, exemptionReason(backup, rules, successors)]));
   const candidates = newestFirst.filter((backup) => spared.get(backup) === null);
-  const kept = keptBy(
+  const retainedBy = retainingRules(
     candidates.map((backup) => backup.at),
     rules.keep,
   );
   const { chosen, tooOld } = chooseBackup(backups, { ...rules, ownOnly: true });
   const sound = chosen ?? tooOld;
   return newestFirst.map((backup) => {
-    const reason = spared.get(backup) ?? kept[candidates.indexOf(backup)] ?? null;
+    const reason = spared.get(backup) ?? retainedBy[candidates.indexOf(backup)] ?? null;
     if (reason !== null)
       return { backup, remove: false, why: reason, isProtected: backup.protected && !isInUse(backup, rules) };
     if (sound === null) return { backup, remove: false, why: 'no backup of it is sound: nothing is removed' };
@@ -60,18 +60,19 @@ export function prunePlan(backups: readonly BackupView[], rules: PruneRules): Pr
  * By epoch of a retired copy: the lineage line of the copy that took over from it, if the current one descends from
  * that. Lines of deleted copies are in their backups.
  */
-function heirs(backups: readonly BackupView[], rules: PruneRules): ReadonlyMap<number, Lineage> {
+function successorsByEpoch(backups: readonly BackupView[], rules: PruneRules): ReadonlyMap<number, Lineage> {
   const lines = backups.flatMap((backup) => {
     const line = backup.archived?.lineage ?? null;
-    return line !== null && whoseIs(backup, rules).kind === 'retired' ? [line] : [];
+    return line !== null && identifyBackup(backup, rules).kind === 'retired' ? [line] : [];
   });
   const found = new Map<number, Lineage>();
   let line: Lineage | null = rules.line ?? null;
   while (line?.phase === 'live') {
-    const before = parseIncarnationKey(line.supersedes);
+    const before = parseCopyKey(line.supersedes);
     if (before === null || before.epoch >= line.epoch) break;
     found.set(before.epoch, line);
-    line = lines.find((one) => one.epoch === before.epoch && one.vmid === before.vmid) ?? null;
+    line =
+      lines.find((candidate) => candidate.epoch === before.epoch && candidate.vmid === before.vmid) ?? null;
   }
   return found;
 }
@@ -80,7 +81,7 @@ function heirs(backups: readonly BackupView[], rules: PruneRules): ReadonlyMap<n
  * Whether the copy that took over holds all data of the backup: it got everything from the old copy, or was restored
  * from this backup or a later one.
  */
-function isInherited({ at, volid }: BackupView, heir: Lineage | undefined): boolean {
+function isCoveredBySuccessor({ at, volid }: BackupView, heir: Lineage | undefined): boolean {
   if (heir === undefined) return false;
   const [own, source] = [archiveOf(volid), archiveOf(heir.source)];
   // Names of archives of the same vmid differ only in their time.
@@ -89,23 +90,24 @@ function isInherited({ at, volid }: BackupView, heir: Lineage | undefined): bool
 }
 
 /** Why a backup is no candidate, so that it is neither removed nor counted; null: it is one. */
-function spareReason(
+function exemptionReason(
   backup: BackupView,
   rules: PruneRules,
-  heirOf: ReadonlyMap<number, Lineage>,
+  successors: ReadonlyMap<number, Lineage>,
 ): string | null {
   if (isInUse(backup, rules)) return 'in use by an operation';
   if (backup.protected) return 'protected';
   if (backup.unfinished !== null) return `not finished: ${backup.unfinished}`;
-  if (madeByOurs(backup) > rules.now + CLOCK_SLACK_MS) return 'made in the future: check the clocks';
-  const whose = whoseIs(backup, rules);
-  if (whose.kind === 'retired' && !isInherited(backup, heirOf.get(whose.epoch)))
+  if (createdAtByHostClock(backup) > rules.now + CLOCK_SLACK_MS)
+    return 'made in the future: check the clocks';
+  const whose = identifyBackup(backup, rules);
+  if (whose.kind === 'retired' && !isCoveredBySuccessor(backup, successors.get(whose.epoch)))
     return `of a retired copy (epoch ${whose.epoch}), and it may hold what is nowhere else`;
   if (whose.kind !== 'current' && whose.kind !== 'retired') return whose.why;
   if (backup.verification === 'failed')
     return 'its verification failed: it does not count, remove it by hand';
-  const notes = parseNotes(backup.notes);
-  const ours = notes !== null && notes.container === rules.container.name && notes.epoch === whose.epoch;
+  const notes = parseBackupNotes(backup.notes);
+  const ours = notes !== null && notes.container === rules.guest.name && notes.epoch === whose.epoch;
   return ours || rules.all ? null : 'not made by ProxWarden: only --all prunes it';
 }
 
@@ -113,7 +115,7 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
 /** The periods of PVE's `prune-backups`, in the order in which it goes through them. Times are UTC, as in all we print. */
-const PERIODS: readonly (readonly [keyof KeepPolicy, (at: number) => number | string])[] = [
+const PERIODS: readonly (readonly [keyof RetentionPolicy, (at: number) => number | string])[] = [
   ['last', (at) => at],
   ['hourly', (at) => Math.floor(at / HOUR_MS)],
   ['daily', (at) => Math.floor(at / DAY_MS)],
@@ -128,20 +130,20 @@ const PERIODS: readonly (readonly [keyof KeepPolicy, (at: number) => number | st
  * keeps the newest backup of each of its newest periods until it has its number. Periods without backups, or with one
  * that is kept already, don't count.
  */
-export function keptBy(times: readonly number[], keep: KeepPolicy): (string | null)[] {
-  const kept: (string | null)[] = times.map(() => null);
+export function retainingRules(times: readonly number[], keep: RetentionPolicy): (string | null)[] {
+  const retainedBy: (string | null)[] = times.map(() => null);
   for (const [rule, periodOf] of PERIODS) {
-    const covered = new Set(times.filter((_, index) => kept[index] !== null).map(periodOf));
+    const covered = new Set(times.filter((_, index) => retainedBy[index] !== null).map(periodOf));
     let left = keep[rule];
     for (const [index, at] of times.entries()) {
       if (left === 0) break;
-      if (kept[index] !== null || covered.has(periodOf(at))) continue;
+      if (retainedBy[index] !== null || covered.has(periodOf(at))) continue;
       covered.add(periodOf(at));
-      kept[index] = `kept: ${rule}`;
+      retainedBy[index] = `kept: ${rule}`;
       left -= 1;
     }
   }
-  return kept;
+  return retainedBy;
 }
 
 function isInUse(backup: BackupView, { inUse }: PruneRules): boolean {

@@ -18,39 +18,44 @@ export interface BackupDirectory {
   readonly backups: readonly BackupView[];
 }
 
-export interface Conflict {
+export interface DirectoryConflict {
   readonly other: BackupDirectory;
   readonly vmids: readonly number[];
 }
 
-export function conflictsOf(own: BackupDirectory, all: readonly BackupDirectory[]): Conflict[] {
+export function conflictsOf(own: BackupDirectory, all: readonly BackupDirectory[]): DirectoryConflict[] {
   return all.flatMap((other) => {
     const vmids = own.guests
       .filter(({ vmid, type }) => other.guests.some((guest) => guest.vmid === vmid && guest.type === type))
       .map(({ vmid }) => vmid);
-    return other.cluster !== own.cluster && vmids.length > 0 && isSame(own, other) ? [{ other, vmids }] : [];
+    return other.cluster !== own.cluster && vmids.length > 0 && isSameDirectory(own, other)
+      ? [{ other, vmids }]
+      : [];
   });
 }
 
 /** One server may have several names, and one share several mount points. Then the content decides, if there is any. */
-function isSame(a: BackupDirectory, b: BackupDirectory): boolean {
-  const [one, other] = [a.storage.location, b.storage.location];
-  const isSamePath = one.directory === other.directory;
-  if (one.server !== undefined && one.server === other.server) return isSamePath;
+function isSameDirectory(a: BackupDirectory, b: BackupDirectory): boolean {
+  const [location, other] = [a.storage.location, b.storage.location];
+  const isSamePath = location.directory === other.directory;
+  if (location.server !== undefined && location.server === other.server) return isSamePath;
   if (a.backups.length + b.backups.length === 0) return isSamePath && a.storage.shared && b.storage.shared;
   const key = ({ volid, size }: BackupView): string => `${archiveOf(volid)} ${size}`;
   const archives = new Set(a.backups.map(key));
   return b.backups.some((backup) => archives.has(key(backup)));
 }
 
-export function conflictText({ cluster }: BackupDirectory, conflicts: readonly Conflict[]): string {
+export function conflictText({ cluster }: BackupDirectory, conflicts: readonly DirectoryConflict[]): string {
   const vmids = [...new Set(conflicts.flatMap((conflict) => conflict.vmids))].map(String);
   const clusters = listed([cluster, ...new Set(conflicts.map(({ other }) => other.cluster))]);
   return `${clusters} use the same backup directory and the same vmids (${listed(vmids, 10)}). Proxmox VE prunes by vmid, so they delete each other's backups`;
 }
 
 /** The id of the storage that a cluster gets for itself. */
-export function separateId({ cluster, storage }: Pick<BackupDirectory, 'cluster' | 'storage'>): string {
+export function dedicatedStorageId({
+  cluster,
+  storage,
+}: Pick<BackupDirectory, 'cluster' | 'storage'>): string {
   return `${storage.storage}-${cluster}`;
 }
 
@@ -67,7 +72,7 @@ export function addStorageCommands(storage: StorageDefinition, id: string, name:
     ...pbs,
     namespace: namespaceOf(directory, name),
     'encryption-key': key,
-  }).flatMap(([option, value]) => (value === undefined ? [] : [`--${option} ${quoted(value)}`]));
+  }).flatMap(([option, value]) => (value === undefined ? [] : [`--${option} ${shellQuote(value)}`]));
   // Without a value, pvesm asks for the password.
   return [`pvesm add pbs ${id} ${options.join(' ')} --password`];
 }
@@ -81,7 +86,7 @@ export function createNamespaceCommands({ location }: StorageDefinition, name: s
     ':',
   );
   return [
-    `proxmox-backup-client namespace create ${namespaceOf(directory, name)} --repository ${quoted(repository)}`,
+    `proxmox-backup-client namespace create ${namespaceOf(directory, name)} --repository ${shellQuote(repository)}`,
   ];
 }
 
@@ -90,6 +95,6 @@ function namespaceOf(directory: string, name: string): string {
   return [...directory.split('/').slice(1), name].join('/');
 }
 
-function quoted(word: string): string {
+function shellQuote(word: string): string {
   return /^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

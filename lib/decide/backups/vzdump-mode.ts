@@ -1,10 +1,10 @@
 /** Chooses the mode in which a container is backed up. Pure. */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 
 export type BackupMode = 'snapshot' | 'suspend' | 'stop';
 
-export interface ModeInput {
-  readonly wish: Container['backup']['mode'];
+export interface BackupModeInput {
+  readonly requested: ProtectedGuest['backup']['mode'];
   readonly running: boolean;
   /** The root disk and the mount points that are in backups. */
   readonly volumes: readonly { readonly key: string; readonly storage: string }[];
@@ -14,10 +14,10 @@ export interface ModeInput {
   readonly target: string;
 }
 
-export interface ModeChoice {
+export interface BackupModeChoice {
   readonly mode: BackupMode;
   /** A sentence for people about the choice; null: there is nothing to say. */
-  readonly said: string | null;
+  readonly message: string | null;
   /** The backup may lose something. */
   readonly warn: boolean;
 }
@@ -43,12 +43,18 @@ const WITHOUT_SNAPSHOTS: ReadonlySet<string> = new Set([
  * the whole backup. (When a snapshot is impossible, PVE falls back to suspend by itself: recording 04.) A stopped
  * container has no choice.
  */
-export function backupMode({ wish, running, volumes, types, target }: ModeInput): ModeChoice {
+export function backupMode({
+  requested,
+  running,
+  volumes,
+  types,
+  target,
+}: BackupModeInput): BackupModeChoice {
   const without = volumes.filter((v) => WITHOUT_SNAPSHOTS.has(types.get(v.storage) ?? ''));
-  const mode = wish !== 'auto' ? wish : without.length > 0 ? 'suspend' : 'snapshot';
-  if (!running || mode === 'stop') return { mode, said: null, warn: false };
+  const mode = requested !== 'auto' ? requested : without.length > 0 ? 'suspend' : 'snapshot';
+  if (!running || mode === 'stop') return { mode, message: null, warn: false };
   const suspended = mode === 'suspend' || without.length > 0;
-  if (!suspended) return { mode, said: null, warn: false };
+  if (!suspended) return { mode, message: null, warn: false };
   const where = without.map((v) => `${v.key} on ${v.storage} (${types.get(v.storage) ?? '?'})`).join(', ');
   const why = without.length > 0 ? `${where} has no snapshots` : 'the inventory says so';
   const how = `mode suspend, since ${why}: it is copied while it runs, and frozen for the last part of the copy`;
@@ -56,8 +62,8 @@ export function backupMode({ wish, running, volumes, types, target }: ModeInput)
   return types.get(target) === 'nfs'
     ? {
         mode,
-        said: `${how}; that copy is on ${target} (nfs), where ACLs and file capabilities get lost: set backup.mode: stop, or tmpdir in /etc/vzdump.conf of the nodes`,
+        message: `${how}; that copy is on ${target} (nfs), where ACLs and file capabilities get lost: set backup.mode: stop, or tmpdir in /etc/vzdump.conf of the nodes`,
         warn: true,
       }
-    : { mode, said: how, warn: false };
+    : { mode, message: how, warn: false };
 }

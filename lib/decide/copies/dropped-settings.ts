@@ -4,12 +4,12 @@
  */
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
-import { configPath, ctOrVm, pctOrQm, type Guest } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
+import { configPath, guestLabel, guestCommand, type GuestRef } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
-import { isStick } from '../../model/mappings.ts';
+import { isHostUsbDevice } from '../../model/mappings.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Incarnations } from './incarnations.ts';
+import type { Copies } from './incarnations.ts';
 
 interface Setting {
   readonly key: string;
@@ -19,8 +19,8 @@ interface Setting {
 /** Adds to a planned move which settings of the last copy on its target the new copy will lack, with the commands that set them. */
 export function withDroppedSettings(
   decision: Decision,
-  container: Container,
-  { superseded }: Pick<Incarnations, 'superseded'>,
+  guest: ProtectedGuest,
+  { superseded }: Pick<Copies, 'superseded'>,
   observation: Observation,
 ): Decision {
   const { action } = decision;
@@ -30,9 +30,9 @@ export function withDroppedSettings(
   const before = last && detailOfCopy(observation, last)?.config;
   const now = detailOfCopy(observation, from)?.config;
   if (before === undefined || now === undefined) return decision;
-  const dropped = droppedSettings(before, now, container.failover.restoreVia === 'shell');
+  const dropped = droppedSettings(before, now, guest.failover.restoreVia === 'shell');
   if (dropped.length === 0) return decision;
-  return { ...decision, why: `${decision.why}; ${adviceOn(dropped, action)}` };
+  return { ...decision, why: `${decision.why}; ${droppedSettingsAdvice(dropped, action)}` };
 }
 
 /** `now`: the config that will be restored. `asRoot`: only root's restore keeps raw lines. */
@@ -42,7 +42,9 @@ function droppedSettings(before: ArchivedConfig, now: ArchivedConfig, asRoot: bo
   return [
     ...before.devices
       .filter(
-        (device) => isStick(device) && !now.devices.some((one) => one.key === device.key && !isStick(one)),
+        (device) =>
+          isHostUsbDevice(device) &&
+          !now.devices.some((candidate) => candidate.key === device.key && !isHostUsbDevice(candidate)),
       )
       .map(({ key, path }) => ({ key, value: path })),
     ...(before.vm?.media ?? [])
@@ -60,20 +62,25 @@ function mountValue({ source, path, options }: Mount): string {
   return [source, path === '' ? 'backup=0' : `mp=${path}`, ...named].join(',');
 }
 
-function adviceOn(dropped: readonly Setting[], { target: { node }, from, vmid }: FailoverAction): string {
-  const guest: Guest = { vmid, type: from.type };
+function droppedSettingsAdvice(
+  dropped: readonly Setting[],
+  { target: { node }, from, vmid }: FailoverAction,
+): string {
+  const guest: GuestRef = { vmid, type: from.type };
   const isRaw = ({ key }: Setting): boolean => key.startsWith('lxc.');
-  const options = dropped.filter((one) => !isRaw(one)).map(({ key, value }) => `--${key} ${word(value)}`);
-  const lines = dropped.filter(isRaw).map(({ key, value }) => word(`${key}: ${value}`));
+  const options = dropped
+    .filter((setting) => !isRaw(setting))
+    .map(({ key, value }) => `--${key} ${shellQuote(value)}`);
+  const lines = dropped.filter(isRaw).map(({ key, value }) => shellQuote(`${key}: ${value}`));
   const commands = [
-    ...(options.length === 0 ? [] : [pctOrQm(guest, 'set', options.join(' '))]),
+    ...(options.length === 0 ? [] : [guestCommand(guest, 'set', options.join(' '))]),
     ...lines.map((line) => `echo ${line} >> /etc/pve/${configPath(node, guest)}`),
   ];
   const keys = [...new Set(dropped.map(({ key }) => key))].join(', ');
-  return `${ctOrVm(guest)} will lack ${keys}: afterwards, run \`${commands.join(' && ')}\` on ${node} and restart it`;
+  return `${guestLabel(guest)} will lack ${keys}: afterwards, run \`${commands.join(' && ')}\` on ${node} and restart it`;
 }
 
 /** One word for a shell. */
-function word(text: string): string {
+function shellQuote(text: string): string {
   return /^[\w=:,./@+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

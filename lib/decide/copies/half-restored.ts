@@ -1,5 +1,5 @@
 /** Recognises copies whose restore was cut short or still goes on. Pure. */
-import { ctOrVm, type Guest, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, type GuestRef, guestCommand } from '../../model/guest-kind.ts';
 import type { GuestDetail } from '../../model/observation.ts';
 
 /** Whether a guest has no disk, notes or lock. */
@@ -8,7 +8,7 @@ function isEmpty({ description, lock, config }: GuestDetail): boolean {
 }
 
 /** Whether a virtual machine looks as it does during a restore, and after one that broke off. */
-export function isBare(detail: GuestDetail): boolean {
+export function isBareVm(detail: GuestDetail): boolean {
   return detail.type === 'qemu' && isEmpty(detail);
 }
 
@@ -21,15 +21,15 @@ export function isHalfRestored(detail: GuestDetail): boolean {
  * The command that deletes such a copy. A restore writes the config last, so until then no config names the disks,
  * and `pct destroy` alone would leave them.
  */
-export function destroyHalfMade(guest: Guest): string {
-  return pctOrQm(guest, 'destroy', '--destroy-unreferenced-disks 1');
+export function destroyPartialCopyCommand(guest: GuestRef): string {
+  return guestCommand(guest, 'destroy', '--destroy-unreferenced-disks 1');
 }
 
 /** How an operator deletes such a copy. `isOwnVmid`: other disks with that vmid may contain data that exists nowhere else. */
 export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): string {
-  const unlock = detail.lock === null ? '' : `\`${pctOrQm(detail, 'unlock')}\`, `;
+  const unlock = detail.lock === null ? '' : `\`${guestCommand(detail, 'unlock')}\`, `;
   const destroy = isOwnVmid
-    ? `\`${pctOrQm(detail, 'destroy')}\`; the permissions of ${ctOrVm(detail)} and its place in a pool go with it`
-    : `\`${destroyHalfMade(detail)}\``;
+    ? `\`${guestCommand(detail, 'destroy')}\`; the permissions of ${guestLabel(detail)} and its place in a pool go with it`
+    : `\`${destroyPartialCopyCommand(detail)}\``;
   return `when no restore of it runs any more, on ${detail.node}: ${unlock}${destroy}`;
 }

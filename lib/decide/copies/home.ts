@@ -1,9 +1,9 @@
 /** Finds where a container belongs, and whether it should go back there now. Pure. */
-import type { Container, Target } from '../../model/inventory.ts';
-import { claimsOf } from './trusted-lines.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import { lineageClaims } from './trusted-lines.ts';
 import { fail, pass } from '../gate.ts';
-import type { Incarnations } from './incarnations.ts';
-import { incarnationKey, parseIncarnationKey } from './names.ts';
+import type { Copies } from './incarnations.ts';
+import { copyKey, parseCopyKey } from './names.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';
 
@@ -13,35 +13,34 @@ import type { Gate, Verdict } from '../../model/decision.ts';
  * others). Null: nothing says so.
  */
 export function homeOf(
-  container: Container,
-  { current, superseded }: Incarnations,
+  guest: ProtectedGuest,
+  { current, superseded }: Copies,
   observation: Observation,
 ): Target | null {
-  if (container.home !== null) return { cluster: container.cluster, node: container.home };
-  const lines = claimsOf(container, observation, undefined).believed.map(({ line }) => line);
+  if (guest.home !== null) return { cluster: guest.cluster, node: guest.home };
+  const lines = lineageClaims(guest, observation, undefined).believed.map(({ line }) => line);
   const known = [
     ...(current === null ? [] : [current]),
     ...superseded,
     ...lines.flatMap(({ cluster, supersedes }) => {
-      const before = parseIncarnationKey(supersedes);
+      const before = parseCopyKey(supersedes);
       return before === null ? [] : [{ ...before, cluster: before.cluster ?? cluster }];
     }),
-  ].filter((i) => i.cluster === container.cluster);
+  ].filter((i) => i.cluster === guest.cluster);
   // With `same-vmid` every copy has the original's vmid. Otherwise the guest that has it is at home, also after a migration.
   const there =
-    (container.failover.identity === 'same-vmid'
-      ? undefined
-      : known.find((i) => i.vmid === container.vmid)) ?? known.find((i) => i.epoch === 0);
+    (guest.failover.identity === 'same-vmid' ? undefined : known.find((i) => i.vmid === guest.vmid)) ??
+    known.find((i) => i.epoch === 0);
   if (there !== undefined) return { cluster: there.cluster, node: there.node };
   const noted = lines.find((line) => line.home !== undefined)?.home;
-  return noted === undefined ? null : { cluster: container.cluster, node: noted };
+  return noted === undefined ? null : { cluster: guest.cluster, node: noted };
 }
 
 /**
  * The gate of a way home, which is never urgent. A container that does not answer stays: it would not answer at home
  * either, and be down meanwhile.
  */
-export function wantedGate({ name }: Container, { kind, reason }: Verdict, home: Target): Gate {
+export function failbackHealthGate({ name }: ProtectedGuest, { kind, reason }: Verdict, home: Target): Gate {
   return kind === 'healthy' || kind === 'stopped-by-hand'
     ? pass(
         'home',
@@ -54,7 +53,7 @@ export function wantedGate({ name }: Container, { kind, reason }: Verdict, home:
       );
 }
 
-export interface Moved {
+export interface DisplacedGuest {
   readonly container: string;
   /** The copy that runs: `pve2/1000101@1`. */
   readonly current: string;
@@ -64,16 +63,16 @@ export interface Moved {
 }
 
 /** Containers that live on another node than their home. */
-export function movedFromHome(
-  found: readonly { readonly container: Container; readonly incarnations: Incarnations }[],
+export function displacedGuests(
+  found: readonly { readonly guest: ProtectedGuest; readonly copies: Copies }[],
   observation: Observation,
-): Moved[] {
-  return found.flatMap(({ container, incarnations }) => {
-    const { current } = incarnations;
+): DisplacedGuest[] {
+  return found.flatMap(({ guest, copies }) => {
+    const { current } = copies;
     if (current === null) return [];
-    const home = homeOf(container, incarnations, observation);
+    const home = homeOf(guest, copies, observation);
     if (home?.cluster === current.cluster && home.node === current.node) return [];
     const at = { cluster: current.cluster, node: current.node };
-    return [{ container: container.name, current: incarnationKey(current, container.cluster), at, home }];
+    return [{ container: guest.name, current: copyKey(current, guest.cluster), at, home }];
   });
 }

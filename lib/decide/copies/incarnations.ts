@@ -1,34 +1,39 @@
 /** Finds the copies of a container in the cluster views. Every run does this anew. Pure. */
-import { attemptsOf, type Attempt, type Attempts } from '../../model/attempt.ts';
-import { kindOnly } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
-import type { ContainerState } from '../../model/state.ts';
+import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/attempt.ts';
+import { storedKind } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { GuestState } from '../../model/state.ts';
 import { detailOfCopy, guestsAt } from '../../model/lookup.ts';
-import { ownGuest } from './kind.ts';
-import { claimsOf, macsOfCopies } from './trusted-lines.ts';
-import { migratedCopies, whereItIsNow } from './migrated.ts';
+import { guestOnOwnVmid } from './kind.ts';
+import { lineageClaims, macsOfCopies } from './trusted-lines.ts';
+import { migratedCopies, locateKnownCopy } from './migrated.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import type { Lineage } from '../../model/lineage.ts';
 import { isVolid } from '../../model/volid.ts';
-import { samePlace, viewsOf } from './clusters-and-vmids.ts';
-import { onOwnVmid } from './own-vmid.ts';
-import { incarnationKey, copyName, parseIncarnationKey } from './names.ts';
-import { driftProblems, unreadProblems, unlinedProblems, sameVmidProblems } from './problems.ts';
+import { isSameLocation, viewsOf } from './clusters-and-vmids.ts';
+import { identifyOwnVmidOccupant } from './own-vmid.ts';
+import { copyKey, copyName, parseCopyKey } from './names.ts';
+import {
+  driftProblems,
+  unreadableConfigProblems,
+  missingLineageProblems,
+  sameVmidProblems,
+} from './problems.ts';
 import { outdatedAt } from '../../model/outdated.ts';
 
-export interface Incarnations {
+export interface Copies {
   /** The copy with the highest epoch whose start has been asked for; null: neither the original nor a copy can be seen. */
-  readonly current: Incarnation | null;
+  readonly current: Copy | null;
   /** Copies with lower epochs. They must stay down. */
-  readonly superseded: readonly Incarnation[];
+  readonly superseded: readonly Copy[];
   /**
    * Restored copies that have not been started yet, with epochs above the current one: of an operation under way, or
    * left by one that died.
    */
-  readonly pending: readonly Incarnation[];
+  readonly pending: readonly Copy[];
   /** Copies that were restored whole and given up before their start (kept.ts). They keep nothing else from starting. */
-  readonly kept: readonly Incarnation[];
+  readonly kept: readonly Copy[];
   /** Why these findings can't be trusted: two copies with one epoch, or a known copy that can't be read. */
   readonly problems: readonly string[];
   /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
@@ -40,21 +45,21 @@ export function allCopies({
   current,
   superseded,
   pending,
-}: Pick<Incarnations, 'current' | 'superseded' | 'pending'>): Incarnation[] {
+}: Pick<Copies, 'current' | 'superseded' | 'pending'>): Copy[] {
   return [...(current === null ? [] : [current]), ...superseded, ...pending];
 }
 
 /** Whether a copy's line says that the copy has taken over from `one`. */
 export function tookOverFrom(
   { cluster, supersedes, epoch }: Lineage,
-  old: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
+  old: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
 ): boolean {
-  const before = parseIncarnationKey(supersedes);
+  const before = parseCopyKey(supersedes);
   return (
     before !== null &&
     before.epoch === old.epoch &&
     epoch > old.epoch &&
-    samePlace({ ...before, cluster: before.cluster ?? cluster }, old)
+    isSameLocation({ ...before, cluster: before.cluster ?? cluster }, old)
   );
 }
 
@@ -64,22 +69,22 @@ export function tookOverFrom(
  * the entry itself was made of those lines, so they can't be checked against it. `makers`: a copy that somebody is
  * restoring right now is no problem.
  */
-export function incarnationsOf(
-  container: Container,
+export function copiesOf(
+  guest: ProtectedGuest,
   observation: Observation,
-  cached: ContainerState | undefined,
+  cached: GuestState | undefined,
   { onlyLines = false, makers = false }: { readonly onlyLines?: boolean; readonly makers?: boolean } = {},
-): Incarnations {
-  const { believed, doubts } = claimsOf(container, observation, cached, { all: onlyLines });
-  const macs = macsOfCopies(container, observation, cached);
-  const { known, problem: unseenMove } = whereItIsNow(container, observation, cached?.current ?? null);
-  const moves = [...migratedCopies(container, observation).map(({ problem }) => problem), unseenMove];
+): Copies {
+  const { believed, doubts } = lineageClaims(guest, observation, cached, { all: onlyLines });
+  const macs = macsOfCopies(guest, observation, cached);
+  const { known, problem: unseenMove } = locateKnownCopy(guest, observation, cached?.current ?? null);
+  const moves = [...migratedCopies(guest, observation).map(({ problem }) => problem), unseenMove];
   const problems = [...moves.filter((problem) => problem !== null), ...doubts];
-  const found: Incarnation[] = believed.map(({ cluster, node, vmid, type, line }) => ({
+  const found: Copy[] = believed.map(({ cluster, node, vmid, type, line }) => ({
     cluster,
     node,
     vmid,
-    ...kindOnly({ type }),
+    ...storedKind({ type }),
     epoch: line.epoch,
     phase: line.phase,
     since: line.at,
@@ -88,12 +93,12 @@ export function incarnationsOf(
     ...(isVolid(line.source) ? { source: line.source } : {}),
     ...(line.kept === undefined || line.phase === 'live' ? {} : { kept: true }),
   }));
-  const home = observation.clusters[container.cluster];
-  const views = viewsOf(container, observation, cached);
-  const drift = driftProblems(container, observation, found);
+  const home = observation.clusters[guest.cluster];
+  const views = viewsOf(guest, observation, cached);
+  const drift = driftProblems(guest, observation, found);
   problems.push(...drift);
-  const taken = found.some((i) => i.cluster === container.cluster && i.vmid === container.vmid);
-  const { guest: original, doubt } = ownGuest(container, home, { copy: found[0], known });
+  const taken = found.some((i) => i.cluster === guest.cluster && i.vmid === guest.vmid);
+  const { guest: original, doubt } = guestOnOwnVmid(guest, home, { copy: found[0], known });
   if (doubt !== null) problems.push(doubt);
   const type = (found[0] ?? original ?? known)?.type ?? 'lxc';
   // If there are copies, a guest that no line names as their original belongs to somebody else and is not touched.
@@ -103,58 +108,58 @@ export function incarnationsOf(
     known !== null &&
     known.epoch > 0 &&
     original !== undefined &&
-    samePlace(known, { ...original, cluster: container.cluster });
+    isSameLocation(known, { ...original, cluster: guest.cluster });
   const attempts = attemptsOf(cached);
   const own =
     original === undefined ||
     taken ||
     knownThere ||
     (drift.length > 0 && found.length > 0) ||
-    attempts.some((attempt) => samePlace(attempt, { ...original, cluster: container.cluster }))
+    attempts.some((attempt) => isSameLocation(attempt, { ...original, cluster: guest.cluster }))
       ? null
-      : onOwnVmid({
-          container,
+      : identifyOwnVmidOccupant({
+          guest,
           observation,
-          guest: original,
+          occupant: original,
           highest: Math.max(0, known?.epoch ?? 0, ...found.map((i) => i.epoch)),
-          named: believed.flatMap(({ line }) => nextOf(line)),
+          named: believed.flatMap(({ line }) => successorOnOwnVmid(line)),
           macs,
         });
   if (own?.doubt != null) problems.push(own.doubt);
   if (own?.is != null) found.push(own.is);
   if (known !== null && known.epoch > 0 && !found.some((i) => i.epoch === known.epoch)) {
-    addUnread(container, known, observation.clusters[known.cluster], found, problems);
+    addUnreadableCopy(guest, known, observation.clusters[known.cluster], found, problems);
   }
   // The copy lacks its line since its restore was cut short, or its node is silent.
   for (const attempt of attempts)
     if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
   const unread: string[] = [];
   for (const view of views) {
-    const unreadHere = unreadProblems(container, view, { observation, found, known, type });
+    const unreadHere = unreadableConfigProblems(guest, view, { observation, found, known, type });
     unread.push(...unreadHere);
-    problems.push(...unreadHere, ...unlinedProblems(container, view, found, { macs, makers, type }));
+    problems.push(...unreadHere, ...missingLineageProblems(guest, view, found, { macs, makers, type }));
   }
-  const told = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
-  problems.push(...sameVmidProblems(container, home, known, { type, taken: taken || told }));
-  const kept = found.filter((i) => i.kept === true && !isUsed(i, observation));
+  const reported = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
+  problems.push(...sameVmidProblems(guest, home, known, { type, taken: taken || reported }));
+  const kept = found.filter((i) => i.kept === true && !wasStarted(i, observation));
   const others = found.filter((i) => !kept.includes(i));
-  return { ...arrange(container, others, problems), kept, unread };
+  return { ...classifyCopies(guest, others, problems), kept, unread };
 }
 
 /** The copy that has taken over under the container's own vmid, as this copy's line says. */
-function nextOf({ cluster, next, operation }: Lineage): Incarnation[] {
-  const key = next === undefined ? null : parseIncarnationKey(next);
+function successorOnOwnVmid({ cluster, next, operation }: Lineage): Copy[] {
+  const key = next === undefined ? null : parseCopyKey(next);
   return key === null
     ? []
     : [{ ...key, cluster: key.cluster ?? cluster, phase: 'live', since: 0, operation }];
 }
 
 /** Adds a known copy whose config can't be read now, as long as its node lists its vmid. */
-function addUnread(
-  { name, cluster }: Pick<Container, 'name' | 'cluster'>,
-  known: Incarnation,
+function addUnreadableCopy(
+  { name, cluster }: Pick<ProtectedGuest, 'name' | 'cluster'>,
+  known: Copy,
   view: ClusterView | undefined,
-  found: Incarnation[],
+  found: Copy[],
   problems: string[],
 ): void {
   // The copy's config was moved aside for the copy that has its vmid now.
@@ -163,12 +168,12 @@ function addUnread(
       i.cluster === known.cluster &&
       i.vmid === known.vmid &&
       view?.lineages.some(
-        ({ node, vmid, line }) =>
-          node === i.node && vmid === i.vmid && line.supersedes === incarnationKey(known),
+        ({ node, vmid, line }) => node === i.node && vmid === i.vmid && line.supersedes === copyKey(known),
       ) === true,
   );
   if (movedAside) return;
-  if (view !== undefined && (holds(view, known) || outdatedAt(view, known) !== undefined)) found.push(known);
+  if (view !== undefined && (listsVmid(view, known) || outdatedAt(view, known) !== undefined))
+    found.push(known);
   // A higher epoch in the cluster always beats the state.
   else if (view?.quorate === true && !found.some((i) => i.epoch > known.epoch && i.phase === 'live'))
     problems.push(
@@ -176,38 +181,38 @@ function addUnread(
     );
 }
 
-function holds(view: ClusterView, { node, vmid }: Pick<Incarnation, 'node' | 'vmid' | 'type'>): boolean {
+function listsVmid(view: ClusterView, { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): boolean {
   return guestsAt(view, vmid).some((guest) => guest.node === node);
 }
 
 /** The state's record of a copy that an operation of ours restored, gave up and could not delete. The copy before it wins. */
-export function attemptOf(one: Incarnation, record: Attempts | undefined): Attempt | undefined {
+export function attemptOf(one: Copy, record: Attempts | undefined): AbandonedCopy | undefined {
   return attemptsOf(record).find(
     (attempt) =>
       one.phase === 'restored' &&
       one.operation === attempt.operation &&
       one.epoch === attempt.epoch &&
-      samePlace(one, attempt),
+      isSameLocation(one, attempt),
   );
 }
 
-export function isAttempt(one: Incarnation, record: Attempts | undefined): boolean {
+export function isAttempt(one: Copy, record: Attempts | undefined): boolean {
   return attemptOf(one, record) !== undefined;
 }
 
 /** Whether a copy's start was never requested. It has no autostart either, so it does not keep the current copy stopped. */
-export function isUnstarted(one: Incarnation, record: Attempts | undefined): boolean {
+export function isUnstarted(one: Copy, record: Attempts | undefined): boolean {
   return attemptOf(one, record)?.unstarted === true;
 }
 
 /** Whether the copy's cluster lists a guest with its vmid on its node. */
-export function isListed(one: Incarnation, observation: Observation): boolean {
+export function isListed(one: Copy, observation: Observation): boolean {
   const view = observation.clusters[one.cluster];
-  return view !== undefined && holds(view, one);
+  return view !== undefined && listsVmid(view, one);
 }
 
 /** Whether somebody has started the copy, now or earlier. Then it counts like any other. */
-function isUsed(one: Incarnation, observation: Observation): boolean {
+function wasStarted(one: Copy, observation: Observation): boolean {
   const view = observation.clusters[one.cluster];
   const listed = view && guestsAt(view, one.vmid).find(({ node }) => node === one.node);
   const detail = detailOfCopy(observation, one);
@@ -218,11 +223,11 @@ function isUsed(one: Incarnation, observation: Observation): boolean {
   );
 }
 
-function arrange(
-  { name, cluster }: Pick<Container, 'name' | 'cluster'>,
-  found: readonly Incarnation[],
+function classifyCopies(
+  { name, cluster }: Pick<ProtectedGuest, 'name' | 'cluster'>,
+  found: readonly Copy[],
   problems: string[],
-): Omit<Incarnations, 'kept' | 'unread'> {
+): Omit<Copies, 'kept' | 'unread'> {
   const sorted = found.toSorted((a, b) => b.epoch - a.epoch);
   for (const [index, one] of sorted.entries()) {
     const next = sorted[index + 1];

@@ -4,26 +4,26 @@
  * instead of restoring the same backup. Pure.
  */
 import { volumeBytes } from '../../model/guest-config.ts';
-import type { Incarnation, Verdict } from '../../model/decision.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
 import { detailOf } from '../../model/lookup.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { Attempts } from '../../model/attempt.ts';
 import { archiveOf } from '../../model/volid.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { isAttempt, type Incarnations } from './incarnations.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { isAttempt, type Copies } from './incarnations.ts';
 
 /** Kept copies that the next failover may take over, or delete to make room: this state knows them, and their nodes answer. */
-export function keptHere({
-  incarnations,
+export function reusableCopies({
+  copies,
   observation,
   record,
 }: {
-  readonly incarnations: Pick<Incarnations, 'kept'>;
+  readonly copies: Pick<Copies, 'kept'>;
   readonly observation: Observation;
   readonly record: Attempts;
-}): readonly Incarnation[] {
-  return incarnations.kept.filter(
-    (one) => isAttempt(one, record) && apiAnswers(observation.clusters[one.cluster], one.node),
+}): readonly Copy[] {
+  return copies.kept.filter(
+    (one) => isAttempt(one, record) && apiResponds(observation.clusters[one.cluster], one.node),
   );
 }
 
@@ -31,38 +31,38 @@ export function keptHere({
  * Returns the observation as it would be without the kept copies: their vmids are free, and so is the room that their
  * disks may take.
  */
-export function withoutKept(observation: Observation, kept: readonly Incarnation[]): Observation {
+export function withoutReusableCopies(observation: Observation, kept: readonly Copy[]): Observation {
   if (kept.length === 0) return observation;
   const clusters: Record<string, ClusterView> = {};
   for (const [name, view] of Object.entries(observation.clusters))
-    clusters[name] = kept.filter(({ cluster }) => cluster === name).reduce(withoutOne, view);
+    clusters[name] = kept.filter(({ cluster }) => cluster === name).reduce(viewWithoutCopy, view);
   return { ...observation, clusters };
 }
 
-function withoutOne(view: ClusterView, { node, vmid }: Incarnation): ClusterView {
+function viewWithoutCopy(view: ClusterView, { node, vmid }: Copy): ClusterView {
   const detail = detailOf(view, { node, vmid });
   const bytes = detail === undefined ? null : volumeBytes(detail.config);
   return {
     ...view,
     guests: view.guests.filter((guest) => guest.node !== node || guest.vmid !== vmid),
-    storages: view.storages.map((one) =>
-      one.used !== null && one.node === node && detail?.storages?.includes(one.storage) === true
-        ? { ...one, used: Math.max(one.used - (bytes ?? 0), 0) }
-        : one,
+    storages: view.storages.map((storage) =>
+      storage.used !== null && storage.node === node && detail?.storages?.includes(storage.storage) === true
+        ? { ...storage, used: Math.max(storage.used - (bytes ?? 0), 0) }
+        : storage,
     ),
   };
 }
 
 /** Why nobody will start the kept copy any more; null: it may still be needed. */
-export function whyOver(
-  kept: Incarnation,
+export function whyNoLongerReusable(
+  kept: Copy,
   {
     verdict,
-    incarnations: { current },
+    copies: { current },
     observation: { backups },
   }: {
     readonly verdict: Verdict;
-    readonly incarnations: Pick<Incarnations, 'current'>;
+    readonly copies: Pick<Copies, 'current'>;
     readonly observation: Pick<Observation, 'backups'>;
   },
 ): string | null {

@@ -4,88 +4,88 @@
  * `forget`. Pure.
  */
 import { detailOfCopy } from '../../model/lookup.ts';
-import { ResolvedContainer } from '../../model/resolved-container.ts';
-import type { Container, Inventory } from '../../model/inventory.ts';
+import { StoredGuest } from '../../model/resolved-container.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
-import { incarnationsOf, type Incarnations } from './incarnations.ts';
-import { parseIncarnationKey } from './names.ts';
-import { TAG, type Lineage } from '../../model/lineage.ts';
+import { copiesOf, type Copies } from './incarnations.ts';
+import { parseCopyKey } from './names.ts';
+import { PROXWARDEN_TAG, type Lineage } from '../../model/lineage.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { roleOf } from '../../model/role.ts';
 import { clustersOf, isCopyVmid, mayHaveVmid } from './clusters-and-vmids.ts';
-import { addTo, own } from '../../lists.ts';
+import { addTo, getOwn } from '../../lists.ts';
 import { allCopies } from './incarnations.ts';
 
-export interface Followed {
+export interface TrackedGuest {
   /** The container's last entry, or one that was made from the lineage lines. */
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   readonly why: 'removed' | 'off';
-  readonly incarnations: Incarnations;
+  readonly copies: Copies;
 }
 
-type Known = Pick<State, 'containers' | 'followed' | 'forgotten'>;
+type TrackingState = Pick<State, 'containers' | 'followed' | 'forgotten'>;
 
 /** Clusters of containers that may have to be followed, by the state alone. They are looked at whatever the inventory says. */
-export function followedClusters(inventory: Pick<Inventory, 'containers'>, state: Known): string[] {
-  return remembered(inventory, state).flatMap((c) => clustersOf(c, state.containers[c.name]));
+export function trackedClusters(inventory: Pick<Inventory, 'guests'>, state: TrackingState): string[] {
+  return storedGuests(inventory, state).flatMap((c) => clustersOf(c, state.containers[c.name]));
 }
 
 /**
  * All followed containers in the observation, by name. Containers of which nothing is left in their cluster are not
  * among them.
  */
-export function followedOf(
-  inventory: Pick<Inventory, 'containers'>,
+export function trackedGuests(
+  inventory: Pick<Inventory, 'guests'>,
   observation: Observation,
-  state: Known,
-): Followed[] {
-  const entries = new Map(remembered(inventory, state).map((c) => [c.name, c]));
+  state: TrackingState,
+): TrackedGuest[] {
+  const entries = new Map(storedGuests(inventory, state).map((c) => [c.name, c]));
   const onlyLines = new Set<string>();
-  for (const [name, lines] of linesOf(observation)) {
-    if (entries.has(name) || !mayFollow(inventory, name)) continue;
-    const named = inventory.containers[name];
+  for (const [name, lines] of lineagesByGuest(observation)) {
+    if (entries.has(name) || !isTrackable(inventory, name)) continue;
+    const named = inventory.guests[name];
     if (named === undefined) onlyLines.add(name);
-    entries.set(name, named ?? entryFrom(name, lines));
+    entries.set(name, named ?? guestFromLineages(name, lines));
   }
   return [...entries.values()]
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .flatMap((container): Followed[] => {
-      const incarnations = incarnationsOf(container, observation, state.containers[container.name], {
-        onlyLines: onlyLines.has(container.name),
+    .flatMap((guest): TrackedGuest[] => {
+      const copies = copiesOf(guest, observation, state.containers[guest.name], {
+        onlyLines: onlyLines.has(guest.name),
       });
-      const newest = Math.max(0, ...allCopies(incarnations).map(({ epoch }) => epoch));
-      const forgotten = state.forgotten[container.name];
+      const newest = Math.max(0, ...allCopies(copies).map(({ epoch }) => epoch));
+      const forgotten = state.forgotten[guest.name];
       if (forgotten !== undefined && newest <= forgotten.epoch) return [];
-      if (newest === 0 || !isThere(container, observation)) return [];
-      return [{ container, why: inventory.containers[container.name] ? 'off' : 'removed', incarnations }];
+      if (newest === 0 || !hasListedCopy(guest, observation)) return [];
+      return [{ guest, why: inventory.guests[guest.name] ? 'off' : 'removed', copies }];
     });
 }
 
 /** Names of containers of which nothing is left: a quorate view lists no guest with any of their vmids. */
-export function goneOf(
-  inventory: Pick<Inventory, 'containers'>,
+export function vanishedGuests(
+  inventory: Pick<Inventory, 'guests'>,
   observation: Observation,
-  state: Known,
+  state: TrackingState,
 ): string[] {
-  return remembered(inventory, state)
+  return storedGuests(inventory, state)
     .filter((c) => {
       const clusters = clustersOf(c, state.containers[c.name]);
       const seen = clusters.every((name) => observation.clusters[name]?.quorate === true);
-      return seen && !isThere(c, observation);
+      return seen && !hasListedCopy(c, observation);
     })
     .map((c) => c.name);
 }
 
 /** Whether any cluster lists a guest with one of the container's vmids. */
-function isThere(container: Container, observation: Observation): boolean {
-  const { cluster: home, vmid } = container;
+function hasListedCopy(guest: ProtectedGuest, observation: Observation): boolean {
+  const { cluster: home, vmid } = guest;
   return Object.values(observation.clusters).some(({ cluster, guests }) => {
     return guests.some(
       (g) =>
         (cluster === home && g.vmid === vmid) ||
-        isCopyVmid(container, cluster, g.vmid) ||
-        (g.tags.includes(TAG) && mayHaveVmid(container, cluster, g.vmid)),
+        isCopyVmid(guest, cluster, g.vmid) ||
+        (g.tags.includes(PROXWARDEN_TAG) && mayHaveVmid(guest, cluster, g.vmid)),
     );
   });
 }
@@ -94,41 +94,41 @@ function isThere(container: Container, observation: Observation): boolean {
  * Whether a superseded copy certainly belongs to this container. A copy has a line that says so. An original has
  * none, and the inventory no longer names it, so it needs a MAC address in common with the current copy.
  */
-export function isCertain(
-  { incarnations: { current }, container }: Followed,
-  old: Incarnation,
+export function isProvenCopy(
+  { copies: { current }, guest }: TrackedGuest,
+  old: Copy,
   observation: Observation,
-  state: Known,
+  state: TrackingState,
 ): boolean {
   if (old.epoch > 0) return true;
   const detail = detailOfCopy(observation, old);
   const macs = current === null ? [] : (detailOfCopy(observation, current)?.macs ?? []);
-  const known = new Set([...macs, ...(state.containers[container.name]?.identity?.macs ?? [])]);
+  const known = new Set([...macs, ...(state.containers[guest.name]?.identity?.macs ?? [])]);
   return detail !== undefined && detail.macs.some((mac) => known.has(mac));
 }
 
 /** The current copy's status, as its own node says; null: not known. */
 export function currentStatus(
-  { incarnations: { current } }: Followed,
+  { copies: { current } }: TrackedGuest,
   observation: Observation,
 ): string | null {
   return current === null ? null : (detailOfCopy(observation, current)?.status ?? null);
 }
 
-function mayFollow(inventory: Pick<Inventory, 'containers'>, name: string): boolean {
-  const named = own(inventory.containers, name);
+function isTrackable(inventory: Pick<Inventory, 'guests'>, name: string): boolean {
+  const named = getOwn(inventory.guests, name);
   return named === undefined || named.mode === 'off';
 }
 
-function remembered(inventory: Pick<Inventory, 'containers'>, state: Known): Container[] {
+function storedGuests(inventory: Pick<Inventory, 'guests'>, state: TrackingState): ProtectedGuest[] {
   return Object.entries(state.followed).flatMap(([name, entry]) => {
-    const read = ResolvedContainer.safeParse(entry);
-    return read.success && mayFollow(inventory, name) ? [read.data] : [];
+    const read = StoredGuest.safeParse(entry);
+    return read.success && isTrackable(inventory, name) ? [read.data] : [];
   });
 }
 
 /** Lineage lines of copies that have been live, if they are where they were written. Those of rehearsals are left out. */
-function linesOf(observation: Observation): Map<string, Lineage[]> {
+function lineagesByGuest(observation: Observation): Map<string, Lineage[]> {
   const found = new Map<string, Lineage[]>();
   for (const view of Object.values(observation.clusters))
     for (const { node, vmid, line } of view.lineages)
@@ -145,10 +145,10 @@ function linesOf(observation: Observation): Map<string, Lineage[]> {
  * Makes an entry from the lineage lines for a container without one: enough to keep copies down, but nothing that
  * would start one.
  */
-function entryFrom(name: string, lines: readonly Lineage[]): Container {
+function guestFromLineages(name: string, lines: readonly Lineage[]): ProtectedGuest {
   const sorted = lines.toSorted((a, b) => a.epoch - b.epoch);
-  const originals = lines.map((l) => parseIncarnationKey(l.supersedes)).filter((key) => key?.epoch === 0);
-  return ResolvedContainer.parse({
+  const originals = lines.map((l) => parseCopyKey(l.supersedes)).filter((key) => key?.epoch === 0);
+  return StoredGuest.parse({
     name,
     file: '',
     line: 0,

@@ -1,10 +1,10 @@
 /** Names copies: `pve1/101@0` in JSON, notes and journals, "CT 101 on pve1" to people. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import type { Copy } from '../../model/decision.ts';
 
 /** Identifies an incarnation in tables and lines: `pve1/101@0`; seen from another cluster, `attic/pve1/101@0`. */
-export function incarnationKey(
-  i: Pick<Incarnation, 'node' | 'vmid' | 'type' | 'epoch'> & { readonly cluster?: string },
+export function copyKey(
+  i: Pick<Copy, 'node' | 'vmid' | 'type' | 'epoch'> & { readonly cluster?: string },
   seenFrom = i.cluster,
 ): string {
   const where = i.cluster === undefined || i.cluster === seenFrom ? '' : `${i.cluster}/`;
@@ -13,14 +13,14 @@ export function incarnationKey(
 
 /** The copy's name for people: `CT 101 on pve1`. */
 export function copyName(
-  i: Pick<Incarnation, 'node' | 'vmid' | 'type'> & { readonly cluster?: string },
+  i: Pick<Copy, 'node' | 'vmid' | 'type'> & { readonly cluster?: string },
   seenFrom = i.cluster,
 ): string {
-  return `${ctOrVm(i)} on ${i.cluster === undefined || i.cluster === seenFrom ? '' : `${i.cluster}/`}${i.node}`;
+  return `${guestLabel(i)} on ${i.cluster === undefined || i.cluster === seenFrom ? '' : `${i.cluster}/`}${i.node}`;
 }
 
 /** The parts of an incarnation key, or null. `cluster` null: the cluster in which the key was written. */
-export function parseIncarnationKey(
+export function parseCopyKey(
   key: string,
 ): { cluster: string | null; node: string; vmid: number; epoch: number } | null {
   const match = /^(?:([^/@\s]+)\/)?([^/@\s]+)\/(\d{3,9})@(\d{1,6})$/.exec(key);

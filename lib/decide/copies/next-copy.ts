@@ -2,32 +2,28 @@
  * Chooses the epoch and vmid of a container's next copy. All runners come to the same result without talking to each
  * other. Pure.
  */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { detailOf, guestsAt, lineagesAt } from '../../model/lookup.ts';
-import { isAtHome } from '../../model/lineage.ts';
+import { lineageMatchesGuest } from '../../model/lineage.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/vmid-pool.ts';
 import { copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
-import { apiAnswers } from '../../model/alive.ts';
+import { apiResponds } from '../../model/alive.ts';
 
-type Seen = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
+type GuestsView = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
 
 /** The lowest epoch that the container's copy on a cluster's `vmid` can have; null: no copy of it takes that vmid. */
-export function leastEpochOf(container: Container, cluster: string, vmid: number): number | null {
-  if (cluster !== container.cluster) return isCopyVmid(container, cluster, vmid) ? 1 : null;
-  if (vmid === container.vmid) return 0;
-  const index = poolIndex(container, vmid);
+export function lowestEpochOf(guest: ProtectedGuest, cluster: string, vmid: number): number | null {
+  if (cluster !== guest.cluster) return isCopyVmid(guest, cluster, vmid) ? 1 : null;
+  if (vmid === guest.vmid) return 0;
+  const index = poolIndex(guest, vmid);
   return index === null ? null : index + 1;
 }
 
 /** The vmid that the copy of `epoch` takes over from `current`. */
-export function nextVmid(
-  container: Container,
-  current: Pick<Incarnation, 'vmid' | 'type'>,
-  epoch: number,
-): number {
-  return container.failover.identity === 'same-vmid' ? current.vmid : vmidOfEpoch(container, epoch);
+export function nextVmid(guest: ProtectedGuest, current: Pick<Copy, 'vmid' | 'type'>, epoch: number): number {
+  return guest.failover.identity === 'same-vmid' ? current.vmid : vmidOfEpoch(guest, epoch);
 }
 
 /**
@@ -36,57 +32,62 @@ export function nextVmid(
  * then refuses the vmid, and that refusal is the mutex that all runners share. When all vmids are held, the result is
  * the next epoch, and people are told who holds its vmid.
  */
-export function nextEpoch(container: Container, view: Seen | undefined, highest: number): number {
-  if (container.failover.identity === 'same-vmid') return highest + 1;
+export function nextEpoch(guest: ProtectedGuest, view: GuestsView | undefined, highest: number): number {
+  if (guest.failover.identity === 'same-vmid') return highest + 1;
   let first: number | null = null;
-  for (const epoch of epochsAfter(container, highest)) {
+  for (const epoch of epochsAfter(guest, highest)) {
     first ??= epoch;
-    if (view === undefined || !isHeld(container, view, vmidOfEpoch(container, epoch), highest)) return epoch;
+    if (view === undefined || !isVmidOccupied(guest, view, vmidOfEpoch(guest, epoch), highest)) return epoch;
   }
   return first ?? highest + 1;
 }
 
 /** How many more copies can find a free vmid now; counted up to `enough`. */
-export function vmidsLeft(container: Container, view: Seen, highest: number, enough: number): number {
+export function freeVmidCount(
+  guest: ProtectedGuest,
+  view: GuestsView,
+  highest: number,
+  enough: number,
+): number {
   let free = 0;
-  for (const epoch of epochsAfter(container, highest)) {
-    if (!isHeld(container, view, vmidOfEpoch(container, epoch), highest)) free += 1;
+  for (const epoch of epochsAfter(guest, highest)) {
+    if (!isVmidOccupied(guest, view, vmidOfEpoch(guest, epoch), highest)) free += 1;
     if (free === enough) break;
   }
   return free;
 }
 
 /** Whether a copy after `highest` could have taken this vmid: by the rule above, or by that of earlier versions. */
-export function mayComeNext(
-  container: Container,
-  view: Seen,
+export function mayBeLaterCopyVmid(
+  guest: ProtectedGuest,
+  view: GuestsView,
   { vmid, highest, known }: { vmid: number; highest: number; known: boolean },
 ): boolean {
-  const { vmids } = container.failover;
+  const { vmids } = guest.failover;
   // Earlier versions took nine vmids in turn, whatever was there. If the state knows copies, it would know this one,
   // too.
   if (!known && vmids[highest % vmids.length] === vmid) return true;
-  for (const epoch of epochsAfter(container, highest)) {
-    const one = vmidOfEpoch(container, epoch);
+  for (const epoch of epochsAfter(guest, highest)) {
+    const one = vmidOfEpoch(guest, epoch);
     if (one === vmid) return true;
-    if (!isHeld(container, view, one, highest)) return false;
+    if (!isVmidOccupied(guest, view, one, highest)) return false;
   }
   return false;
 }
 
 /** Whether a vmid is taken by a guest that is certainly no copy after `highest`. */
-function isHeld(container: Container, view: Seen, vmid: number, highest: number): boolean {
-  if (container.failover.othersVmids?.includes(vmid) === true) return true;
-  return guestsAt(view, vmid).some((guest) => {
-    const at = { cluster: view.cluster, node: guest.node, vmid };
-    const line = lineagesAt(view, vmid).find((l) => l.node === guest.node)?.line;
+function isVmidOccupied(guest: ProtectedGuest, view: GuestsView, vmid: number, highest: number): boolean {
+  if (guest.failover.othersVmids?.includes(vmid) === true) return true;
+  return guestsAt(view, vmid).some((ref) => {
+    const at = { cluster: view.cluster, node: ref.node, vmid };
+    const line = lineagesAt(view, vmid).find((l) => l.node === ref.node)?.line;
     if (line !== undefined)
-      return line.container !== container.name || !isAtHome(line, at) || line.epoch <= highest;
-    const detail = detailOf(view, guest);
+      return line.container !== guest.name || !lineageMatchesGuest(line, at) || line.epoch <= highest;
+    const detail = detailOf(view, ref);
     if (detail !== undefined) return detail.lock !== 'create';
     // If the node is dead, an unreadable guest is an older copy, or people are told that it may be a later one. On a
     // living node it may be in the making.
-    return !apiAnswers(view, guest.node);
+    return !apiResponds(view, ref.node);
   });
 }
 
@@ -95,10 +96,10 @@ function isHeld(container: Container, view: Seen, vmid: number, highest: number)
  * null: none of its vmids is free there. Two runners that see different guests may choose different vmids. Then both
  * find two copies of one epoch at the start gate, and neither starts.
  */
-export function vmidElsewhere(
-  container: Container,
+export function vmidInOtherCluster(
+  guest: ProtectedGuest,
   cluster: string,
   guests: readonly { readonly vmid: number }[],
 ): number | null {
-  return copyVmids(container, cluster).find((vmid) => !guests.some((g) => g.vmid === vmid)) ?? null;
+  return copyVmids(guest, cluster).find((vmid) => !guests.some((g) => g.vmid === vmid)) ?? null;
 }

@@ -1,7 +1,7 @@
 /** Copies that run without a config: no list shows them, and no ordinary call can stop them (PROXMOX.md, “Copies that no list shows”). Pure. */
-import { ctOrVm, pctOrQm, type Guest, type GuestKind } from '../../model/guest-kind.ts';
-import type { Cluster, Container, OrphanWay } from '../../model/inventory.ts';
-import type { Incarnations } from './incarnations.ts';
+import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/guest-kind.ts';
+import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory.ts';
+import type { Copies } from './incarnations.ts';
 import { copyName } from './names.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import { mayHaveVmid } from './clusters-and-vmids.ts';
@@ -13,7 +13,7 @@ export interface Orphan {
 }
 
 /** Finds vmids in a node's netstat that no guest has there. Ordinarily there are none. */
-export function withoutConfig({ nodes, guests }: ClusterView): Orphan[] {
+export function findOrphans({ nodes, guests }: ClusterView): Orphan[] {
   const seen = nodes.flatMap(({ name: node, netstat }) => (netstat ?? []).map((vmid) => ({ node, vmid })));
   // A virtual machine that is being migrated has interfaces on both nodes.
   const known = new Set(
@@ -23,36 +23,39 @@ export function withoutConfig({ nodes, guests }: ClusterView): Orphan[] {
 }
 
 /** Orphans of one container. `among`: all orphans of the view, if they are known already. */
-export function orphansOf(container: Container, view: ClusterView, among = withoutConfig(view)): Orphan[] {
-  const isOurs = ({ vmid }: Pick<Orphan, 'vmid'>): boolean => mayHaveVmid(container, view.cluster, vmid);
-  const found = among.filter(isOurs);
+export function orphansOf(guest: ProtectedGuest, view: ClusterView, among = findOrphans(view)): Orphan[] {
+  const hasGuestVmid = ({ vmid }: Pick<Orphan, 'vmid'>): boolean => mayHaveVmid(guest, view.cluster, vmid);
+  const found = among.filter(hasGuestVmid);
   // A netstat does not show the kind, but all copies are of the same kind.
-  return found.length > 0 && view.guests.find(isOurs)?.type === 'qemu'
+  return found.length > 0 && view.guests.find(hasGuestVmid)?.type === 'qemu'
     ? found.map((orphan) => ({ ...orphan, type: 'qemu' }))
     : found;
 }
 
 /** How the inventory wants the orphans of a node ended. */
-export function orphanWay(cluster: Pick<Cluster, 'nodes' | 'orphans'> | undefined, node: string): OrphanWay {
+export function orphanPolicy(
+  cluster: Pick<Cluster, 'nodes' | 'orphans'> | undefined,
+  node: string,
+): OrphanPolicy {
   return cluster?.nodes[node]?.orphans ?? cluster?.orphans ?? 'tell';
 }
 
-export interface EndingInput {
-  readonly container: Container;
+export interface OrphanStopInput {
+  readonly guest: ProtectedGuest;
   readonly orphan: Orphan;
   readonly view: ClusterView;
-  readonly incarnations: Incarnations;
-  readonly way: Exclude<OrphanWay, 'tell'>;
+  readonly copies: Copies;
+  readonly way: Exclude<OrphanPolicy, 'tell'>;
 }
 
 /**
  * Why an orphan may not be ended, or null when it may. A later copy must be known to have the container's data;
  * otherwise the guest that runs without a config could be all there is.
  */
-export function endingProblem({ container, orphan, view, incarnations, way }: EndingInput): string | null {
+export function orphanStopProblem({ guest, orphan, view, copies, way }: OrphanStopInput): string | null {
   const { node, vmid } = orphan;
-  const { current, pending, problems } = incarnations;
-  if (container.mode !== 'protect') return `${container.name} is mode: ${container.mode}, which never acts`;
+  const { current, pending, problems } = copies;
+  if (guest.mode !== 'protect') return `${guest.name} is mode: ${guest.mode}, which never acts`;
   if (view.via === null || !view.quorate) return 'no node with quorum answers';
   const at = view.nodes.find((n) => n.name === node);
   if (at?.online !== true || at.apiAnswers !== true) return `${node} is not in the cluster again`;
@@ -60,13 +63,13 @@ export function endingProblem({ container, orphan, view, incarnations, way }: En
   if (problems.length > 0) return problems.join('; ');
   if (pending.length > 0) return 'a copy is being made';
   if (current === null || current.epoch === 0)
-    return `no copy of ${container.name} has taken over from it, so it may be the only one with its data`;
+    return `no copy of ${guest.name} has taken over from it, so it may be the only one with its data`;
   const holder = view.guests.find((g) => g.vmid === vmid);
-  const ours = [current, ...incarnations.superseded].some(
+  const ours = [current, ...copies.superseded].some(
     (i) => i.cluster === view.cluster && i.node === holder?.node && i.vmid === vmid,
   );
   if (!ours)
-    return `no node has a config of ${ctOrVm(orphan)} that is ours, so it may be the only one with its data`;
+    return `no node has a config of ${guestLabel(orphan)} that is ours, so it may be the only one with its data`;
   return way === 'reboot' ? rebootProblem(orphan, view) : null;
 }
 
@@ -77,32 +80,32 @@ function rebootProblem({ node, vmid }: Orphan, { nodes, guests, standalone }: Cl
     (id) => id !== vmid && !beside.some((g) => g.vmid === id),
   );
   if (beside.length > 0 || more.length > 0)
-    return `other guests run on ${node}, and a reboot would end them: ${[...beside.map(ctOrVm), ...more.map(String)].join(', ')}`;
+    return `other guests run on ${node}, and a reboot would end them: ${[...beside.map(guestLabel), ...more.map(String)].join(', ')}`;
   // A stopped guest may still be in use: it may be being restored, backed up or moved right now.
   const locked = guests.find((g) => g.node === node && g.lock !== null);
   if (locked !== undefined)
-    return `${ctOrVm(locked)} on ${node} is locked (${locked.lock ?? ''}), and a reboot would end what is at work on it`;
+    return `${guestLabel(locked)} on ${node} is locked (${locked.lock ?? ''}), and a reboot would end what is at work on it`;
   const left = nodes.filter((n) => n.online && n.name !== node).length;
   return standalone || left * 2 > nodes.length ? null : `without ${node} the others would have no quorum`;
 }
 
 /** Names the orphan and the copy that it runs beside: `CT 101 runs on pve1 without a config there (netstat)`. */
-export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Incarnations, 'current'>): string {
+export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Copies, 'current'>): string {
   const beside = current === null ? '' : `, beside ${copyName(current)}`;
-  return `${ctOrVm({ vmid, type })} runs on ${node} without a config there (netstat)${beside}`;
+  return `${guestLabel({ vmid, type })} runs on ${node} without a config there (netstat)${beside}`;
 }
 
 /**
  * The command for a person to end the orphan, or to look at it first: a token without VM.Audit sees silently shorter
  * lists, so the guest may be no orphan at all.
  */
-export function orphanByHand(orphan: Orphan, { current }: Pick<Incarnations, 'current'>): string {
+export function orphanAdvice(orphan: Orphan, { current }: Pick<Copies, 'current'>): string {
   return current === null
-    ? `look with \`${pctOrQm(orphan, 'config')}\` on ${orphan.node}; if it has one, the token lacks VM.Audit on /vms`
-    : `on ${orphan.node}, \`${endOrphan(orphan)}\``;
+    ? `look with \`${guestCommand(orphan, 'config')}\` on ${orphan.node}; if it has one, the token lacks VM.Audit on /vms`
+    : `on ${orphan.node}, \`${stopOrphanCommand(orphan)}\``;
 }
 
 /** The command for root on the orphan's node. Without a config, neither `pct` nor `qm` knows the guest. */
-export function endOrphan({ vmid, type }: Guest): string {
+export function stopOrphanCommand({ vmid, type }: GuestRef): string {
   return type === 'qemu' ? `kill $(cat /var/run/qemu-server/${vmid}.pid)` : `lxc-stop -k -n ${vmid}`;
 }

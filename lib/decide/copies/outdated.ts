@@ -1,13 +1,13 @@
 /** Detects a view that lacks a guest's current copy because its config database has missed a failover. Pure. */
-import { apiAnswers } from '../../model/alive.ts';
-import type { Gate, Incarnation } from '../../model/decision.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { apiResponds } from '../../model/alive.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { detailOf, guestsAt, lineagesAt } from '../../model/lookup.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
-import { missedIn, outdatedAt, outdatedCopy, type Outdated } from '../../model/outdated.ts';
+import { missedFailoversIn, outdatedAt, outdatedCopy, type OutdatedEntry } from '../../model/outdated.ts';
 import { STANDBY_TAG, standbyVmids } from '../../model/standby.ts';
-import type { ContainerState, State } from '../../model/state.ts';
+import type { GuestState, State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
 import { fail } from '../gate.ts';
 
@@ -15,8 +15,8 @@ import { fail } from '../gate.ts';
  * The nodes that have missed the failover to a guest's current copy. Before a poll has recorded them, they are the nodes that
  * have not responded since before that failover.
  */
-export function missedBy(
-  { current, missedBy: recorded }: Pick<ContainerState, 'current' | 'missedBy'>,
+export function nodesThatMissedFailover(
+  { current, missedBy: recorded }: Pick<GuestState, 'current' | 'missedBy'>,
   { clusters, silent, lastSeenOnline }: Pick<State, 'clusters' | 'silent' | 'lastSeenOnline'>,
 ): string[] {
   if (current === null || current.epoch === 0) return [];
@@ -24,31 +24,31 @@ export function missedBy(
   const others = (clusters[current.cluster]?.nodes ?? []).filter(({ name }) => name !== current.node);
   return others.flatMap(({ name }) => {
     const place = `${current.cluster}/${name}`;
-    const wasAway =
+    const wasOffline =
       (silent[place]?.since ?? Infinity) <= current.since || lastSeenOnline[place] === undefined;
-    return wasAway ? [name] : [];
+    return wasOffline ? [name] : [];
   });
 }
 
 /** The recorded copies that a view lacks. A `lost` one still needs a check that nobody has deleted it on purpose. */
-export function outdatedIn(
+export function findOutdatedEntries(
   view: ClusterView,
   {
     inventory,
     observation,
     state,
-  }: { inventory: Pick<Inventory, 'containers'>; observation: Observation; state: State },
-): Outdated[] {
+  }: { inventory: Pick<Inventory, 'guests'>; observation: Observation; state: State },
+): OutdatedEntry[] {
   if (view.via === null || !view.quorate || view.standalone) return [];
   const online = view.nodes.filter((node) => node.online).map(({ name }) => name);
   const epochs = liveEpochs(observation);
-  return Object.entries(state.containers).flatMap(([container, record]): Outdated[] => {
+  return Object.entries(state.containers).flatMap(([container, record]): OutdatedEntry[] => {
     const { current: copy } = record;
     // An equal or higher epoch in a cluster always beats the state.
     if (copy?.cluster !== view.cluster || (epochs.get(container) ?? 0) >= copy.epoch) return [];
-    const original = inventory.containers[container]?.vmid ?? copy.vmid;
+    const original = inventory.guests[container]?.vmid ?? copy.vmid;
     if (hasConfig(view, copy, original)) return [];
-    const missed = missedBy(record, state);
+    const missed = nodesThatMissedFailover(record, state);
     if (online.every((node) => missed.includes(node))) return [{ container, copy, cause: 'missed' }];
     return online.includes(copy.node) ? [{ container, copy, cause: 'lost' }] : [];
   });
@@ -65,25 +65,25 @@ function liveEpochs({ clusters }: Observation): Map<string, number> {
 }
 
 /** Whether the config at the copy's vmid can be taken for the copy's own, although its lineage line was not read. */
-function hasConfig(view: ClusterView, copy: Incarnation, original: number): boolean {
+function hasConfig(view: ClusterView, copy: Copy, original: number): boolean {
   const [guest] = guestsAt(view, copy.vmid);
   if (guest === undefined) return false;
   // Only these vmids had a config before the failover.
   if (copy.vmid !== original && !standbyVmids(original).includes(copy.vmid)) return true;
-  if (!apiAnswers(view, guest.node)) return guest.node !== copy.node;
+  if (!apiResponds(view, guest.node)) return guest.node !== copy.node;
   const isStandby = guest.tags.includes(STANDBY_TAG) || detailOf(view, guest)?.standby !== undefined;
   return guest.node === copy.node && !isStandby && lineagesAt(view, copy.vmid).length === 0;
 }
 
 /** Whether this is a recorded copy of which an outdated view has no config at all, so that nothing there can start it. */
-export function hasNoConfig(view: ClusterView, copy: Pick<Incarnation, 'node' | 'vmid'>): boolean {
+export function hasNoConfig(view: ClusterView, copy: Pick<Copy, 'node' | 'vmid'>): boolean {
   return (
     outdatedAt(view, copy) !== undefined && guestsAt(view, copy.vmid).every(({ node }) => node !== copy.node)
   );
 }
 
 /** Whether a recorded copy runs without its config. Only then is an older copy that runs not the only one. */
-export function stillRuns({ clusters }: Observation, { copy }: Outdated): boolean {
+export function runsWithoutConfig({ clusters }: Observation, { copy }: OutdatedEntry): boolean {
   return (
     clusters[copy.cluster]?.nodes.find(({ name }) => name === copy.node)?.netstat?.includes(copy.vmid) ===
     true
@@ -91,23 +91,23 @@ export function stillRuns({ clusters }: Observation, { copy }: Outdated): boolea
 }
 
 /** What has happened, as a sentence. */
-export function outdatedText(view: ClusterView, { container, copy, cause, disks }: Outdated): string {
-  const current = `${ctOrVm(copy)} on ${copy.node}`;
+export function outdatedText(view: ClusterView, { container, copy, cause, disks }: OutdatedEntry): string {
+  const current = `${guestLabel(copy)} on ${copy.node}`;
   if (cause === 'missed')
-    return `${onlineNodes(view)} missed the failover of ${container} and has outdated configs; the current copy is ${current}, which is offline`;
+    return `${onlineNodesText(view)} missed the failover of ${container} and has outdated configs; the current copy is ${current}, which is offline`;
   const remains =
     disks === undefined ? 'its disks could not be listed' : `its disks remain (${disks.join(', ')})`;
   return `the config of the current copy, ${current}, is lost, probably to an outdated config database; ${remains}`;
 }
 
-export function onlineNodes({ nodes }: ClusterView): string {
+export function onlineNodesText({ nodes }: ClusterView): string {
   return listed(nodes.filter(({ online }) => online).map(({ name }) => name));
 }
 
 /** The gate against any change to a guest whose current copy, or whose whole cluster, is seen through an outdated database. */
-export function outdatedGate(observation: Observation, current: Incarnation | null): Gate | null {
+export function outdatedGate(observation: Observation, current: Copy | null): Gate | null {
   const view = observation.clusters[current?.cluster ?? ''];
-  const entry = outdatedCopy(observation, current) ?? missedIn(view)[0];
+  const entry = outdatedCopy(observation, current) ?? missedFailoversIn(view)[0];
   if (view === undefined || entry === undefined) return null;
   return fail(
     'outdated',

@@ -1,51 +1,64 @@
 /** Finds problems with a container's copies: lines that contradict each other, and copies that nobody could read. Pure. */
 import { deletionAdvice, isHalfRestored } from './half-restored.ts';
-import { ctOrVm, type GuestKind } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
-import { detailOf, detailsAt, detailsLike, guestsAt, guestsLike, lineagesAt } from '../../model/lookup.ts';
-import { isAtHome } from '../../model/lineage.ts';
+import { guestLabel, type GuestKind } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import {
+  detailOf,
+  detailsAt,
+  detailsInVmidFamily,
+  guestsAt,
+  guestsInVmidFamily,
+  lineagesAt,
+} from '../../model/lookup.ts';
+import { lineageMatchesGuest } from '../../model/lineage.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { isCopyVmid, isOwnVmid, mayHaveVmid, onCopyVmids, samePlace } from './clusters-and-vmids.ts';
-import { leastEpochOf, mayComeNext } from './next-copy.ts';
-import { parseIncarnationKey } from './names.ts';
-import { apiAnswers } from '../../model/alive.ts';
+import type { Copy } from '../../model/decision.ts';
+import {
+  isCopyVmid,
+  isVmidOfGuest,
+  mayHaveVmid,
+  entriesOnCopyVmids,
+  isSameLocation,
+} from './clusters-and-vmids.ts';
+import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
+import { parseCopyKey } from './names.ts';
+import { apiResponds } from '../../model/alive.ts';
 
 /** The inventory and the lineage lines must speak of the same vmid, and nobody else's line may have taken it over. */
 export function driftProblems(
-  container: Container,
+  guest: ProtectedGuest,
   observation: Observation,
-  found: readonly Incarnation[],
+  found: readonly Copy[],
 ): string[] {
-  const { name, cluster: home } = container;
+  const { name, cluster: home } = guest;
   const problems: string[] = [];
   const copies = found.filter((i) => i.epoch > 0);
-  const taken = found.some((i) => i.cluster === home && i.vmid === container.vmid);
+  const taken = found.some((i) => i.cluster === home && i.vmid === guest.vmid);
   const originals = new Set<number>();
   for (const { cluster, lineages } of Object.values(observation.clusters))
     for (const { node, vmid, line, type } of lineages) {
-      if (!isAtHome(line, { cluster, node, vmid })) continue;
-      const before = parseIncarnationKey(line.supersedes);
+      if (!lineageMatchesGuest(line, { cluster, node, vmid })) continue;
+      const before = parseCopyKey(line.supersedes);
       if (line.container === name) {
         if (before?.epoch === 0) originals.add(before.vmid);
-      } else if (before?.vmid === container.vmid && (before.cluster ?? cluster) === home && !taken)
+      } else if (before?.vmid === guest.vmid && (before.cluster ?? cluster) === home && !taken)
         problems.push(
-          `${ctOrVm({ ...container, type })} has been taken over by ${line.container} (${ctOrVm({ vmid, type })} on ${node}); was ${line.container} renamed in the inventory?`,
+          `${guestLabel({ ...guest, type })} has been taken over by ${line.container} (${guestLabel({ vmid, type })} on ${node}); was ${line.container} renamed in the inventory?`,
         );
-      else if (cluster === home && isOwnVmid(container, cluster, vmid))
+      else if (cluster === home && isVmidOfGuest(guest, cluster, vmid))
         problems.push(
-          `${ctOrVm({ vmid, type })} on ${node}, which the inventory gives to ${name}, is a copy of ${line.container}; was ${line.container} renamed in the inventory?`,
+          `${guestLabel({ vmid, type })} on ${node}, which the inventory gives to ${name}, is a copy of ${line.container}; was ${line.container} renamed in the inventory?`,
         );
     }
-  const said = originals.size > 0 ? [...originals] : copies.map((i) => i.vmid);
+  const message = originals.size > 0 ? [...originals] : copies.map((i) => i.vmid);
   const ours =
     originals.size > 0
-      ? originals.has(container.vmid)
-      : copies.every((i) => i.vmid === container.vmid || mayHaveVmid(container, i.cluster, i.vmid));
+      ? originals.has(guest.vmid)
+      : copies.every((i) => i.vmid === guest.vmid || mayHaveVmid(guest, i.cluster, i.vmid));
   const type = copies[0]?.type;
   if (copies.length > 0 && !ours)
     problems.push(
-      `the inventory says that ${name} is ${ctOrVm({ ...container, type })}, the notes of its copies say ${said.map((vmid) => ctOrVm({ vmid, type })).join(', ')}`,
+      `the inventory says that ${name} is ${guestLabel({ ...guest, type })}, the notes of its copies say ${message.map((vmid) => guestLabel({ vmid, type })).join(', ')}`,
     );
   return problems;
 }
@@ -55,8 +68,8 @@ export function driftProblems(
  * a later copy. Their tag proves nothing: a list drops it when their node has been dead for five minutes, and a
  * person can remove it.
  */
-export function unreadProblems(
-  container: Container,
+export function unreadableConfigProblems(
+  guest: ProtectedGuest,
   view: ClusterView,
   {
     observation,
@@ -65,52 +78,54 @@ export function unreadProblems(
     type,
   }: {
     observation: Observation;
-    found: readonly Incarnation[];
-    known: Incarnation | null;
+    found: readonly Copy[];
+    known: Copy | null;
     type: GuestKind;
   },
 ): string[] {
   const { cluster } = view;
   const highest = Math.max(0, ...found.map((i) => i.epoch));
   const listed = [
-    ...onCopyVmids(container, cluster, view, { at: guestsAt, like: guestsLike }).filter(
+    ...entriesOnCopyVmids(guest, cluster, view, { at: guestsAt, like: guestsInVmidFamily }).filter(
       (g) => g.type === type,
     ),
-    ...view.unread.filter((g) => isCopyVmid(container, cluster, g.vmid)),
+    ...view.unread.filter((g) => isCopyVmid(guest, cluster, g.vmid)),
   ];
   const unread = new Map(
     listed
-      .filter((g) => !found.some((i) => samePlace(i, { ...g, cluster })) && detailOf(view, g) === undefined)
+      .filter(
+        (g) => !found.some((i) => isSameLocation(i, { ...g, cluster })) && detailOf(view, g) === undefined,
+      )
       .map((g) => [`${g.node}/${g.vmid}`, g]),
   );
   if (unread.size === 0) return [];
-  const superseded = supersededBy(container.name, observation);
+  const superseded = supersededLocations(guest.name, observation);
   return [...unread.values()].flatMap(({ node, vmid }) => {
-    const before = superseded.some((one) => samePlace(one, { cluster, node, vmid }));
-    const what = `${ctOrVm({ vmid, type })} on ${node}`;
+    const before = superseded.some((one) => isSameLocation(one, { cluster, node, vmid }));
+    const what = `${guestLabel({ vmid, type })} on ${node}`;
     // In another cluster the vmid doesn't tell the copy's epoch.
-    if (cluster !== container.cluster)
+    if (cluster !== guest.cluster)
       return before
         ? []
         : [
-            `${what} in cluster ${cluster} may be a later copy of ${container.name}, and its config can't be read`,
+            `${what} in cluster ${cluster} may be a later copy of ${guest.name}, and its config can't be read`,
           ];
     // After one round through the list, later epochs take the same vmids again.
     const older =
-      (leastEpochOf(container, cluster, vmid) ?? 0) <= highest &&
-      (before || !mayComeNext(container, view, { vmid, highest, known: known !== null }));
-    return older ? [] : [`${what} may be a later copy of ${container.name}, and its config can't be read`];
+      (lowestEpochOf(guest, cluster, vmid) ?? 0) <= highest &&
+      (before || !mayBeLaterCopyVmid(guest, view, { vmid, highest, known: known !== null }));
+    return older ? [] : [`${what} may be a later copy of ${guest.name}, and its config can't be read`];
   });
 }
 
 /** The copies that the container's lines say they have taken over from. */
-function supersededBy(
+function supersededLocations(
   name: string,
   observation: Observation,
 ): { cluster: string; node: string; vmid: number }[] {
   return Object.values(observation.clusters).flatMap(({ cluster: here, lineages }) =>
     lineages.flatMap(({ line }) => {
-      const before = line.container === name ? parseIncarnationKey(line.supersedes) : null;
+      const before = line.container === name ? parseCopyKey(line.supersedes) : null;
       return before === null ? [] : [{ ...before, cluster: before.cluster ?? here }];
     }),
   );
@@ -121,10 +136,10 @@ function supersededBy(
  * whose notes somebody has changed, one from before the cluster was renamed in the inventory, or one that another
  * runner is making right now. A guest with another MAC belongs to somebody else.
  */
-export function unlinedProblems(
-  container: Container,
+export function missingLineageProblems(
+  guest: ProtectedGuest,
   view: ClusterView,
-  found: readonly Incarnation[],
+  found: readonly Copy[],
   {
     macs: known,
     makers,
@@ -132,17 +147,17 @@ export function unlinedProblems(
   }: { readonly macs: ReadonlySet<string>; readonly makers: boolean; readonly type: GuestKind },
 ): string[] {
   const { cluster } = view;
-  const home = cluster === container.cluster;
-  const there = onCopyVmids(container, cluster, view, { at: detailsAt, like: detailsLike });
+  const home = cluster === guest.cluster;
+  const there = entriesOnCopyVmids(guest, cluster, view, { at: detailsAt, like: detailsInVmidFamily });
   return there.flatMap((detail) => {
     const { node, vmid, macs, type } = detail;
-    if ((type ?? 'lxc') !== ours || found.some((i) => samePlace(i, { cluster, node, vmid }))) return [];
+    if ((type ?? 'lxc') !== ours || found.some((i) => isSameLocation(i, { cluster, node, vmid }))) return [];
     // Lines of other containers, and of migrated copies, have been reported as drift; in other clusters they don't
     // matter.
     const line = lineagesAt(view, vmid).find((l) => l.node === node)?.line;
     if (
       line !== undefined &&
-      (line.container !== container.name || line.vmid === vmid) &&
+      (line.container !== guest.name || line.vmid === vmid) &&
       line.cluster === view.cluster
     )
       return [];
@@ -150,14 +165,14 @@ export function unlinedProblems(
       return makers
         ? []
         : [
-            `${ctOrVm({ vmid, type })} is being made on ${node} right now, perhaps by another runner; ${deletionAdvice(detail, vmid === container.vmid)}`,
+            `${guestLabel({ vmid, type })} is being made on ${node} right now, perhaps by another runner; ${deletionAdvice(detail, vmid === guest.vmid)}`,
           ];
     // In another cluster anybody may have the original's vmid, so only the MACs show that a guest there is a copy.
-    if (known.size === 0 ? vmid === container.vmid : !macs.some((mac) => known.has(mac))) return [];
+    if (known.size === 0 ? vmid === guest.vmid : !macs.some((mac) => known.has(mac))) return [];
     return [
       home
-        ? `${ctOrVm({ vmid, type })} on ${node} has a vmid that is kept for copies of ${container.name}, but its notes do not say what it is`
-        : `${ctOrVm({ vmid, type })} on ${node} in cluster ${cluster} may be a copy of ${container.name}, and its notes do not say what it is`,
+        ? `${guestLabel({ vmid, type })} on ${node} has a vmid that is kept for copies of ${guest.name}, but its notes do not say what it is`
+        : `${guestLabel({ vmid, type })} on ${node} in cluster ${cluster} may be a copy of ${guest.name}, and its notes do not say what it is`,
     ];
   });
 }
@@ -168,26 +183,26 @@ export function unlinedProblems(
  * have its line.
  */
 export function sameVmidProblems(
-  container: Container,
+  guest: ProtectedGuest,
   view: ClusterView | undefined,
-  known: Incarnation | null,
+  known: Copy | null,
   { type, taken }: { readonly type: GuestKind; readonly taken: boolean },
 ): string[] {
-  const { name, cluster, vmid, failover } = container;
-  const guest = view && guestsAt(view, vmid).find((g) => g.type === type);
-  if (view === undefined || guest === undefined || taken) return [];
-  const read = detailOf(view, guest) !== undefined;
-  const wasThere = known !== null && samePlace(known, { cluster, node: guest.node, vmid });
+  const { name, cluster, vmid, failover } = guest;
+  const ref = view && guestsAt(view, vmid).find((g) => g.type === type);
+  if (view === undefined || ref === undefined || taken) return [];
+  const read = detailOf(view, ref) !== undefined;
+  const wasThere = known !== null && isSameLocation(known, { cluster, node: ref.node, vmid });
   if (read)
     return wasThere && known.epoch > 0
       ? [
-          `${ctOrVm(guest)} on ${guest.node} is known as a copy of ${name}, and its notes do not say what it is`,
+          `${guestLabel(ref)} on ${ref.node} is known as a copy of ${name}, and its notes do not say what it is`,
         ]
       : [];
-  const silent = !apiAnswers(view, guest.node);
-  return failover.identity === 'same-vmid' && !wasThere && silent
+  const isUnreachable = !apiResponds(view, ref.node);
+  return failover.identity === 'same-vmid' && !wasThere && isUnreachable
     ? [
-        `whether ${ctOrVm(guest)} on ${guest.node} is the original of ${name} or a later copy with its vmid can't be read, and this state has never seen it there`,
+        `whether ${guestLabel(ref)} on ${ref.node} is the original of ${name} or a later copy with its vmid can't be read, and this state has never seen it there`,
       ]
     : [];
 }

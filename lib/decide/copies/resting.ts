@@ -3,18 +3,23 @@
  * and the current one while it runs. Their nodes' last answers hold for a while, as long as the lists, which every
  * run reads anyway, show no change. So a container that was moved once costs no more calls than before. Pure.
  */
-import { isAbout } from '../../model/guest-kind.ts';
-import type { Resting } from '../../model/state.ts';
+import { isHaSidOf } from '../../model/guest-kind.ts';
+import type { CachedCopy } from '../../model/state.ts';
 import type { ClusterView, GuestView } from '../../model/observation.ts';
 
 const MINUTE_MS = 60_000;
 /** The copies are read again after half an hour to an hour, each at its own time. */
-const LEAST_MINUTES = 30;
+const MIN_CACHE_MINUTES = 30;
 
-type Lists = Pick<ClusterView, 'nodes' | 'ha'>;
+type ClusterLists = Pick<ClusterView, 'nodes' | 'ha'>;
 
 /** Whether the last answer about an older copy still holds, so that it need not be read again. */
-export function stillRests(known: Resting, guest: GuestView, lists: Lists, now: number): boolean {
+export function isStoppedCacheValid(
+  known: CachedCopy,
+  guest: GuestView,
+  lists: ClusterLists,
+  now: number,
+): boolean {
   const node = lists.nodes.find((n) => n.name === guest.node);
   return (
     isUnchanged(known, guest, lists, now) &&
@@ -24,16 +29,21 @@ export function stillRests(known: Resting, guest: GuestView, lists: Lists, now: 
 }
 
 /** Whether the last answer about the current copy still holds. */
-export function stillRuns(known: Resting, guest: GuestView, lists: Lists, now: number): boolean {
+export function isRunningCacheValid(
+  known: CachedCopy,
+  guest: GuestView,
+  lists: ClusterLists,
+  now: number,
+): boolean {
   return isUnchanged(known, guest, lists, now) && guest.status === 'running';
 }
 
-function isUnchanged(known: Resting, guest: GuestView, { nodes, ha }: Lists, now: number): boolean {
+function isUnchanged(known: CachedCopy, guest: GuestView, { nodes, ha }: ClusterLists, now: number): boolean {
   const age = now - known.readAt;
   const node = nodes.find((n) => n.name === guest.node);
   return (
     age >= 0 &&
-    age < (LEAST_MINUTES + (guest.vmid % LEAST_MINUTES)) * MINUTE_MS &&
+    age < (MIN_CACHE_MINUTES + (guest.vmid % MIN_CACHE_MINUTES)) * MINUTE_MS &&
     guest.type === (known.type ?? 'lxc') &&
     guest.lock === null &&
     // The line of a migrated copy is about to be updated.
@@ -42,6 +52,6 @@ function isUnchanged(known: Resting, guest: GuestView, { nodes, ha }: Lists, now
     node?.apiAnswers === true &&
     // A node that has booted since may be about to start the copy.
     (node.uptimeSeconds ?? 0) * 1_000 > age &&
-    !ha.some((entry) => isAbout(entry.sid, guest.vmid))
+    !ha.some((entry) => isHaSidOf(entry.sid, guest.vmid))
   );
 }

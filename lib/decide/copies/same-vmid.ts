@@ -2,44 +2,44 @@
  * `identity: same-vmid`: the original's config is moved aside inside the cluster's file system, so that the copy can
  * have its vmid. This decides whether that can be done, and recognises later that it has been done. Pure.
  */
-import { ctOrVm, isAbout } from '../../model/guest-kind.ts';
-import type { Cluster, Container } from '../../model/inventory.ts';
+import { guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
+import type { Cluster, ProtectedGuest } from '../../model/inventory.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { incarnationKey, parseIncarnationKey } from './names.ts';
-import { isAtHome } from '../../model/lineage.ts';
+import { copyKey, parseCopyKey } from './names.ts';
+import { lineageMatchesGuest } from '../../model/lineage.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import type { Gate, Incarnation } from '../../model/decision.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
 import { storageOf } from '../../model/volid.ts';
 import { fail, pass } from '../gate.ts';
 
 /** The folder that configs are moved to, below /etc/pve. */
-export const RETIRED_FOLDER = 'proxwarden/retired';
+export const RETIRED_CONFIG_DIRECTORY = 'proxwarden/retired';
 
 /**
  * The copy that has taken over the vmid of this incarnation, by the copy's own line. The incarnation's config is not
  * there any more.
  */
-export function copyInItsPlace(
+export function copyThatTookVmid(
   view: ClusterView,
-  { node, vmid }: Pick<Incarnation, 'node' | 'vmid' | 'type'>,
+  { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>,
 ): string | null {
   const copy = view.lineages.find(({ node: at, vmid: own, line }) => {
-    const before = parseIncarnationKey(line.supersedes);
+    const before = parseCopyKey(line.supersedes);
     return (
       own === vmid &&
       at !== node &&
-      isAtHome(line, { cluster: view.cluster, node: at, vmid }) &&
+      lineageMatchesGuest(line, { cluster: view.cluster, node: at, vmid }) &&
       before?.vmid === vmid &&
       before.node === node &&
       (before.cluster ?? view.cluster) === view.cluster
     );
   });
-  return copy === undefined ? null : incarnationKey({ node: copy.node, vmid, epoch: copy.line.epoch });
+  return copy === undefined ? null : copyKey({ node: copy.node, vmid, epoch: copy.line.epoch });
 }
 
-export interface Movable {
-  readonly container: Container;
-  readonly current: Incarnation;
+export interface ConfigMoveInput {
+  readonly guest: ProtectedGuest;
+  readonly current: Copy;
   readonly view: ClusterView;
   readonly cluster: Pick<Cluster, 'shell'> | undefined;
   /** The config of the original, or of its backup; null: not known. */
@@ -48,23 +48,23 @@ export interface Movable {
   readonly isReplicated?: boolean | undefined;
 }
 
-export interface Obstacle {
+export interface ConfigMoveObstacle {
   readonly what: string;
   readonly fix: string;
 }
 
 /** Reasons why the current copy's config can't be moved aside; empty: none is known. */
-export function movingObstacles({
-  container,
+export function configMoveObstacles({
+  guest,
   current,
   view,
   cluster,
   config,
   isReplicated,
-}: Movable): Obstacle[] {
-  const { name } = container;
+}: ConfigMoveInput): ConfigMoveObstacle[] {
+  const { name } = guest;
   const other = `set failover.identity: new-vmid for ${name}`;
-  const ha = view.ha.find((e) => isAbout(e.sid, current.vmid));
+  const ha = view.ha.find((e) => isHaSidOf(e.sid, current.vmid));
   const shared = config === null ? [] : sharedVolumes(view, config);
   return [
     ...(cluster?.shell == null
@@ -119,10 +119,10 @@ function sharedVolumes(
 }
 
 /** The gate that keeps the original down: without its config nothing can start it. */
-export function movingGate(movable: Movable): Gate {
+export function configMoveGate(movable: ConfigMoveInput): Gate {
   const { current } = movable;
-  const what = `the config of ${ctOrVm(current)} on ${current.node}`;
-  const obstacles = movingObstacles(movable);
+  const what = `the config of ${guestLabel(current)} on ${current.node}`;
+  const obstacles = configMoveObstacles(movable);
   const [first] = obstacles;
   return first === undefined
     ? pass('return', `${what} will be moved aside, so that nothing can start it there; its disks stay`)

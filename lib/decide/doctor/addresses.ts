@@ -1,10 +1,10 @@
 /** Finds the addresses that fall silent when a node dies. Pure. */
-import type { Facts } from './facts.ts';
+import type { DoctorFacts } from './facts.ts';
 import { isLoopback } from '../../address.ts';
 import { hostIn } from '../../url.ts';
 
 /** Addresses that fall silent with a node: its own, and those of its containers. */
-export function addressesOn(facts: Facts, cluster: string, node: string): ReadonlySet<string> {
+export function addressesOnNode(facts: DoctorFacts, cluster: string, node: string): ReadonlySet<string> {
   const view = facts.observation.clusters[cluster];
   const own = facts.clusters[cluster]?.nodes.find((n) => n.name === node)?.ip ?? null;
   const endpoints = (facts.clusters[cluster]?.endpoints ?? []).filter((e) => e.node === node);

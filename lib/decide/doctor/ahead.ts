@@ -12,13 +12,13 @@ import { addTo, groupBy } from '../../lists.ts';
 import { ruleOf, type GateName } from '../../model/gate-rules.ts';
 import type { Verdict } from '../../model/decision.ts';
 
-export type Ahead = NonNullable<State['ahead']>['found'][number];
+export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
 /** The first failed gate, or the verdict if no gate has failed. */
 type Cause = GateName | Verdict['kind'];
 
 /** Findings that will end the protection, or have ended it, and that no decision shows yet. */
-const WEARS_OUT: readonly FindingId[] = [
+const EXPIRY_FINDINGS: readonly FindingId[] = [
   'token-expires',
   'tls-expires',
   'fence-silent',
@@ -29,35 +29,35 @@ const WEARS_OUT: readonly FindingId[] = [
 ];
 
 /** Makes one entry for each problem, however many containers it concerns. */
-export function aheadOf(
-  { containers }: Pick<Inventory, 'containers'>,
+export function earlyWarnings(
+  { guests }: Pick<Inventory, 'guests'>,
   { containers: known }: Pick<State, 'containers'>,
   { consequences, findings }: Pick<Diagnosis, 'consequences' | 'findings'>,
-): Ahead[] {
+): EarlyWarning[] {
   const groups = new Map<Cause, Consequence[]>();
-  for (const one of consequences) {
-    const { event, outcome, container, decision } = one;
+  for (const consequence of consequences) {
+    const { event, outcome, container, decision } = consequence;
     // If a container is down, or stopped by hand, people are told of that already.
     if (known[container]?.verdict?.kind !== 'healthy') continue;
     if (event !== 'node-dies' || outcome === 'automatic') continue;
-    if (containers[container]?.failover.auto !== true) continue;
-    const gate = gateOf(one);
+    if (guests[container]?.failover.auto !== true) continue;
+    const gate = failedGateOf(consequence);
     const isSkipped =
       gate === undefined
         ? decision.verdict.kind === 'stopped-by-hand'
         : ruleOf(gate).skipsDailyWarning === true;
-    if (!isSkipped) addTo(groups, gate?.gate ?? decision.verdict.kind, one);
+    if (!isSkipped) addTo(groups, gate?.gate ?? decision.verdict.kind, consequence);
   }
   return [
     ...[...groups].map(([gate, ones]) => ({ key: gate, ...groupText(gate, ones, findings) })),
-    ...wearsOut(findings),
+    ...expiryWarnings(findings),
   ];
 }
 
 /** The certificates of a cluster end on one day, so they make one entry. */
-function wearsOut(findings: Diagnosis['findings']): Ahead[] {
+function expiryWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
   const groups = groupBy(
-    findings.filter(({ id }) => WEARS_OUT.includes(id)),
+    findings.filter(({ id }) => EXPIRY_FINDINGS.includes(id)),
     ({ id, cluster, name }) => `${id} ${id === 'tls-expires' ? (cluster ?? '') : name}`,
   );
   return [...groups].flatMap(([key, [first, ...others]]) => {
@@ -69,7 +69,7 @@ function wearsOut(findings: Diagnosis['findings']): Ahead[] {
   });
 }
 
-function gateOf({ decision }: Consequence) {
+function failedGateOf({ decision }: Consequence) {
   return decision.gates.find(({ ok }) => !ok);
 }
 
@@ -103,7 +103,7 @@ function groupText(
 function reasonOf(ones: readonly Consequence[]): string {
   const [first] = ones;
   if (first === undefined) return '';
-  const gate = gateOf(first);
+  const gate = failedGateOf(first);
   // Today nothing has to be lost, since there is time for a new backup.
   const flip =
     gate?.gate === 'backup'

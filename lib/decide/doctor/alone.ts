@@ -1,15 +1,15 @@
 /** Finds out whether one of two nodes would go on alone if the other one died (`lowerVotes: after-fence`). Pure. */
 import type { Inventory } from '../../model/inventory.ts';
-import type { LeftAlone } from '../../model/left-alone.ts';
-import type { Facts } from './facts.ts';
+import type { SurvivingNode } from '../../model/left-alone.ts';
+import type { DoctorFacts } from './facts.ts';
 
 /** The view in which a run would go on once `other` is dead; null: without quorum it would do nothing. */
-export function aloneWithout(
+export function survivorWithout(
   { clusters }: Pick<Inventory, 'clusters'>,
-  { clusters: facts, observation, runner }: Pick<Facts, 'clusters' | 'observation' | 'runner'>,
+  { clusters: facts, observation, runner }: Pick<DoctorFacts, 'clusters' | 'observation' | 'runner'>,
   cluster: string,
   other: string,
-): LeftAlone | null {
+): SurvivingNode | null {
   const nodes = observation.clusters[cluster]?.nodes ?? [];
   const left = nodes.find(({ name }) => name !== other);
   if (clusters[cluster]?.lowerVotes === undefined || nodes.length !== 2 || left?.online !== true) return null;

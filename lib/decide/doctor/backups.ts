@@ -1,32 +1,32 @@
 /** Checks whether there is a usable backup, and a job that goes on making them. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import type { BackupJob, Retention } from '../../model/storage.ts';
-import { noneListed } from '../backups/none-listed.ts';
-import { lostPaths, unreadList } from '../backups/fresh.ts';
-import { uncovered, type Uncovered } from '../backups/jobs.ts';
-import { passedDisks } from '../backups/passed-disks.ts';
+import { noBackupsAdvice } from '../backups/none-listed.ts';
+import { excludedDataPaths, backupListProblem } from '../backups/fresh.ts';
+import { findUncoveredCopies, type UncoveredCopy } from '../backups/jobs.ts';
+import { passthroughDisks } from '../backups/passed-disks.ts';
 import { formatDuration } from '../../units.ts';
-import type { Facts, Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
-import { longestGap } from './schedule.ts';
+import type { DoctorFacts, DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { longestScheduleGap } from './schedule.ts';
 import { listed } from '../../text.ts';
 
-export function checkBackups(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => {
+export function checkBackups(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
     if (cluster.view === null) return [];
     const there = cluster.containers.filter((c) => c.isProtected && c.at !== null);
-    const copies = there.flatMap(({ container, at }) => (at === null ? [] : [{ container, copy: at }]));
-    const gaps = uncovered(copies, cluster.facts.jobs ?? []);
-    return there.flatMap((one) => {
-      const { name, backup } = one.container;
+    const copies = there.flatMap(({ guest, at }) => (at === null ? [] : [{ guest, copy: at }]));
+    const gaps = findUncoveredCopies(copies, cluster.facts.jobs ?? []);
+    return there.flatMap((guestContext) => {
+      const { name, backup } = guestContext.guest;
       const about: Subject = { cluster: cluster.name, kind: 'container', name };
       // A local storage is listed on one node only, and its problems are reported for the storage.
       const local = cluster.view?.storages.some(
-        (s) => s.storage === backup.storage && s.node === one.at?.node && !s.shared,
+        (s) => s.storage === backup.storage && s.node === guestContext.at?.node && !s.shared,
       );
-      const passed = passedThrough(one, about);
+      const passed = checkPassthroughDisks(guestContext, about);
       // The advice to back it up would copy those disks.
-      if (passed.length > 0 && one.backups.length === 0)
+      if (passed.length > 0 && guestContext.backups.length === 0)
         return passed.map((found) => ({
           ...found,
           level: 'fail' as const,
@@ -34,32 +34,32 @@ export function checkBackups(look: Look): Finding[] {
         }));
       return [
         ...passed,
-        ...(local === true ? [] : newest(one, look.facts, about)),
-        ...damaged(one, about),
-        ...incomplete(cluster, one, about),
-        ...scheduled(cluster, one, about, gaps.get(name)),
+        ...(local === true ? [] : checkNewestBackup(guestContext, context.facts, about)),
+        ...checkDamagedBackups(guestContext, about),
+        ...checkExcludedPaths(cluster, guestContext, about),
+        ...checkBackupJobs(cluster, guestContext, about, gaps.get(name)),
       ];
     });
   });
 }
 
-function passedThrough({ at, detail }: ContainerLook, about: Subject): Finding[] {
-  const disks = at === null || detail === null ? null : passedDisks(at.vmid, detail.config.mounts);
+function checkPassthroughDisks({ at, detail }: GuestContext, about: Subject): DoctorFinding[] {
+  const disks = at === null || detail === null ? null : passthroughDisks(at.vmid, detail.config.mounts);
   if (disks === null) return [];
   const text = `a backup copies all of its passed-through disks: ${disks.names}`;
   return [finding('backup-passed-disk', about, text, `exclude them, on ${at?.node ?? ''}`, disks.commands)];
 }
 
 /** The newest backup, as a failover would choose it. */
-function newest(
-  { container, at, backups, choice }: ContainerLook,
-  { at: now, observation }: Facts,
+function checkNewestBackup(
+  { guest, at, backups, choice }: GuestContext,
+  { at: now, observation }: DoctorFacts,
   about: Subject,
-): Finding[] {
+): DoctorFinding[] {
   if (choice === null || choice.chosen !== null) return [];
-  const { name, backup } = container;
+  const { name, backup } = guest;
   const make = [`proxwarden backup ${name}`];
-  const unread = at === null ? null : unreadList(observation, container, at);
+  const unread = at === null ? null : backupListProblem(observation, guest, at);
   if (unread !== null)
     return [
       finding(
@@ -84,8 +84,8 @@ function newest(
       finding(
         'backup-missing',
         about,
-        `there is no backup of ${ctOrVm(at ?? container)} on ${backup.storage}`,
-        noneListed(observation.clusters[at?.cluster ?? container.cluster], backup.storage),
+        `there is no backup of ${guestLabel(at ?? guest)} on ${backup.storage}`,
+        noBackupsAdvice(observation.clusters[at?.cluster ?? guest.cluster], backup.storage),
         make,
       ),
     ];
@@ -102,9 +102,13 @@ function newest(
 }
 
 /** Paths that backups leave out. A dead node can't be read any more, so its containers come back without them. */
-function incomplete({ view }: ClusterLook, { container, at }: ContainerLook, about: Subject): Finding[] {
-  const paths = view === null || at === null ? [] : lostPaths(view, at.node);
-  if (paths.length === 0 || container.failover.acceptLoss.includes('exclude-path')) return [];
+function checkExcludedPaths(
+  { view }: ClusterContext,
+  { guest, at }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  const paths = view === null || at === null ? [] : excludedDataPaths(view, at.node);
+  if (paths.length === 0 || guest.failover.acceptLoss.includes('exclude-path')) return [];
   return [
     finding(
       'backup-leaves-out',
@@ -116,7 +120,10 @@ function incomplete({ view }: ClusterLook, { container, at }: ContainerLook, abo
 }
 
 /** Backups with problems that a list does not show. */
-function damaged({ container: { name }, backups, choice }: ContainerLook, about: Subject): Finding[] {
+function checkDamagedBackups(
+  { guest: { name }, backups, choice }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
   const broken = backups.filter((b) => b.damaged !== null).map((b) => b.volid);
   return [
     ...(broken.length === 0
@@ -144,14 +151,14 @@ function damaged({ container: { name }, backups, choice }: ContainerLook, about:
   ];
 }
 
-function scheduled(
-  { facts }: ClusterLook,
-  { container, at }: ContainerLook,
+function checkBackupJobs(
+  { facts }: ClusterContext,
+  { guest, at }: GuestContext,
   about: Subject,
-  gap: Uncovered | undefined,
-): Finding[] {
+  gap: UncoveredCopy | undefined,
+): DoctorFinding[] {
   if (facts.jobs === null || at === null) return [];
-  const { backup } = container;
+  const { backup } = guest;
   const covering = facts.jobs.filter((job) => job.guests.includes(at.vmid));
   const enabled = covering.filter((job) => job.enabled);
   const fix = 'Datacenter → Backup in the web interface';
@@ -165,7 +172,7 @@ function scheduled(
           finding(
             'backup-job-disabled',
             about,
-            `the job that backs it up (${listed(ids(covering))}) is disabled: its backups only get older`,
+            `the job that backs it up (${listed(jobIds(covering))}) is disabled: its backups only get older`,
             `enable it: ${fix}`,
           ),
         ]
@@ -189,19 +196,19 @@ function scheduled(
       ),
     ];
   return [
-    ...rhythm(onStorage, backup.maxAgeMs, about),
-    ...pruning(facts.storages ?? [], onStorage, about),
-    ...naming(onStorage, about),
+    ...checkFrequency(onStorage, backup.maxAgeMs, about),
+    ...checkRetention(facts.storages ?? [], onStorage, about),
+    ...checkJobSelection(onStorage, about),
   ];
 }
 
-function ids(jobs: readonly BackupJob[]): string[] {
+function jobIds(jobs: readonly BackupJob[]): string[] {
   return jobs.map((job) => job.id);
 }
 
 /** If there are several jobs, the most frequent one counts. */
-function rhythm(jobs: readonly BackupJob[], maxAgeMs: number, about: Subject): Finding[] {
-  const gaps = jobs.map((job) => (job.schedule === null ? null : longestGap(job.schedule)));
+function checkFrequency(jobs: readonly BackupJob[], maxAgeMs: number, about: Subject): DoctorFinding[] {
+  const gaps = jobs.map((job) => (job.schedule === null ? null : longestScheduleGap(job.schedule)));
   const known = gaps.filter((gap) => gap !== null);
   if (known.length < gaps.length || known.length === 0) return [];
   const best = Math.min(...known);
@@ -217,41 +224,41 @@ function rhythm(jobs: readonly BackupJob[], maxAgeMs: number, about: Subject): F
       ];
 }
 
-function pruning(
+function checkRetention(
   storages: readonly { readonly storage: string; readonly retention: Retention }[],
   jobs: readonly BackupJob[],
   about: Subject,
-): Finding[] {
+): DoctorFinding[] {
   const strict = jobs.filter((job) => {
     const rules = job.retention ?? storages.find((s) => s.storage === job.storage)?.retention ?? {};
-    return kept(rules) === 1;
+    return retainedCount(rules) === 1;
   });
   if (strict.length === 0) return [];
   return [
     finding(
       'backup-job-prunes',
       about,
-      `its job (${listed(ids(strict))}) keeps one backup: a bad new one replaces the last good one`,
+      `its job (${listed(jobIds(strict))}) keeps one backup: a bad new one replaces the last good one`,
       'keep at least two (retention of the job, or of its storage)',
     ),
   ];
 }
 
 /** The smallest number of backups that are kept; null: all are, or no rule is set. */
-function kept(rules: Retention): number | null {
+function retainedCount(rules: Retention): number | null {
   if (rules['keep-all'] === 1) return null;
   const counts = Object.entries(rules).flatMap(([name, count]) => (name === 'keep-all' ? [] : [count]));
   const sum = counts.reduce((total, count) => total + count, 0);
   return sum === 0 ? null : sum;
 }
 
-function naming(jobs: readonly BackupJob[], about: Subject): Finding[] {
+function checkJobSelection(jobs: readonly BackupJob[], about: Subject): DoctorFinding[] {
   return jobs.every((job) => job.byVmid)
     ? [
         finding(
           'backup-job-not-copies',
           about,
-          `its job (${listed(ids(jobs))}) names vmids: after a failover its copy, under another vmid, is not backed up by it`,
+          `its job (${listed(jobIds(jobs))}) names vmids: after a failover its copy, under another vmid, is not backed up by it`,
           'a job of all guests, or of a pool that the copy is then put into, goes on',
         ),
       ]

@@ -1,7 +1,7 @@
 /** States the risk that a node boots with outdated configs and starts originals, and offers the boot hold. Pure. */
 import { listed } from '../../text.ts';
-import type { Finding, FindingId, Subject } from './facts.ts';
-import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
+import type { DoctorFinding, FindingId, Subject } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
 
 /** All of them are notes: failovers and exit codes don't depend on the hold. */
 export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold-unverified', 'boot-qdevice'];
@@ -9,47 +9,47 @@ export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold
 const RISK =
   'a node that missed a failover and boots before the others starts its originals beside their copies (split-brain)';
 
-export function checkBootHold({ clusters }: Look): Finding[] {
+export function checkBootHold({ clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap((cluster) =>
-    cluster.containers.some((one) => startsAtBoot(cluster, one))
-      ? [...withoutHold(cluster), ...withQDevice(cluster)]
+    cluster.containers.some((context) => startsAtBoot(cluster, context))
+      ? [...checkMissingHold(cluster), ...checkQDeviceBoot(cluster)]
       : [],
   );
 }
 
 /** Whether the guest's original can start beside its copy when its node boots with outdated configs. */
-export function hasBootRisk(cluster: ClusterLook, one: ContainerLook): boolean {
-  return startsAtBoot(cluster, one) && (hasQDevice(cluster) || holdOn(cluster, one.at?.node) !== true);
-}
-
-function startsAtBoot({ view }: ClusterLook, { isProtected, container, detail }: ContainerLook): boolean {
-  const isClustered = view !== null && !view.standalone && view.nodes.length > 1;
+export function hasBootRisk(cluster: ClusterContext, context: GuestContext): boolean {
   return (
-    isClustered && isProtected && container.failover.autostart !== 'proxwarden' && detail?.onboot !== false
+    startsAtBoot(cluster, context) && (hasQDevice(cluster) || hasBootHold(cluster, context.at?.node) !== true)
   );
 }
 
+function startsAtBoot({ view }: ClusterContext, { isProtected, guest, detail }: GuestContext): boolean {
+  const isClustered = view !== null && !view.standalone && view.nodes.length > 1;
+  return isClustered && isProtected && guest.failover.autostart !== 'proxwarden' && detail?.onboot !== false;
+}
+
 /** Undefined: no root shell has looked. */
-function holdOn({ facts }: ClusterLook, node: string | undefined): boolean | undefined {
+function hasBootHold({ facts }: ClusterContext, node: string | undefined): boolean | undefined {
   return facts.shells?.find((shell) => shell.node === node)?.hasHold;
 }
 
-function hasQDevice({ facts: { qdevice } }: ClusterLook): boolean {
+function hasQDevice({ facts: { qdevice } }: ClusterContext): boolean {
   return qdevice !== null && qdevice !== 'unread';
 }
 
-function withoutHold(cluster: ClusterLook): Finding[] {
+function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
   const { name, isOnly, view, config } = cluster;
   const nodes = (state: boolean | undefined): string[] =>
-    (view?.nodes ?? []).flatMap((node) => (holdOn(cluster, node.name) === state ? [node.name] : []));
+    (view?.nodes ?? []).flatMap((node) => (hasBootHold(cluster, node.name) === state ? [node.name] : []));
   const [missing, unverified] = [nodes(false), nodes(undefined)];
   const command = `proxwarden init --boot-hold${isOnly ? '' : ` --cluster ${name}`}`;
-  const found: Finding[] = [];
+  const found: DoctorFinding[] = [];
   if (missing.length > 0)
     found.push(
       finding(
         'boot-hold-missing',
-        about(cluster),
+        clusterSubject(cluster),
         `the boot hold is not installed on ${listed(missing)}: ${RISK}`,
         'install it through the root shell:',
         [command],
@@ -59,7 +59,7 @@ function withoutHold(cluster: ClusterLook): Finding[] {
     found.push(
       finding(
         'boot-hold-unverified',
-        about(cluster),
+        clusterSubject(cluster),
         `the boot hold is not verified on ${listed(unverified)}, since ${config.shell === null ? 'a token cannot see its file' : 'no root shell responds there'}. Without it, ${RISK}`,
         'unless it is installed, print the command to paste on each node:',
         [`${command} --print`],
@@ -68,18 +68,18 @@ function withoutHold(cluster: ClusterLook): Finding[] {
   return found;
 }
 
-function withQDevice(cluster: ClusterLook): Finding[] {
+function checkQDeviceBoot(cluster: ClusterContext): DoctorFinding[] {
   if (!hasQDevice(cluster)) return [];
   return [
     finding(
       'boot-qdevice',
-      about(cluster),
+      clusterSubject(cluster),
       'with the QDevice, a node that missed a failover gets quorum alone and starts its originals with old data. The boot hold does not prevent that',
       'keep a failed node powered off unless the other node is online',
     ),
   ];
 }
 
-function about({ name }: ClusterLook): Subject {
+function clusterSubject({ name }: ClusterContext): Subject {
   return { cluster: name, kind: 'cluster', name };
 }

@@ -1,49 +1,52 @@
 /** Finds the commands with which a person makes a blocked failover go on, by trying them on a supposed observation. Pure. */
-import type { Container } from '../../model/inventory.ts';
-import type { Decision, Request } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { Decision, FailoverRequest } from '../../model/decision.ts';
 import { decide } from '../decide.ts';
 import type { DecideInput } from '../case.ts';
 import type { Consequence } from './consequences.ts';
-import type { Facts } from './facts.ts';
-import type { Supposed } from './suppose.ts';
+import type { DoctorFacts } from './facts.ts';
+import type { Simulation } from './suppose.ts';
 import { withConfirmation } from '../nodes/confirmation.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
-export type Mended = Pick<
+export type ManualOutcome = Pick<
   Consequence,
   'outcome' | 'decision' | 'action' | 'twoCopies' | 'commands' | 'needsConfirmation' | 'stuck'
 >;
 
 /** The commands until the failover goes on: a word that the node is off, the failover by hand, an accepted loss. */
-export function mend(
-  { inventory, neighbours, underWay }: Pick<DecideInput, 'inventory' | 'neighbours' | 'underWay'>,
-  facts: Facts,
-  container: Container,
+export function findManualSteps(
+  { inventory, neighbours, pendingCopies }: Pick<DecideInput, 'inventory' | 'neighbours' | 'pendingCopies'>,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
   node: string,
-  supposed: Supposed,
+  supposed: Simulation,
   first: Decision,
-): Mended {
-  const cluster = first.current?.cluster ?? container.cluster;
+): ManualOutcome {
+  const cluster = first.current?.cluster ?? guest.cluster;
   // Decides on a single container at a time, as people type commands. To judge all others again for each would take hours in a
   // large fleet.
-  const alone = { ...inventory, containers: { [container.name]: container } };
+  const alone = { ...inventory, guests: { [guest.name]: guest } };
   let { observation } = supposed;
-  let request: Request | undefined;
+  let request: FailoverRequest | undefined;
   let confirmed = false;
   let decision = first;
   // Each round opens one gate, and a person can open three.
   for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
-    const stuck = decision.gates.find((g) => !g.ok);
-    if (request === undefined && (stuck === undefined || ruleOf(stuck).allowsManualFailover === true))
-      request = { container: container.name, mode: 'by-hand' };
-    else if (stuck === undefined) break;
-    else if (stuck.confirms === `${cluster}/${node}` && !confirmed) {
+    const failedGate = decision.gates.find((g) => !g.ok);
+    if (
+      request === undefined &&
+      (failedGate === undefined || ruleOf(failedGate).allowsManualFailover === true)
+    )
+      request = { container: guest.name, mode: 'by-hand' };
+    else if (failedGate === undefined) break;
+    else if (failedGate.confirms === `${cluster}/${node}` && !confirmed) {
       confirmed = true;
       observation =
         withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;
-    } else if (stuck[INTERNAL]?.acceptable !== undefined && request?.backup === undefined)
-      request = { container: container.name, mode: 'by-hand', backup: stuck[INTERNAL].acceptable };
+    } else if (failedGate[INTERNAL]?.acceptable !== undefined && request?.backup === undefined)
+      request = { container: guest.name, mode: 'by-hand', backup: failedGate[INTERNAL].acceptable };
     else break;
     const [next] = decide({
       inventory: alone,
@@ -52,31 +55,31 @@ export function mend(
       state: supposed.state,
       now: facts.at,
       busy: new Map(),
-      underWay,
+      pendingCopies,
       request,
     });
     if (next === undefined) break;
     decision = next;
   }
-  const stuck = decision.gates.find((g) => !g.ok) ?? null;
+  const failedGate = decision.gates.find((g) => !g.ok) ?? null;
   const done = decision.kind === 'failover';
   return {
     outcome: done ? 'by-hand' : 'blocked',
     decision: first,
     action: decision.action,
-    twoCopies: onItsWord(decision),
+    twoCopies: reliesOnOfflineStatus(decision),
     commands: done
       ? [
           ...(confirmed ? [`proxwarden fence confirm ${cluster}/${node}`] : []),
-          ...(request === undefined ? [] : [byHand(container.name, request)]),
+          ...(request === undefined ? [] : [manualFailoverCommand(guest.name, request)]),
         ]
       : [],
     needsConfirmation: done && confirmed,
-    stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : stuck,
+    stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : failedGate,
   };
 }
 
-function byHand(name: string, { backup }: Request): string {
+function manualFailoverCommand(name: string, { backup }: FailoverRequest): string {
   const loss =
     backup === undefined
       ? ''
@@ -85,7 +88,7 @@ function byHand(name: string, { backup }: Request): string {
 }
 
 /** Whether the decision only relies on the other nodes' view of a dead one. */
-export function onItsWord(decision: Decision): boolean {
+export function reliesOnOfflineStatus(decision: Decision): boolean {
   return (
     decision.action !== null &&
     !decision.action.sourceAlive &&

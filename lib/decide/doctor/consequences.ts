@@ -3,32 +3,32 @@
  * supposed observations. Where it blocks, the suggested remedies are tried on the same observation, until it goes on or no
  * command of a person helps. Pure.
  */
-import type { Container, Inventory } from '../../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
 import { assess, decide } from '../decide.ts';
 import type { Decision, FailoverAction, Gate } from '../../model/decision.ts';
-import { isLeftAlone } from '../health/stopped-by-hand.ts';
-import { mend, onItsWord } from './by-hand.ts';
-import { onItsWay } from '../target/restore-slots.ts';
-import { withTimes, type Back } from './back.ts';
-import type { Facts } from './facts.ts';
-import { withLosses } from './loss.ts';
-import { voteAgain } from './third-vote.ts';
+import { isGuestStoppedManually } from '../health/stopped-by-hand.ts';
+import { findManualSteps, reliesOnOfflineStatus } from './by-hand.ts';
+import { plannedCopyOf } from '../target/restore-slots.ts';
+import { withRecoveryTimes, type RecoveryTime } from './back.ts';
+import type { DoctorFacts } from './facts.ts';
+import { withDataLoss } from './loss.ts';
+import { qdeviceFix } from './third-vote.ts';
 import {
-  downNow,
-  nodeCutOff,
-  nodeDead,
-  runnerCutOff,
-  serviceDead,
-  whereabouts,
-  type Supposed,
+  offlineNodes,
+  simulateNodePartition,
+  simulateNodeFailure,
+  simulateHostPartition,
+  simulateServiceFailure,
+  currentCopies,
+  type Simulation,
 } from './suppose.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
 
-export type EventKind = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
+export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
 
 export interface Consequence {
   readonly cluster: string;
-  readonly event: EventKind;
+  readonly event: FailureScenario;
   /** The node that dies or is cut off; for other events, the container's node. */
   readonly node: string;
   /** The node is not in a cluster. */
@@ -64,7 +64,7 @@ export interface Consequence {
    * When the container is back after the death of its node; absent: it isn't, nothing has been measured, or this is about
    * another event.
    */
-  readonly back?: Back;
+  readonly back?: RecoveryTime;
   /**
    * The most data, as milliseconds of work, that is lost when the node dies; absent: the container isn't back, or no backup is
    * scheduled.
@@ -72,71 +72,96 @@ export interface Consequence {
   readonly worstLossMs?: number;
 }
 
-const MANY = 100_000;
+const UNLIMITED = 100_000;
 
 /**
  * The consequences by cluster and event, in the containers' order. Containers that are nowhere, or never acted on, are left out.
  * Those that somebody has stopped have only one: they stay off when their node dies.
  */
-export function consequences(
+export function predictConsequences(
   inventory: Inventory,
-  facts: Facts,
+  facts: DoctorFacts,
   only?: ReadonlySet<string>,
 ): readonly Consequence[] {
   // The limits on simultaneous failovers have a finding of their own, so each container is judged without them.
   const unlimited = {
     ...inventory,
     limits: {
-      failoversPerRun: MANY,
-      failoversPerHour: MANY,
-      restoresPerNode: MANY,
-      restoresPerStorage: MANY,
+      failoversPerRun: UNLIMITED,
+      failoversPerHour: UNLIMITED,
+      restoresPerNode: UNLIMITED,
+      restoresPerStorage: UNLIMITED,
     },
   };
-  const where = whereabouts(inventory, facts);
+  const where = currentCopies(inventory, facts);
   const off = new Set(
-    assess(inventory, facts.observation, facts.state).flatMap(({ container, verdict }) =>
-      isLeftAlone(verdict) ? [container.name] : [],
+    assess(inventory, facts.observation, facts.state).flatMap(({ guest, verdict }) =>
+      isGuestStoppedManually(verdict) ? [guest.name] : [],
     ),
   );
   const found: Consequence[] = [];
   for (const cluster of Object.keys(facts.clusters)) {
-    const all = Object.values(inventory.containers).filter(
+    const all = Object.values(inventory.guests).filter(
       (c) => c.mode === 'protect' && where.get(c.name)?.cluster === cluster && (only?.has(c.name) ?? true),
     );
     const here = all.filter(({ name }) => !off.has(name));
     const nodes = [...new Set(all.map((c) => where.get(c.name)?.node ?? ''))].toSorted();
-    const of = (node: string): Container[] => here.filter((c) => where.get(c.name)?.node === node);
-    const down = downNow(facts.observation.clusters[cluster]);
+    const of = (node: string): ProtectedGuest[] => here.filter((c) => where.get(c.name)?.node === node);
+    const down = offlineNodes(facts.observation.clusters[cluster]);
     const up = nodes.filter((node) => !down.includes(node));
     for (const node of nodes) {
       const stopped = all.filter(({ name }) => off.has(name) && where.get(name)?.node === node);
       found.push(
-        ...ask(unlimited, facts, 'node-dies', node, of(node), nodeDead(unlimited, facts, cluster, node)),
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'node-dies',
+          node,
+          of(node),
+          simulateNodeFailure(unlimited, facts, cluster, node),
+        ),
         // The death changes nothing for them, so the decision is today's.
-        ...(stopped.length === 0 ? [] : ask(unlimited, facts, 'node-dies', node, stopped, facts)),
+        ...(stopped.length === 0
+          ? []
+          : simulateDecisions(unlimited, facts, 'node-dies', node, stopped, facts)),
       );
     }
-    for (const container of here.filter((c) => up.includes(where.get(c.name)?.node ?? '')))
-      found.push(serviceOf(unlimited, facts, container, where.get(container.name)?.node ?? ''));
+    for (const guest of here.filter((c) => up.includes(where.get(c.name)?.node ?? '')))
+      found.push(serviceFailureConsequence(unlimited, facts, guest, where.get(guest.name)?.node ?? ''));
     for (const node of up)
       found.push(
-        ...ask(unlimited, facts, 'node-cut-off', node, of(node), nodeCutOff(unlimited, facts, cluster, node)),
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'node-cut-off',
+          node,
+          of(node),
+          simulateNodePartition(unlimited, facts, cluster, node),
+        ),
       );
     for (const node of up)
-      found.push(...ask(unlimited, facts, 'runner-cut-off', node, of(node), runnerCutOff(unlimited, facts)));
+      found.push(
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'runner-cut-off',
+          node,
+          of(node),
+          simulateHostPartition(unlimited, facts),
+        ),
+      );
   }
-  return withLosses(inventory, facts, withTimes(inventory, facts, found));
+  return withDataLoss(inventory, facts, withRecoveryTimes(inventory, facts, found));
 }
 
 /** The consequences without people's brakes. `found`: those with them. */
-export function withoutBrakes(
+export function withoutSuspensions(
   inventory: Inventory,
-  facts: Facts,
+  facts: DoctorFacts,
   found: readonly Consequence[],
 ): readonly Consequence[] {
-  const isBrake = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isBrake === true;
-  if (!found.some(({ decision }) => decision.gates.some(isBrake))) return found;
+  const isSuspensionGate = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isBrake === true;
+  if (!found.some(({ decision }) => decision.gates.some(isSuspensionGate))) return found;
   const { observation, state } = facts;
   const clusters = Object.fromEntries(
     Object.entries(observation.clusters).map(
@@ -144,27 +169,32 @@ export function withoutBrakes(
         [name, { ...view, nodes: view.nodes.map((node) => ({ ...node, maintenance: false })) }] as const,
     ),
   );
-  return consequences(inventory, {
+  return predictConsequences(inventory, {
     ...facts,
     observation: { ...observation, clusters },
     state: { ...state, paused: null, maintenance: {} },
   });
 }
 
-function serviceOf(inventory: Inventory, facts: Facts, container: Container, node: string): Consequence {
+function serviceFailureConsequence(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
+  node: string,
+): Consequence {
   // A container that fails alone doesn't compete with the others, and says nothing about the runner's network.
-  const alone = { ...inventory, containers: { [container.name]: container } };
+  const alone = { ...inventory, guests: { [guest.name]: guest } };
   const after = (restarted: boolean): Consequence => {
-    const [found] = ask(
+    const [found] = simulateDecisions(
       alone,
       facts,
       'service-dies',
       node,
-      [container],
-      serviceDead(alone, facts, container, restarted),
-      inventory.containers,
+      [guest],
+      simulateServiceFailure(alone, facts, guest, restarted),
+      inventory.guests,
     );
-    if (found === undefined) throw new Error(`no decision on ${container.name}`);
+    if (found === undefined) throw new Error(`no decision on ${guest.name}`);
     return found;
   };
   const first = after(false);
@@ -173,14 +203,14 @@ function serviceOf(inventory: Inventory, facts: Facts, container: Container, nod
 }
 
 /** Decides on all containers together, as a run does, since they compete for the same memory. */
-function ask(
+function simulateDecisions(
   inventory: Inventory,
-  facts: Facts,
-  event: EventKind,
+  facts: DoctorFacts,
+  event: FailureScenario,
   node: string,
-  containers: readonly Container[],
-  supposed: Supposed,
-  neighbours = inventory.containers,
+  guests: readonly ProtectedGuest[],
+  supposed: Simulation,
+  neighbours = inventory.guests,
 ): Consequence[] {
   const decisions = decide({
     inventory,
@@ -189,16 +219,16 @@ function ask(
     state: supposed.state,
     now: facts.at,
     busy: new Map(),
-    underWay: [],
+    pendingCopies: [],
   });
   // Each container takes room that later ones can't have, even if a person moves it.
-  const taken = decisions.flatMap(({ action }) => (action === null ? [] : [onItsWay(action)]));
+  const taken = decisions.flatMap(({ action }) => (action === null ? [] : [plannedCopyOf(action)]));
   const found = new Map<string, Consequence>();
-  const asked = new Map(containers.map((container) => [container.name, container]));
+  const asked = new Map(guests.map((guest) => [guest.name, guest]));
   for (const decision of decisions) {
-    const container = asked.get(decision.container);
-    if (container === undefined) continue;
-    const cluster = decision.current?.cluster ?? container.cluster;
+    const guest = asked.get(decision.container);
+    if (guest === undefined) continue;
+    const cluster = decision.current?.cluster ?? guest.cluster;
     const { standalone = false, nodes = [] } = facts.observation.clusters[cluster] ?? {};
     const offline = nodes.flatMap((one) => (one.online || one.name === node ? [] : [one.name]));
     const common = {
@@ -206,41 +236,41 @@ function ask(
       event,
       node,
       standalone,
-      isDown: downNow(facts.observation.clusters[cluster]).includes(node),
+      isDown: offlineNodes(facts.observation.clusters[cluster]).includes(node),
       offline,
-      voteAgain: voteAgain(facts.clusters[cluster] ?? { qdevice: null }),
-      container: container.name,
-      askedByApi: container.checks.length > 0 && container.checks.every((check) => 'container' in check),
+      voteAgain: qdeviceFix(facts.clusters[cluster] ?? { qdevice: null }),
+      container: guest.name,
+      askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
       restarts: false,
     };
     // If a node's death leaves no quorum, it looks like trouble of the runner, and the obstacles of a failover by hand say
     // more.
     const stands =
-      isLeftAlone(decision.verdict) ||
+      isGuestStoppedManually(decision.verdict) ||
       (decision.kind !== 'blocked' && (event !== 'node-dies' || decision.kind === 'failover'));
     if (stands) {
-      found.set(container.name, {
+      found.set(guest.name, {
         ...common,
         outcome: decision.kind === 'failover' ? 'automatic' : 'nothing',
         decision,
         action: decision.action,
-        twoCopies: onItsWord(decision),
+        twoCopies: reliesOnOfflineStatus(decision),
         commands: [],
         needsConfirmation: false,
         stuck: null,
       });
       continue;
     }
-    const mended = mend(
-      { inventory, neighbours, underWay: taken },
+    const mended = findManualSteps(
+      { inventory, neighbours, pendingCopies: taken },
       facts,
-      container,
+      guest,
       node,
       supposed,
       decision,
     );
-    if (mended.action !== null) taken.push(onItsWay(mended.action));
-    found.set(container.name, { ...common, ...mended });
+    if (mended.action !== null) taken.push(plannedCopyOf(mended.action));
+    found.set(guest.name, { ...common, ...mended });
   }
-  return containers.flatMap(({ name }) => found.get(name) ?? []);
+  return guests.flatMap(({ name }) => found.get(name) ?? []);
 }

@@ -1,65 +1,67 @@
 /** Checks each container: does it exist, does it answer, could ProxWarden act on it, would its original stay down. Pure. */
-import { ctOrVm, isAbout, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, isHaSidOf, guestCommand } from '../../model/guest-kind.ts';
 import { formatAgo } from '../../units.ts';
 import { probesPass } from '../health/verdict.ts';
 import type { HaEntry } from '../../model/ha.ts';
 import type { GuestDetail } from '../../model/observation.ts';
-import type { Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
-import { checkReturns } from './returns.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { checkNodeReturn } from './returns.ts';
 import { isLoopback } from '../../address.ts';
-import { hostOf } from '../../model/probe.ts';
-import { isOnlySeenToRun, ONLY_RUNS } from '../../model/only-runs.ts';
+import { probeHost } from '../../model/probe.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/only-runs.ts';
 import { listed } from '../../text.ts';
-import { isToRun } from '../nodes/ha-guard.ts';
-import { downNow } from './suppose.ts';
+import { isHaStartRequested } from '../nodes/ha-guard.ts';
+import { offlineNodes } from './suppose.ts';
 
-export function checkContainers(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) =>
+export function checkGuests(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) =>
     cluster.view === null
       ? []
-      : cluster.containers.flatMap((one) => {
-          const about: Subject = { cluster: cluster.name, kind: 'container', name: one.container.name };
-          if (one.at === null) return missing(cluster, one, about);
+      : cluster.containers.flatMap((guest) => {
+          const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
+          if (guest.at === null) return missingGuestFindings(cluster, guest, about);
           return [
-            ...condition(cluster, one, look, about),
-            ...answers(one, look, about),
-            ...(one.isProtected ? served(cluster, one, about) : []),
+            ...checkCondition(cluster, guest, context, about),
+            ...checkHealth(guest, context, about),
+            ...(guest.isProtected ? checkNativeAlternatives(cluster, guest, about) : []),
             // Another finding says that HA manages the container, and what to do.
-            ...(one.isProtected && managedByHa(cluster, one.at) === undefined
-              ? checkReturns(cluster, one, look.facts.state, about)
+            ...(guest.isProtected && activeHaEntry(cluster, guest.at) === undefined
+              ? checkNodeReturn(cluster, guest, context.facts.state, about)
               : []),
           ];
         }),
   );
 }
 
-function missing(
-  cluster: ClusterLook,
-  { container, incarnations }: ContainerLook,
+function missingGuestFindings(
+  cluster: ClusterContext,
+  { guest, copies }: GuestContext,
   about: Subject,
-): Finding[] {
+): DoctorFinding[] {
   return [
     finding(
       'container-missing',
       about,
-      `vmid ${container.vmid} is not in cluster ${cluster.name}, or the token may not see it${incarnations.problems.length > 0 ? ` (${incarnations.problems.join('; ')})` : ''}`,
-      `correct vmid or cluster (${container.file}:${container.line}), or take it out; the token needs VM.Audit on /vms`,
+      `vmid ${guest.vmid} is not in cluster ${cluster.name}, or the token may not see it${copies.problems.length > 0 ? ` (${copies.problems.join('; ')})` : ''}`,
+      `correct vmid or cluster (${guest.file}:${guest.line}), or take it out; the token needs VM.Audit on /vms`,
     ),
   ];
 }
 
 /** Unlocking a guest during its backup would let others change or stop it, so that is never advised. */
-function locked({ view }: ClusterLook, detail: GuestDetail, about: Subject): Finding {
+function lockFinding({ view }: ClusterContext, detail: GuestDetail, about: Subject): DoctorFinding {
   const { node, vmid, lock } = detail;
-  const what = `${ctOrVm(detail)} on ${node} is locked (${lock ?? ''})`;
-  const cut = view?.backupLocks?.find((one) => one.node === node && one.vmid === vmid)?.cut;
-  if (cut === false)
+  const what = `${guestLabel(detail)} on ${node} is locked (${lock ?? ''})`;
+  const staleLock = view?.backupLocks?.find(
+    (backupLock) => backupLock.node === node && backupLock.vmid === vmid,
+  )?.cut;
+  if (staleLock === false)
     return {
       ...finding('container-locked', about, `${what} while a backup is running there`, null),
       level: 'note',
     };
-  if (cut === undefined && lock === 'backup')
+  if (staleLock === undefined && lock === 'backup')
     return {
       ...finding(
         'container-locked',
@@ -74,28 +76,28 @@ function locked({ view }: ClusterLook, detail: GuestDetail, about: Subject): Fin
     about,
     `${what}: it can be neither backed up, stopped nor started`,
     `if no task is at work on it (a lock outlives a crash), on ${node}:`,
-    [pctOrQm(detail, 'unlock')],
+    [guestCommand(detail, 'unlock')],
   );
 }
 
-function condition(
-  cluster: ClusterLook,
-  { container, at, detail, incarnations, isProtected }: ContainerLook,
-  { facts }: Look,
+function checkCondition(
+  cluster: ClusterContext,
+  { guest, at, detail, copies, isProtected }: GuestContext,
+  { facts }: DoctorContext,
   about: Subject,
-): Finding[] {
-  const found: Finding[] = [];
-  if (incarnations.problems.length > 0)
+): DoctorFinding[] {
+  const found: DoctorFinding[] = [];
+  if (copies.problems.length > 0)
     found.push(
       finding(
         'drift',
         about,
-        incarnations.problems.join('; '),
+        copies.problems.join('; '),
         'correct the inventory, or the notes of that copy, then',
-        [`proxwarden ack ${container.name}`],
+        [`proxwarden ack ${guest.name}`],
       ),
     );
-  const record = facts.state.containers[container.name];
+  const record = facts.state.containers[guest.name];
   if (record?.error != null)
     found.push(
       finding(
@@ -103,7 +105,7 @@ function condition(
         about,
         `nothing is done for it until somebody has looked: ${record.error.operation} failed ${formatAgo(record.error.at, facts.at)}: ${record.error.reason}`,
         'look into it, then',
-        [`proxwarden ack ${container.name}`],
+        [`proxwarden ack ${guest.name}`],
       ),
     );
   if (detail === null) return found;
@@ -112,24 +114,24 @@ function condition(
       finding(
         'container-template',
         about,
-        `${ctOrVm(detail)} is a template: it never runs`,
+        `${guestLabel(detail)} is a template: it never runs`,
         'correct its vmid',
       ),
     );
   // Restoring a hibernated virtual machine is blocked (target/vm-issues.ts), and unlocking or starting it doesn't help.
   const isHibernated = detail.lock === 'suspended';
-  if (detail.lock !== null && !isHibernated && isProtected) found.push(locked(cluster, detail, about));
+  if (detail.lock !== null && !isHibernated && isProtected) found.push(lockFinding(cluster, detail, about));
   if (detail.status === 'stopped' && !isHibernated && !detail.template)
     found.push(
       finding(
         'container-stopped',
         about,
-        `${ctOrVm(detail)} is stopped${detail.lastTask === null ? '' : `, by ${detail.lastTask.user} (${detail.lastTask.type})`}: one that a person has stopped is left alone`,
+        `${guestLabel(detail)} is stopped${detail.lastTask === null ? '' : `, by ${detail.lastTask.user} (${detail.lastTask.type})`}: one that a person has stopped is left alone`,
         `start it, or set mode: off; on ${at?.node ?? 'its node'}:`,
-        [pctOrQm(detail, 'start')],
+        [guestCommand(detail, 'start')],
       ),
     );
-  if (isProtected && !container.failover.auto)
+  if (isProtected && !guest.failover.auto)
     found.push(
       finding(
         'auto-off',
@@ -138,7 +140,7 @@ function condition(
         'set failover.auto: true when nothing else is left to do here',
       ),
     );
-  const ha = managedByHa(cluster, at);
+  const ha = activeHaEntry(cluster, at);
   if (ha !== undefined && isProtected)
     found.push(
       finding(
@@ -153,25 +155,25 @@ function condition(
 }
 
 /** The entry with which the HA manager keeps the container running. */
-function managedByHa({ view }: ClusterLook, at: ContainerLook['at']): HaEntry | undefined {
-  const entry = view?.ha.find((e) => isAbout(e.sid, at?.vmid ?? 0));
-  return isToRun(entry) ? entry : undefined;
+function activeHaEntry({ view }: ClusterContext, at: GuestContext['at']): HaEntry | undefined {
+  const entry = view?.ha.find((e) => isHaSidOf(e.sid, at?.vmid ?? 0));
+  return isHaStartRequested(entry) ? entry : undefined;
 }
 
-function answers(
-  { container, at, detail, isProtected }: ContainerLook,
-  look: Look,
+function checkHealth(
+  { guest, at, detail, isProtected }: GuestContext,
+  context: DoctorContext,
   about: Subject,
-): Finding[] {
-  const probes = look.facts.observation.probes[container.name] ?? [];
-  const found: Finding[] = [];
+): DoctorFinding[] {
+  const probes = context.facts.observation.probes[guest.name] ?? [];
+  const found: DoctorFinding[] = [];
   const bad = probes.filter((p) => !p.ok);
   const isOff = detail?.status === 'stopped';
-  const down = at !== null && downNow(look.facts.observation.clusters[at.cluster]).includes(at.node);
+  const down = at !== null && offlineNodes(context.facts.observation.clusters[at.cluster]).includes(at.node);
   if (bad.length > 0 && down)
     found.push(
       finding('check-fails', about, `it is down with its node ${at.node}`, 'what it waits for:', [
-        `proxwarden status ${container.name}`,
+        `proxwarden status ${guest.name}`,
       ]),
     );
   else if (bad.length > 0)
@@ -184,30 +186,30 @@ function answers(
           ? `first ${detail.lock === 'suspended' ? 'wake' : 'start'} it`
           : 'mend the service or the check: as it is, it counts towards a failover',
       ),
-      level: probesPass(container, probes) ? 'warn' : 'fail',
+      level: probesPass(guest, probes) ? 'warn' : 'fail',
     });
-  if (isProtected && isOnlySeenToRun(container))
+  if (isProtected && hasOnlyStatusCheck(guest))
     found.push(
       finding(
         'only-runs',
         about,
-        `${ONLY_RUNS}: one that hangs stays as it is, and after a failover it has to start and stay up, no more`,
+        `${STATUS_ONLY_TEXT}: one that hangs stays as it is, and after a failover it has to start and stay up, no more`,
         'name a port of it in checks, or install qemu-guest-agent in it and write agent: ping',
       ),
     );
   // In a lab all addresses are on this machine, and none of them outlives its container.
   if (!isProtected || detail === null || detail.ips.every(isLoopback)) return found;
-  const hosts = container.checks.map((spec) => hostOf(spec)).filter((host) => isAddress(host));
+  const hosts = guest.checks.map((spec) => probeHost(spec)).filter((host) => isIpAddress(host));
   // The container may have an address of the other family that its config doesn't show (SLAAC, DHCP).
   const known = (host: string): boolean =>
     isLoopback(host) || detail.ips.some((ip) => ip.includes(':') === host.includes(':'));
-  const elsewhere = [...new Set(hosts.filter((host) => !detail.ips.includes(host) && known(host)))];
-  if (elsewhere.length > 0)
+  const foreignHosts = [...new Set(hosts.filter((host) => !detail.ips.includes(host) && known(host)))];
+  if (foreignHosts.length > 0)
     found.push(
       finding(
         'check-elsewhere',
         about,
-        `its checks go to ${listed(elsewhere)}, and its own address is ${listed(detail.ips)}: ${elsewhere.every(isLoopback) ? 'a forwarding on this machine' : 'a proxy'} may answer when it is dead, and that blocks a failover`,
+        `its checks go to ${listed(foreignHosts)}, and its own address is ${listed(detail.ips)}: ${foreignHosts.every(isLoopback) ? 'a forwarding on this machine' : 'a proxy'} may answer when it is dead, and that blocks a failover`,
         'let them go to its own address',
       ),
     );
@@ -215,13 +217,17 @@ function answers(
 }
 
 /** Whether the host is an address. Names are not resolved, since their addresses can change. */
-function isAddress(host: string): boolean {
+function isIpAddress(host: string): boolean {
   return /^\d+\.\d+\.\d+\.\d+$/.test(host) || host.includes(':') || isLoopback(host);
 }
 
 /** Cases in which Proxmox VE itself would do better. */
-function served({ facts, view }: ClusterLook, { at, detail }: ContainerLook, about: Subject): Finding[] {
-  const found: Finding[] = [];
+function checkNativeAlternatives(
+  { facts, view }: ClusterContext,
+  { at, detail }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  const found: DoctorFinding[] = [];
   const better =
     'Proxmox VE’s own HA can restart it elsewhere without the loss since the last backup (three votes needed): `ha-manager add`';
   if (at !== null && facts.replicated?.includes(at.vmid) === true)

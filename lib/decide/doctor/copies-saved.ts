@@ -2,9 +2,9 @@
 import { drillVmid } from '../../model/drill.ts';
 import { standbyVmids } from '../../model/standby.ts';
 import type { BackupJob } from '../../model/storage.ts';
-import type { ClusterLook } from './look.ts';
+import type { ClusterContext } from './look.ts';
 
-export interface LeftOut {
+export interface JobExclusions {
   /** All guests that the job should leave out, including those that it already leaves out. */
   readonly all: readonly number[];
   /** The standbys that the job backs up now. */
@@ -15,21 +15,21 @@ export interface LeftOut {
  * Null for a job that names its guests or their pool. A standby that has taken over keeps its vmid and is the container now. So
  * it has to be in the job, even if the job left it out while it waited.
  */
-export function copiesIn(
-  { containers }: ClusterLook,
+export function exclusionsForJob(
+  { containers }: ClusterContext,
   { byVmid, pool, excluded = [] }: Pick<BackupJob, 'byVmid' | 'pool' | 'excluded'>,
-): LeftOut | null {
+): JobExclusions | null {
   if (byVmid || pool !== null) return null;
-  const inService = containers.flatMap(({ container, at }) =>
-    at !== null && standbyVmids(container.vmid).includes(at.vmid) ? [at.vmid] : [],
+  const inService = containers.flatMap(({ guest, at }) =>
+    at !== null && standbyVmids(guest.vmid).includes(at.vmid) ? [at.vmid] : [],
   );
   const standbys = containers
     // Where nobody knows which copy is the current one, it may be any of them.
-    .filter(({ container, at }) => container.standby !== undefined && at !== null)
-    .flatMap(({ container }) => standbyVmids(container.vmid).slice(0, 2))
+    .filter(({ guest, at }) => guest.standby !== undefined && at !== null)
+    .flatMap(({ guest }) => standbyVmids(guest.vmid).slice(0, 2))
     .filter((vmid) => !inService.includes(vmid));
-  const tests = containers.flatMap(({ container, isProtected }) =>
-    isProtected ? (drillVmid(container.vmid, []) ?? []) : [],
+  const tests = containers.flatMap(({ guest, isProtected }) =>
+    isProtected ? (drillVmid(guest.vmid, []) ?? []) : [],
   );
   return {
     all: [...new Set([...excluded.filter((vmid) => !inService.includes(vmid)), ...standbys, ...tests])],

@@ -2,28 +2,28 @@
 import type { Inventory } from '../../model/inventory.ts';
 import { formatDuration, formatSize, formatSpan } from '../../units.ts';
 import { copyName } from '../copies/names.ts';
-import { drilledText } from '../drill/verdict.ts';
-import { exposures } from '../proof/exposure.ts';
-import { kindOnly } from '../../model/guest-kind.ts';
+import { drillHistoryText } from '../drill/verdict.ts';
+import { splitBrainExposures } from '../proof/exposure.ts';
+import { storedKind } from '../../model/guest-kind.ts';
 import { fenceName } from '../../model/fence.ts';
 import { checkBackups } from './backups.ts';
 import { checkBootHold, hasBootRisk } from './boot-hold.ts';
 import { checkClusters } from './cluster.ts';
-import { consequences, type Consequence } from './consequences.ts';
-import { checkContainers } from './containers.ts';
+import { predictConsequences, type Consequence } from './consequences.ts';
+import { checkGuests } from './containers.ts';
 import { checkEndpoints } from './endpoints.ts';
 import { checkDrills } from './drills.ts';
 import { checkStandbys } from './standbys.ts';
-import type { Facts, Finding, Level, Subject } from './facts.ts';
+import type { DoctorFacts, DoctorFinding, FindingLevel, Subject } from './facts.ts';
 import { checkFences } from './fences.ts';
-import { lookAt, type ClusterLook, type Look } from './look.ts';
-import { checkRhythm } from './more-often.ts';
-import { checkPlaces, restoreStorages, usable } from './places.ts';
+import { buildDoctorContext, type ClusterContext, type DoctorContext } from './look.ts';
+import { checkBackupFrequency } from './more-often.ts';
+import { checkStoragesAndTargets, restoreStorages, usableTargets } from './places.ts';
 import { checkRestores } from './restores.ts';
 import { exposureText } from './returns.ts';
-import { checkRights } from './rights.ts';
-import { checkWayOut } from './way-out.ts';
-import { canariesSummary, checkCanaries, checkRunner } from './runner.ts';
+import { checkPrivileges } from './rights.ts';
+import { checkNetworkGuests } from './way-out.ts';
+import { canariesSummary, checkCanaries, checkHost } from './runner.ts';
 import { checkSharedDirectories } from './shared-directory.ts';
 import { checkShells } from './shells.ts';
 import { checkVotes } from './votes.ts';
@@ -31,14 +31,14 @@ import { checkVotes } from './votes.ts';
 /** A subject that was checked. `summary` describes its state, without the findings. */
 export interface SubjectLine extends Subject {
   /** `unknown`: the subject could not be checked. */
-  readonly level: Level | 'ok' | 'unknown';
+  readonly level: FindingLevel | 'ok' | 'unknown';
   readonly summary: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly DoctorFinding[];
 }
 
 export interface Diagnosis {
   readonly lines: readonly SubjectLine[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly DoctorFinding[];
   readonly consequences: readonly Consequence[];
   /** No cluster could be seen. */
   readonly blind: boolean;
@@ -46,61 +46,63 @@ export interface Diagnosis {
 
 const RANK = { fail: 3, warn: 2, note: 1, ok: 0 } as const;
 
-export function diagnose(inventory: Inventory, facts: Facts, only?: ReadonlySet<string>): Diagnosis {
-  const look = lookAt(inventory, facts, only);
+export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: ReadonlySet<string>): Diagnosis {
+  const context = buildDoctorContext(inventory, facts, only);
   const findings = [
     // Quorum comes first, since without it nothing else matters.
-    ...checkVotes(look),
-    ...checkRunner(look),
-    ...checkCanaries(look),
-    ...checkWayOut(look),
-    ...checkRights(look),
-    ...checkEndpoints(look),
-    ...checkClusters(look),
-    ...checkFences(look),
-    ...checkBootHold(look),
-    ...checkPlaces(look),
-    ...checkRestores(look),
-    ...checkShells(look),
-    ...checkContainers(look),
-    ...checkSharedDirectories(look),
-    ...checkBackups(look),
-    ...checkRhythm(look),
-    ...checkDrills(look),
-    ...checkStandbys(look),
+    ...checkVotes(context),
+    ...checkHost(context),
+    ...checkCanaries(context),
+    ...checkNetworkGuests(context),
+    ...checkPrivileges(context),
+    ...checkEndpoints(context),
+    ...checkClusters(context),
+    ...checkFences(context),
+    ...checkBootHold(context),
+    ...checkStoragesAndTargets(context),
+    ...checkRestores(context),
+    ...checkShells(context),
+    ...checkGuests(context),
+    ...checkSharedDirectories(context),
+    ...checkBackups(context),
+    ...checkBackupFrequency(context),
+    ...checkDrills(context),
+    ...checkStandbys(context),
   ]
-    .map((one) => ({ ...one, ...typeOf(look, one) }))
+    .map((finding) => ({ ...finding, ...guestTypeOf(context, finding) }))
     .toSorted((a, b) => RANK[b.level] - RANK[a.level]);
   return {
-    lines: subjects(look, findings).map((subject) => {
-      const own = findings.filter((f) => same(f, subject));
+    lines: subjectLines(context, findings).map((subject) => {
+      const own = findings.filter((f) => isSameSubject(f, subject));
       return {
         ...subject,
-        ...typeOf(look, subject),
+        ...guestTypeOf(context, subject),
         level: own[0]?.level ?? (subject.seen ? 'ok' : 'unknown'),
         findings: own,
       };
     }),
     findings,
-    consequences: consequences(inventory, facts, only),
-    blind: look.clusters.every((c) => c.view === null),
+    consequences: predictConsequences(inventory, facts, only),
+    blind: context.clusters.every((c) => c.view === null),
   };
 }
 
-function same(a: Subject, b: Subject): boolean {
+function isSameSubject(a: Subject, b: Subject): boolean {
   return a.cluster === b.cluster && a.kind === b.kind && a.name === b.name;
 }
 
-function typeOf({ clusters }: Look, { cluster, kind, name }: Subject): Pick<Subject, 'type'> {
-  const guests = clusters.find((one) => one.name === cluster)?.containers ?? [];
-  return kind === 'container' ? kindOnly(guests.find((one) => one.container.name === name)?.at ?? {}) : {};
+function guestTypeOf({ clusters }: DoctorContext, { cluster, kind, name }: Subject): Pick<Subject, 'type'> {
+  const guests = clusters.find((context) => context.name === cluster)?.containers ?? [];
+  return kind === 'container'
+    ? storedKind(guests.find((context) => context.guest.name === name)?.at ?? {})
+    : {};
 }
 
 type Line = Subject & { readonly summary: string; readonly seen: boolean };
 
 /** All checked subjects, in the order of reading, and any other subject with a finding. */
-function subjects(look: Look, findings: readonly Finding[]): Line[] {
-  const { runner } = look.facts;
+function subjectLines(context: DoctorContext, findings: readonly DoctorFinding[]): Line[] {
+  const { runner } = context.facts;
   const lines: Line[] = [
     {
       cluster: null,
@@ -109,15 +111,15 @@ function subjects(look: Look, findings: readonly Finding[]): Line[] {
       summary: `state in ${runner.stateDir}`,
       seen: true,
     },
-    ...look.clusters.flatMap((cluster) => ofCluster(cluster, look)),
+    ...context.clusters.flatMap((cluster) => clusterLines(cluster, context)),
   ];
   for (const { cluster, kind, name } of findings)
-    if (!lines.some((line) => same(line, { cluster, kind, name })))
+    if (!lines.some((line) => isSameSubject(line, { cluster, kind, name })))
       lines.push({ cluster, kind, name, summary: '', seen: true });
   return lines;
 }
 
-function ofCluster(cluster: ClusterLook, look: Look): Line[] {
+function clusterLines(cluster: ClusterContext, context: DoctorContext): Line[] {
   const { name, facts, view, config } = cluster;
   const at = (kind: Subject['kind'], what: string, summary: string, seen = view !== null): Line => ({
     cluster: name,
@@ -140,20 +142,27 @@ function ofCluster(cluster: ClusterLook, look: Look): Line[] {
       at(
         'endpoint',
         e.endpoint,
-        `${e.node ?? ''}${e.certificate === null ? '' : `, certificate for ${formatDuration(e.certificate.expires - look.facts.at)} more`}`,
+        `${e.node ?? ''}${e.certificate === null ? '' : `, certificate for ${formatDuration(e.certificate.expires - context.facts.at)} more`}`,
         e.ok,
       ),
     ),
     ...(config.canaries.length > 0
-      ? [at('canaries', 'canaries', canariesSummary(look, name), look.facts.observation.canaries.length > 0)]
+      ? [
+          at(
+            'canaries',
+            'canaries',
+            canariesSummary(context, name),
+            context.facts.observation.canaries.length > 0,
+          ),
+        ]
       : []),
     ...(view?.nodes ?? []).map((node) => at('node', node.name, nodeSummary(cluster, node.name))),
     ...storagesOf(cluster).map((id) => at('storage', id, storageSummary(cluster, id))),
-    ...cluster.containers.map((c) => at('container', c.container.name, containerSummary(cluster, c, look))),
+    ...cluster.containers.map((c) => at('container', c.guest.name, guestSummary(cluster, c, context))),
   ];
 }
 
-function nodeSummary({ view, facts, config }: ClusterLook, name: string): string {
+function nodeSummary({ view, facts, config }: ClusterContext, name: string): string {
   const node = view?.nodes.find((n) => n.name === name);
   const free = node?.memTotal == null || node.memUsed === null ? null : node.memTotal - node.memUsed;
   const offset = facts.nodes.find((n) => n.name === name)?.clockOffsetMs;
@@ -171,18 +180,15 @@ function nodeSummary({ view, facts, config }: ClusterLook, name: string): string
   ].join(', ');
 }
 
-function storagesOf({ containers }: ClusterLook): string[] {
+function storagesOf({ containers }: ClusterContext): string[] {
   return [
     ...new Set(
-      containers.flatMap((c) => [
-        c.container.backup.storage,
-        ...(c.isProtected ? restoreStorages(c.container) : []),
-      ]),
+      containers.flatMap((c) => [c.guest.backup.storage, ...(c.isProtected ? restoreStorages(c.guest) : [])]),
     ),
   ].toSorted();
 }
 
-function storageSummary({ view, facts }: ClusterLook, id: string): string {
+function storageSummary({ view, facts }: ClusterContext, id: string): string {
   const on = view?.storages.filter((s) => s.storage === id && s.active) ?? [];
   const type = facts.storages?.find((s) => s.storage === id)?.type;
   const [first] = on;
@@ -195,32 +201,32 @@ function storageSummary({ view, facts }: ClusterLook, id: string): string {
   ].join(', ');
 }
 
-function containerSummary(
-  cluster: ClusterLook,
-  one: ClusterLook['containers'][number],
-  { clusters, facts }: Look,
+function guestSummary(
+  cluster: ClusterContext,
+  context: ClusterContext['containers'][number],
+  { clusters, facts }: DoctorContext,
 ): string {
-  const { container, at, choice, detail, isProtected } = one;
-  const where = at === null ? 'not found' : copyName(at, container.cluster);
+  const { guest, at, choice, detail, isProtected } = context;
+  const where = at === null ? 'not found' : copyName(at, guest.cluster);
   if (!isProtected) return `${where}, observed only`;
   const places = clusters
-    .flatMap((each) => usable(one, each))
-    .map((t) => (t.cluster === container.cluster ? t.node : `${t.cluster}/${t.node}`));
+    .flatMap((each) => usableTargets(context, each))
+    .map((t) => (t.cluster === guest.cluster ? t.node : `${t.cluster}/${t.node}`));
   const backup = choice?.chosen ?? null;
-  const drilled = facts.drilled?.[container.name];
+  const drilled = facts.drilled?.[guest.name];
   return [
     where,
-    container.failover.auto ? 'automatic' : 'by hand',
+    guest.failover.auto ? 'automatic' : 'by hand',
     `may go to ${places.join(', ') || 'no node'}`,
     backup === null ? 'no usable backup' : `backup ${formatSpan(facts.at - backup.at)} old`,
-    ...(drilled === undefined || drilled.last.failure !== null ? [] : [drilledText(drilled, facts.at)]),
+    ...(drilled === undefined || drilled.last.failure !== null ? [] : [drillHistoryText(drilled, facts.at)]),
     ...(at === null || cluster.view === null
       ? []
       : [
           exposureText(
-            exposures(container, at, cluster.view, detail?.onboot),
+            splitBrainExposures(guest, at, cluster.view, detail?.onboot),
             at.node,
-            hasBootRisk(cluster, one),
+            hasBootRisk(cluster, context),
           ),
         ]),
   ].join(', ');

@@ -1,9 +1,9 @@
 /** Checks the API endpoints: do they answer, for this cluster, with an accepted certificate. Pure. */
 import { formatDuration } from '../../units.ts';
-import type { EndpointFacts, Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type Look } from './look.ts';
-import { isNodeAt } from '../../model/node.ts';
-import { downNow } from './suppose.ts';
+import type { EndpointFacts, DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { isEndpointOfNode } from '../../model/node.ts';
+import { offlineNodes } from './suppose.ts';
 import { listed } from '../../text.ts';
 
 const DAY_MS = 86_400_000;
@@ -11,33 +11,38 @@ const DAY_MS = 86_400_000;
  * Proxmox VE renews its certificates by itself two weeks before their end. If one has less time left than this, the renewal has
  * failed.
  */
-const FORGOTTEN_MS = 10 * DAY_MS;
+const RENEWAL_OVERDUE_MS = 10 * DAY_MS;
 /** If the certificate itself is pinned, people have to be told before the renewal. */
-const PINNED_MS = 30 * DAY_MS;
+const PINNED_WARNING_MS = 30 * DAY_MS;
 
-export function checkEndpoints(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => [
-    ...cluster.facts.endpoints.flatMap((one) => [
-      ...answer(look, cluster, one),
-      ...certificate(cluster, one, look.facts.at),
+export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...cluster.facts.endpoints.flatMap((endpoint) => [
+      ...checkResponse(context, cluster, endpoint),
+      ...checkCertificate(cluster, endpoint, context.facts.at),
     ]),
-    ...pinning(cluster),
-    ...missing(cluster),
+    ...checkPinning(cluster),
+    ...checkRedundancy(cluster),
   ]);
 }
 
-function subject(cluster: ClusterLook, { endpoint }: Pick<EndpointFacts, 'endpoint'>): Subject {
+function endpointSubject(cluster: ClusterContext, { endpoint }: Pick<EndpointFacts, 'endpoint'>): Subject {
   return { cluster: cluster.name, kind: 'endpoint', name: endpoint };
 }
 
-function answer(look: Look, cluster: ClusterLook, one: EndpointFacts): Finding[] {
-  const about = subject(cluster, one);
+function checkResponse(
+  context: DoctorContext,
+  cluster: ClusterContext,
+  endpoint: EndpointFacts,
+): DoctorFinding[] {
+  const about = endpointSubject(cluster, endpoint);
   if (cluster.facts.credentialProblem !== null) return [];
-  if (!one.ok) {
-    if (one.failure === 'auth' || (one.failure === 'tls' && isShared(cluster))) return [];
-    if (one.failure !== 'tls' && isOfDeadNode(look, cluster, one)) return [];
-    const error = one.error ?? 'no answer';
-    return one.failure === 'tls'
+  if (!endpoint.ok) {
+    if (endpoint.failure === 'auth' || (endpoint.failure === 'tls' && couldShareCertificate(cluster)))
+      return [];
+    if (endpoint.failure !== 'tls' && isOfFailedNode(context, cluster, endpoint)) return [];
+    const error = endpoint.error ?? 'no answer';
+    return endpoint.failure === 'tls'
       ? [
           finding(
             'tls-mismatch',
@@ -59,14 +64,14 @@ function answer(look: Look, cluster: ClusterLook, one: EndpointFacts): Finding[]
           },
         ];
   }
-  const view = cluster.view?.endpoints.find((e) => e.endpoint === one.endpoint);
+  const view = cluster.view?.endpoints.find((e) => e.endpoint === endpoint.endpoint);
   const known = cluster.facts.nodes.map((n) => n.name);
-  if (one.node !== null && known.length > 0 && !known.includes(one.node))
+  if (endpoint.node !== null && known.length > 0 && !known.includes(endpoint.node))
     return [
       finding(
         'endpoint-foreign',
         about,
-        `it is ${one.node}, which is not a node of ${cluster.name} (${listed(known)})`,
+        `it is ${endpoint.node}, which is not a node of ${cluster.name} (${listed(known)})`,
         'one file of the inventory is one cluster: give stand-alone nodes and other clusters a file each',
       ),
     ];
@@ -75,7 +80,7 @@ function answer(look: Look, cluster: ClusterLook, one: EndpointFacts): Finding[]
       finding(
         'endpoint-no-quorum',
         about,
-        `${one.node ?? 'it'} has no quorum, and others have: it is cut off from the cluster`,
+        `${endpoint.node ?? 'it'} has no quorum, and others have: it is cut off from the cluster`,
         'mend the cluster network of that node; on it:',
         ['pvecm status'],
       ),
@@ -87,22 +92,26 @@ function answer(look: Look, cluster: ClusterLook, one: EndpointFacts): Finding[]
  * Whether the endpoint belongs to a dead node, which has a finding of its own. If it names no address of a node, it may belong
  * to any silent one.
  */
-function isOfDeadNode(look: Look, { name, facts, view }: ClusterLook, { endpoint }: EndpointFacts): boolean {
-  const down = downNow(look.facts.observation.clusters[name]);
-  const owner = view?.nodes.find((node) => isNodeAt(node, endpoint));
+function isOfFailedNode(
+  context: DoctorContext,
+  { name, facts, view }: ClusterContext,
+  { endpoint }: EndpointFacts,
+): boolean {
+  const down = offlineNodes(context.facts.observation.clusters[name]);
+  const owner = view?.nodes.find((node) => isEndpointOfNode(node, endpoint));
   if (owner !== undefined) return down.includes(owner.name);
   return facts.endpoints.filter(({ ok }) => !ok).length <= down.length;
 }
 
 /** Whether the endpoints could share a pinned certificate. Every node has one of its own. */
-function isShared({ config, facts }: ClusterLook): boolean {
+function couldShareCertificate({ config, facts }: ClusterContext): boolean {
   const { tls } = config;
   if (tls.kind !== 'fingerprint') return false;
   const shown = facts.endpoints.flatMap((e) => e.certificate?.fingerprint ?? []);
   return shown.some((one) => tls.sha256.includes(one)) && !shown.every((one) => tls.sha256.includes(one));
 }
 
-function pinning(cluster: ClusterLook): Finding[] {
+function checkPinning(cluster: ClusterContext): DoctorFinding[] {
   const { config, facts } = cluster;
   const about: Subject = { cluster: cluster.name, kind: 'credential', name: 'TLS' };
   if (config.tls.kind === 'insecure')
@@ -114,7 +123,7 @@ function pinning(cluster: ClusterLook): Finding[] {
         'copy /etc/pve/pve-root-ca.pem of any node to this machine and set tls: { ca: FILE }',
       ),
     ];
-  if (config.tls.kind !== 'fingerprint' || !isShared(cluster)) return [];
+  if (config.tls.kind !== 'fingerprint' || !couldShareCertificate(cluster)) return [];
   const { sha256 } = config.tls;
   const others = facts.endpoints.filter(
     (e) => e.certificate !== null && !sha256.includes(e.certificate.fingerprint),
@@ -129,14 +138,14 @@ function pinning(cluster: ClusterLook): Finding[] {
   ];
 }
 
-function certificate(cluster: ClusterLook, one: EndpointFacts, now: number): Finding[] {
-  if (one.certificate === null) return [];
-  const left = one.certificate.expires - now;
+function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now: number): DoctorFinding[] {
+  if (endpoint.certificate === null) return [];
+  const left = endpoint.certificate.expires - now;
   const { kind } = cluster.config.tls;
   const pinned = kind === 'fingerprint';
-  if (left > (pinned ? PINNED_MS : FORGOTTEN_MS)) return [];
+  if (left > (pinned ? PINNED_WARNING_MS : RENEWAL_OVERDUE_MS)) return [];
   const when = left < 0 ? `expired ${formatDuration(-left)} ago` : `expires in ${formatDuration(left)}`;
-  const about = subject(cluster, one);
+  const about = endpointSubject(cluster, endpoint);
   if (pinned)
     return [
       {
@@ -165,7 +174,7 @@ function certificate(cluster: ClusterLook, one: EndpointFacts, now: number): Fin
 }
 
 /** Reports a missing second endpoint: when the only one dies with its node, nobody can be asked. */
-function missing(cluster: ClusterLook): Finding[] {
+function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
   const { facts, view, config } = cluster;
   if (view === null || view.standalone) return [];
   const known = new Set(facts.endpoints.map((e) => e.node));

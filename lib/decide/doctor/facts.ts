@@ -2,8 +2,8 @@
 import type { VoteFacts } from '../nodes/quorum-without.ts';
 import type { BackupDirectory } from '../backups/shared-directory.ts';
 import type { TagAccess } from '../../model/tag-access.ts';
-import type { Fitness } from '../../state/folder/file-system.ts';
-import type { Drilled } from '../../model/drill.ts';
+import type { FileSystemSupport } from '../../state/folder/file-system.ts';
+import type { DrillHistory } from '../../model/drill.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { StandbyRecord } from '../../state/standbys.ts';
 import type { State } from '../../model/state.ts';
@@ -11,7 +11,7 @@ import type { Observation } from '../../model/observation.ts';
 import type { BackupJob, StorageDefinition } from '../../model/storage.ts';
 
 /** The result of a guest's last backup, by its log. */
-export interface Saved {
+export interface LastBackupResult {
   readonly vmid: number;
   readonly node: string;
   /** The mode of the backup: `snapshot`, `suspend` or `stop`. */
@@ -24,7 +24,7 @@ export interface Saved {
 }
 
 /** The certificate that an endpoint shows. */
-export interface Certificate {
+export interface CertificateFacts {
   /** SHA-256, upper case with colons. */
   readonly fingerprint: string;
   readonly expires: number;
@@ -38,7 +38,7 @@ export interface EndpointFacts {
   readonly failure: 'auth' | 'tls' | 'network' | 'other' | null;
   readonly error: string | null;
   /** Null: no TLS connection was possible. */
-  readonly certificate: Certificate | null;
+  readonly certificate: CertificateFacts | null;
 }
 
 export interface NodeFacts {
@@ -63,7 +63,7 @@ export interface ClusterFacts extends VoteFacts {
   readonly jobs: readonly BackupJob[] | null;
   readonly storages: readonly StorageDefinition[] | null;
   /** The newest backup of each guest on each node; undefined: not read. */
-  readonly saved?: readonly Saved[] | undefined;
+  readonly saved?: readonly LastBackupResult[] | undefined;
   /** Where backups go; null or undefined: not read, which is only needed beside another cluster. */
   readonly directories?: readonly BackupDirectory[] | null | undefined;
   /** Whether a root shell works, by node that answers; null: nothing needs one. */
@@ -87,7 +87,7 @@ export interface ClusterFacts extends VoteFacts {
   readonly unread: readonly string[];
 }
 
-export interface RunnerFacts {
+export interface HostFacts {
   readonly addresses: readonly string[];
   /** MAC addresses, upper case, with colons. */
   readonly macs: readonly string[];
@@ -95,17 +95,17 @@ export interface RunnerFacts {
   /** Why the state folder can't be used; null: it can. */
   readonly stateProblem: string | null;
   /** How well the state folder's file system suits it, and the file system's name (null: not known). */
-  readonly stateFs: Fitness & { readonly type: string | null };
+  readonly stateFs: FileSystemSupport & { readonly type: string | null };
 }
 
-export interface Facts {
+export interface DoctorFacts {
   readonly at: number;
-  readonly runner: RunnerFacts;
+  readonly runner: HostFacts;
   /** A full observation: details, backups and fences of all containers and nodes. */
   readonly observation: Observation;
   readonly state: State;
   /** The results of the containers' last tests; undefined: not read. */
-  readonly drilled?: Readonly<Record<string, Drilled>> | undefined;
+  readonly drilled?: Readonly<Record<string, DrillHistory>> | undefined;
   /** Journals of failovers and of tests, from which times are estimated; undefined: not read. */
   readonly journals?: readonly Operation[] | undefined;
   /** vmids of copies that are being tested now, or made for a test; undefined: not read. */
@@ -116,7 +116,7 @@ export interface Facts {
 }
 
 /** `note`: worth knowing, but nothing is wrong. `warn`, `fail`: a failover would be worse, or blocked. */
-export type Level = 'note' | 'warn' | 'fail';
+export type FindingLevel = 'note' | 'warn' | 'fail';
 
 export type SubjectKind =
   | 'runner'
@@ -137,10 +137,10 @@ export interface Subject {
   readonly type?: 'qemu';
 }
 
-export interface Finding extends Subject {
+export interface DoctorFinding extends Subject {
   /** The id never changes, since scripts may rely on it. */
   readonly id: FindingId;
-  readonly level: Level;
+  readonly level: FindingLevel;
   /** The finding, in one sentence. */
   readonly text: string;
   /** The step for a person; null: nothing can or need be done. */
@@ -289,5 +289,5 @@ export const FINDINGS = {
   'backup-more-often': ['note', 'a backup job could run more often at little cost, so that less is lost'],
   'backup-job-prunes': ['warn', 'retention leaves one backup, so a bad one can replace the last good one'],
   'backup-job-not-copies': ['note', 'the job names vmids, so a copy would not be backed up'],
-} as const satisfies Record<string, readonly [Level, string]>;
+} as const satisfies Record<string, readonly [FindingLevel, string]>;
 export type FindingId = keyof typeof FINDINGS;

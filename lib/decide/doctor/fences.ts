@@ -1,38 +1,49 @@
 /** Checks fences: is there one where it is needed, does it answer, does it tell the truth. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { requiredLevel } from '../proof/proof.ts';
-import { leastEpochOf } from '../copies/next-copy.ts';
-import type { Finding, Subject } from './facts.ts';
-import { devicesOf, switchesPower } from '../../model/fence.ts';
-import { untried } from '../nodes/takes-down.ts';
+import { lowestEpochOf } from '../copies/next-copy.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { fenceDeviceIds, switchesPower } from '../../model/fence.ts';
+import { unverifiedFences } from '../nodes/takes-down.ts';
 import { hasMisreported, waitsForRehearsal } from '../nodes/wrong-plug.ts';
 import { isArmed } from '../nodes/watchdog.ts';
-import { byNode, finding, type ClusterLook, type Look } from './look.ts';
+import { groupByNode, finding, type ClusterContext, type DoctorContext } from './look.ts';
 import { listed } from '../../text.ts';
 import { addTo } from '../../lists.ts';
 
 /** If a lower level of proof is enough, a dead node needs no fence. */
 const FENCE_LEVEL = 2;
 
-export function checkFences(look: Look): Finding[] {
+export function checkFences(context: DoctorContext): DoctorFinding[] {
   return [
-    ...look.clusters.flatMap((cluster) =>
+    ...context.clusters.flatMap((cluster) =>
       cluster.view === null
         ? []
-        : [...states(cluster, look), ...waking(cluster), ...absent(cluster), ...bystanders(cluster, look)],
+        : [
+            ...checkPowerStates(cluster, context),
+            ...checkAutoPowerOn(cluster),
+            ...checkMissingFences(cluster),
+            ...checkUnprotectedGuests(cluster, context),
+          ],
     ),
-    ...shared(look),
-    ...look.clusters.flatMap((cluster) => [...unseen(cluster, look), ...doubted(cluster, look)]),
+    ...checkSharedDevices(context),
+    ...context.clusters.flatMap((cluster) => [
+      ...checkUntestedFences(cluster, context),
+      ...checkSuspectFences(cluster, context),
+    ]),
   ];
 }
 
-function onNode(cluster: string, name: string): Subject {
+function nodeSubject(cluster: string, name: string): Subject {
   return { cluster, kind: 'node', name };
 }
 
-function states({ name: cluster, config, view }: ClusterLook, { facts }: Look): Finding[] {
-  return Object.entries(config.nodes).flatMap(([name, { fence }]): Finding[] => {
-    const about = onNode(cluster, name);
+function checkPowerStates(
+  { name: cluster, config, view }: ClusterContext,
+  { facts }: DoctorContext,
+): DoctorFinding[] {
+  return Object.entries(config.nodes).flatMap(([name, { fence }]): DoctorFinding[] => {
+    const about = nodeSubject(cluster, name);
     const node = view?.nodes.find((n) => n.name === name);
     if (node === undefined)
       return fence.length === 0
@@ -77,14 +88,14 @@ function states({ name: cluster, config, view }: ClusterLook, { facts }: Look): 
  * Finds plugs that switch a node on by themselves. If it then boots alone, it starts containers from its old configs that have
  * moved since.
  */
-function waking({ name: cluster, facts }: ClusterLook): Finding[] {
+function checkAutoPowerOn({ name: cluster, facts }: ClusterContext): DoctorFinding[] {
   return Object.entries(facts.waking ?? {}).flatMap(([node, settings]) =>
     settings.length === 0
       ? []
       : [
           finding(
             'fence-wakes',
-            onNode(cluster, node),
+            nodeSubject(cluster, node),
             `its plug gives it power after every power cut (${listed(settings)}), also when it had been switched off: it may start alone then, with old copies of what lives elsewhere by now`,
             'in the settings of the plug: let it return to its last state',
           ),
@@ -93,17 +104,17 @@ function waking({ name: cluster, facts }: ClusterLook): Finding[] {
 }
 
 /** Nodes without a fence, on which containers are only moved when the node is proven off. */
-function absent({ name: cluster, config, view, containers }: ClusterLook): Finding[] {
+function checkMissingFences({ name: cluster, config, view, containers }: ClusterContext): DoctorFinding[] {
   if (view?.standalone === true) return [];
-  const demanding = containers.filter(
-    (c) => c.isProtected && requiredLevel(c.container.failover) >= FENCE_LEVEL,
+  const needingFence = containers.filter(
+    (c) => c.isProtected && requiredLevel(c.guest.failover) >= FENCE_LEVEL,
   );
-  return [...byNode(demanding)].flatMap(([node, on]): Finding[] => {
+  return [...groupByNode(needingFence)].flatMap(([node, on]): DoctorFinding[] => {
     const fences = config.nodes[node]?.fence ?? [];
     if (fences.some(switchesPower)) return [];
-    const who = listed(on.map((c) => c.container.name));
-    const about = onNode(cluster, node);
-    const byHand = fences.some((f) => f.driver === 'manual');
+    const who = listed(on.map((c) => c.guest.name));
+    const about = nodeSubject(cluster, node);
+    const manual = fences.some((f) => f.driver === 'manual');
     if (fences.some((f) => f.driver === 'ha-watchdog')) {
       const read =
         view === null ? null : view.fences.find((f) => f.node === node && f.driver === 'ha-watchdog');
@@ -113,14 +124,14 @@ function absent({ name: cluster, config, view, containers }: ClusterLook): Findi
           ...finding(
             'fence-not-armed',
             about,
-            `its HA watchdog proves nothing (${read?.detail ?? 'not read'}): if it died now, ${who} ${byHand ? 'would wait for your word' : "couldn't be failed over"}`,
+            `its HA watchdog proves nothing (${read?.detail ?? 'not read'}): if it died now, ${who} ${manual ? 'would wait for your word' : "couldn't be failed over"}`,
             'it is armed while Proxmox VE runs a guest of that node under HA, on 8.x; or give it a smart plug',
           ),
-          level: byHand ? 'warn' : 'fail',
+          level: manual ? 'warn' : 'fail',
         },
       ];
     }
-    return !byHand
+    return !manual
       ? [
           finding(
             'fence-missing',
@@ -141,20 +152,21 @@ function absent({ name: cluster, config, view, containers }: ClusterLook): Findi
 }
 
 /** Other people's guests that a fence takes down as well, even if the node was only cut off. */
-function bystanders({ name: cluster, config, view }: ClusterLook, { inventory }: Look): Finding[] {
-  const ours = Object.values(inventory.containers).filter(
-    (c) => c.cluster === cluster && c.mode === 'protect',
-  );
+function checkUnprotectedGuests(
+  { name: cluster, config, view }: ClusterContext,
+  { inventory }: DoctorContext,
+): DoctorFinding[] {
+  const ours = Object.values(inventory.guests).filter((c) => c.cluster === cluster && c.mode === 'protect');
   return Object.entries(config.nodes).flatMap(([node, { fence }]) => {
     if (!fence.some(switchesPower)) return [];
     const here = view?.guests.filter((g) => g.node === node && !g.template) ?? [];
     // The vmid of a standby that has taken over says nothing, but its line does.
     const copies = (view?.lineages ?? []).filter(
-      (copy) => copy.node === node && inventory.containers[copy.line.container]?.mode === 'protect',
+      (copy) => copy.node === node && inventory.guests[copy.line.container]?.mode === 'protect',
     );
     const mine = here.filter(
       (g) =>
-        ours.some((c) => leastEpochOf(c, cluster, g.vmid) !== null) ||
+        ours.some((c) => lowestEpochOf(c, cluster, g.vmid) !== null) ||
         copies.some((copy) => copy.vmid === g.vmid),
     );
     const others = here.filter((g) => !mine.includes(g) && g.status === 'running');
@@ -162,8 +174,8 @@ function bystanders({ name: cluster, config, view }: ClusterLook, { inventory }:
     return [
       finding(
         'bystanders',
-        onNode(cluster, node),
-        `a fence takes down what else runs on it: ${listed(others.map((g) => `${g.name || 'a guest'} (${ctOrVm(g)})`))}`,
+        nodeSubject(cluster, node),
+        `a fence takes down what else runs on it: ${listed(others.map((g) => `${g.name || 'a guest'} (${guestLabel(g)})`))}`,
         'nobody starts them elsewhere: protect them, too, if they matter',
       ),
     ];
@@ -174,11 +186,14 @@ function bystanders({ name: cluster, config, view }: ClusterLook, { inventory }:
  * Fences that have never been seen to work: their “off” may come from another machine's plug. (If votes are lowered after it,
  * that is more than a note: votes.ts.)
  */
-function unseen({ name, config, view, containers }: ClusterLook, { facts }: Look): Finding[] {
+function checkUntestedFences(
+  { name, config, view, containers }: ClusterContext,
+  { facts }: DoctorContext,
+): DoctorFinding[] {
   if (view === null || view.standalone || config.lowerVotes !== undefined) return [];
-  const nodes = [...byNode(containers.filter((c) => c.isProtected)).keys()].filter(
+  const nodes = [...groupByNode(containers.filter((c) => c.isProtected)).keys()].filter(
     (node) =>
-      untried(facts.state, `${name}/${node}`, config.nodes[node]?.fence ?? []).length > 0 &&
+      unverifiedFences(facts.state, `${name}/${node}`, config.nodes[node]?.fence ?? []).length > 0 &&
       !waitsForRehearsal(facts.state, `${name}/${node}`),
   );
   const [first] = nodes;
@@ -187,7 +202,7 @@ function unseen({ name, config, view, containers }: ClusterLook, { facts }: Look
     {
       ...finding(
         'fence-untried',
-        onNode(name, first),
+        nodeSubject(name, first),
         nodes.length === 1
           ? `the fence of ${first} has never been tried: it may switch another machine`
           : `the fences of ${listed(nodes)} have never been tried: they may switch other machines`,
@@ -200,13 +215,13 @@ function unseen({ name, config, view, containers }: ClusterLook, { facts }: Look
 }
 
 /** Fences with which another node has gone down. Their “off” proves nothing any more. */
-function doubted({ name, config }: ClusterLook, { facts }: Look): Finding[] {
+function checkSuspectFences({ name, config }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   return Object.entries(config.nodes).flatMap(([node, { fence }]) =>
     fence.some(switchesPower) && waitsForRehearsal(facts.state, `${name}/${node}`)
       ? [
           finding(
             'fence-untried',
-            onNode(name, node),
+            nodeSubject(name, node),
             hasMisreported(facts.state, `${name}/${node}`)
               ? 'its fence reported off while the node responded, and nobody has rehearsed it since'
               : 'its fence may be that of another machine: one went down within a minute of a fence, and nobody has rehearsed it since',
@@ -218,11 +233,11 @@ function doubted({ name, config }: ClusterLook, { facts }: Look): Finding[] {
   );
 }
 
-function shared({ clusters }: Look): Finding[] {
+function checkSharedDevices({ clusters }: DoctorContext): DoctorFinding[] {
   const users = new Map<string, Subject[]>();
   for (const { name: cluster, config } of clusters)
     for (const [node, { fence }] of Object.entries(config.nodes))
-      for (const device of fence.flatMap(devicesOf)) addTo(users, device, onNode(cluster, node));
+      for (const device of fence.flatMap(fenceDeviceIds)) addTo(users, device, nodeSubject(cluster, node));
   return [...users].flatMap(([device, nodes]) => {
     const [first, ...others] = nodes;
     if (first === undefined || others.length === 0) return [];

@@ -8,25 +8,25 @@ import { assess } from '../decide.ts';
 import type { Assessment } from '../case.ts';
 import type { ClusterView, GuestDetail } from '../../model/observation.ts';
 import type { BackupView } from '../../model/storage.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { containerIn } from '../copies/clusters-and-vmids.ts';
+import type { Copy } from '../../model/decision.ts';
+import { guestForCluster } from '../copies/clusters-and-vmids.ts';
 import {
   FINDINGS,
   type ClusterFacts,
-  type Facts,
-  type Finding,
+  type DoctorFacts,
+  type DoctorFinding,
   type FindingId,
   type Subject,
 } from './facts.ts';
 import { addTo } from '../../lists.ts';
 
-export interface Look {
+export interface DoctorContext {
   readonly inventory: Inventory;
-  readonly facts: Facts;
-  readonly clusters: readonly ClusterLook[];
+  readonly facts: DoctorFacts;
+  readonly clusters: readonly ClusterContext[];
 }
 
-export interface ClusterLook {
+export interface ClusterContext {
   readonly name: string;
   /** The inventory has no other cluster. */
   readonly isOnly: boolean;
@@ -35,12 +35,12 @@ export interface ClusterLook {
   /** null: there is no quorate view. */
   readonly view: ClusterView | null;
   /** Protected and observed containers. */
-  readonly containers: readonly ContainerLook[];
+  readonly containers: readonly GuestContext[];
 }
 
-export interface ContainerLook extends Assessment {
+export interface GuestContext extends Assessment {
   /** The current copy, when it is in this cluster. */
-  readonly at: Incarnation | null;
+  readonly at: Copy | null;
   /** Null: nothing says where the container belongs. */
   readonly home: Target | null;
   readonly detail: GuestDetail | null;
@@ -51,34 +51,38 @@ export interface ContainerLook extends Assessment {
 }
 
 /** Prepares the checks for the containers in `only`, or for all, in clusters that have been asked. */
-export function lookAt(inventory: Inventory, facts: Facts, only?: ReadonlySet<string>): Look {
+export function buildDoctorContext(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  only?: ReadonlySet<string>,
+): DoctorContext {
   const assessments = assess(inventory, facts.observation, facts.state);
-  const clusters = Object.entries(facts.clusters).flatMap(([name, own]): ClusterLook[] => {
+  const clusters = Object.entries(facts.clusters).flatMap(([name, own]): ClusterContext[] => {
     const config = inventory.clusters[name];
     if (config === undefined) return [];
     const seen = facts.observation.clusters[name];
     const view = seen === undefined || !seen.quorate ? null : seen;
     const containers = assessments
-      .filter((a) => a.container.cluster === name && (only?.has(a.container.name) ?? true))
-      .map((a): ContainerLook => {
-        const at = a.incarnations.current;
+      .filter((a) => a.guest.cluster === name && (only?.has(a.guest.name) ?? true))
+      .map((a): GuestContext => {
+        const at = a.copies.current;
         const cluster = at?.cluster ?? name;
         const detail = at === null ? null : (detailOfCopy(facts.observation, at) ?? null);
-        const { storage } = containerIn(a.container, cluster).backup;
+        const { storage } = guestForCluster(a.guest, cluster).backup;
         const backups = facts.observation.backups
           .filter((b) => b.cluster === cluster && b.vmid === at?.vmid && b.storage === storage)
           .toSorted((x, y) => y.at - x.at);
-        const record = facts.state.containers[a.container.name];
-        const macs = at === null ? [] : knownMacs(a.container, at, facts.observation, record);
+        const record = facts.state.containers[a.guest.name];
+        const macs = at === null ? [] : knownMacs(a.guest, at, facts.observation, record);
         const choice =
           at === null
             ? null
             : chooseBackup(
                 facts.observation.backups.filter((b) => b.cluster === cluster && b.storage === storage),
-                { container: a.container, current: at, macs, now: facts.at },
+                { guest: a.guest, current: at, macs, now: facts.at },
               );
-        const home = homeOf(a.container, a.incarnations, facts.observation);
-        return { ...a, at, home, detail, backups, choice, isProtected: a.container.mode === 'protect' };
+        const home = homeOf(a.guest, a.copies, facts.observation);
+        return { ...a, at, home, detail, backups, choice, isProtected: a.guest.mode === 'protect' };
       });
     const isOnly = Object.keys(inventory.clusters).length === 1;
     return [{ name, isOnly, config, facts: own, view, containers }];
@@ -93,13 +97,13 @@ export function finding(
   text: string,
   fix: string | null = null,
   commands: readonly string[] = [],
-): Finding {
+): DoctorFinding {
   return { ...subject, id, level: FINDINGS[id][0], text, fix, commands };
 }
 
 /** Groups containers by their node. Those that are nowhere are left out. */
-export function byNode<T extends { readonly at: Incarnation | null }>(looks: readonly T[]): Map<string, T[]> {
+export function groupByNode<T extends { readonly at: Copy | null }>(looks: readonly T[]): Map<string, T[]> {
   const found = new Map<string, T[]>();
-  for (const look of looks) if (look.at !== null) addTo(found, look.at.node, look);
+  for (const context of looks) if (context.at !== null) addTo(found, context.at.node, context);
   return found;
 }

@@ -1,18 +1,18 @@
 /** Plans the new retention of a backup job that runs more often, so that no period that it covers today is lost. Pure. */
-import type { KeepPolicy } from '../../model/inventory.ts';
+import type { RetentionPolicy } from '../../model/inventory.ts';
 import type { Retention } from '../../model/storage.ts';
-import { keptBy } from '../backups/prune.ts';
+import { retainingRules } from '../backups/prune.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WEEK_MS = 7 * DAY_MS;
 /** People who keep more backups than this by number need no advice from us. */
-const MOST = 100;
+const MAX_ADVISED_COUNT = 100;
 
 /** The retention as numbers; null: the job keeps all, or has no rule. */
-export function policyOf(rules: Retention): KeepPolicy | null {
-  const count = (rule: keyof KeepPolicy): number => rules[`keep-${rule}`] ?? 0;
-  const keep: KeepPolicy = {
+export function retentionPolicyOf(rules: Retention): RetentionPolicy | null {
+  const count = (rule: keyof RetentionPolicy): number => rules[`keep-${rule}`] ?? 0;
+  const keep: RetentionPolicy = {
     last: count('last'),
     hourly: count('hourly'),
     daily: count('daily'),
@@ -20,16 +20,16 @@ export function policyOf(rules: Retention): KeepPolicy | null {
     monthly: count('monthly'),
     yearly: count('yearly'),
   };
-  return rules['keep-all'] === 1 || countOf(keep) === 0 ? null : keep;
+  return rules['keep-all'] === 1 || maxRetainedCount(keep) === 0 ? null : keep;
 }
 
 /** The largest number of backups that are kept of a guest. */
-export function countOf(keep: KeepPolicy): number {
+export function maxRetainedCount(keep: RetentionPolicy): number {
   return keep.last + keep.hourly + keep.daily + keep.weekly + keep.monthly + keep.yearly;
 }
 
 /** Writes the retention: `keep-hourly=24,keep-daily=7`. */
-export function retentionText(keep: KeepPolicy): string {
+export function retentionText(keep: RetentionPolicy): string {
   return (['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const)
     .flatMap((rule) => (keep[rule] === 0 ? [] : [`keep-${rule}=${keep[rule]}`]))
     .join(',');
@@ -41,28 +41,34 @@ export function retentionText(keep: KeepPolicy): string {
  * new retention, by the time between the old runs. Every run of the last day is kept as well. Null: there would be too many
  * backups to suggest it.
  */
-export function retentionFor(keep: KeepPolicy, runs: readonly number[], everyMs: number): KeepPolicy | null {
+export function retentionFor(
+  keep: RetentionPolicy,
+  runs: readonly number[],
+  everyMs: number,
+): RetentionPolicy | null {
   const counted = keep.last + keep.hourly + keep.daily;
-  if (counted > MOST || runs.length === 0) return null;
-  const aDay = Math.ceil(DAY_MS / everyMs);
+  if (counted > MAX_ADVISED_COUNT || runs.length === 0) return null;
+  const runsPerDay = Math.ceil(DAY_MS / everyMs);
   const later = { weekly: keep.weekly, monthly: keep.monthly, yearly: keep.yearly };
-  if (runs.length === 1) return { ...later, last: 0, hourly: aDay, daily: 0, weekly: counted + keep.weekly };
+  if (runs.length === 1)
+    return { ...later, last: 0, hourly: runsPerDay, daily: 0, weekly: counted + keep.weekly };
   const { last, hourly, daily } = keep;
-  const hours = spanOf({ ...NONE, last, hourly }, runs) / everyMs;
+  const hours = retentionSpanMs({ ...EMPTY_POLICY, last, hourly }, runs) / everyMs;
   return {
     ...later,
     last: 0,
     // Backups that are less than a day apart are kept by the hour.
-    hourly: runs.length > 7 ? Math.max(aDay, Math.ceil(hours) + 1) : aDay,
-    daily: Math.ceil(spanOf({ ...NONE, last, hourly, daily }, runs) / DAY_MS) + 1,
+    hourly: runs.length > 7 ? Math.max(runsPerDay, Math.ceil(hours) + 1) : runsPerDay,
+    daily: Math.ceil(retentionSpanMs({ ...EMPTY_POLICY, last, hourly, daily }, runs) / DAY_MS) + 1,
   };
 }
 
-const NONE: KeepPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+const EMPTY_POLICY: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 
 /** The time from the newest to the oldest kept backup, milliseconds, on the day of the week on which it is longest. */
-function spanOf(keep: KeepPolicy, runs: readonly number[]): number {
-  const weeks = Math.ceil(countOf(keep) / new Set(runs.map((minute) => Math.floor(minute / 1440))).size) + 2;
+function retentionSpanMs(keep: RetentionPolicy, runs: readonly number[]): number {
+  const weeks =
+    Math.ceil(maxRetainedCount(keep) / new Set(runs.map((minute) => Math.floor(minute / 1440))).size) + 2;
   const times = Array.from({ length: weeks }, (_, week) =>
     // The first Monday after the epoch.
     runs.map((minute) => 4 * DAY_MS + week * WEEK_MS + minute * 60_000),
@@ -72,7 +78,7 @@ function spanOf(keep: KeepPolicy, runs: readonly number[]): number {
   return Math.max(
     ...runs.map((_, skipped) => {
       const until = times.slice(skipped);
-      const oldest = keptBy(until, keep).findLastIndex((rule) => rule !== null);
+      const oldest = retainingRules(until, keep).findLastIndex((rule) => rule !== null);
       return (until[0] ?? 0) - (until[oldest] ?? until[0] ?? 0);
     }),
   );

@@ -2,40 +2,44 @@
  * Checks what each container's original does when a dead node is back: would it start beside its copy, and for how long at
  * most. Pure.
  */
-import { pctOrQm } from '../../model/guest-kind.ts';
+import { guestCommand } from '../../model/guest-kind.ts';
 import { formatDuration } from '../../units.ts';
-import { returnObstacle } from '../proof/return.ts';
-import { exposures, reactionMs, type Exposure } from '../proof/exposure.ts';
+import { autostartBlockObstacle } from '../proof/return.ts';
+import { splitBrainExposures, reactionMs, type Exposure } from '../proof/exposure.ts';
 import type { State } from '../../model/state.ts';
-import type { Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type ContainerLook } from './look.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext } from './look.ts';
 
-export function checkReturns(
-  cluster: ClusterLook,
-  one: ContainerLook,
+export function checkNodeReturn(
+  cluster: ClusterContext,
+  context: GuestContext,
   state: State,
   about: Subject,
-): Finding[] {
+): DoctorFinding[] {
   return [
-    ...returns(cluster, one, about),
-    ...cutOff(cluster, one, about),
-    ...autostart(one, about),
-    ...lost(one, state, about),
+    ...checkOriginalAutostart(cluster, context, about),
+    ...checkPartitionRisk(cluster, context, about),
+    ...checkManagedAutostart(context, about),
+    ...checkLostOnboot(context, state, about),
   ];
 }
 
-function returns({ view }: ClusterLook, { container, at, detail }: ContainerLook, about: Subject): Finding[] {
+function checkOriginalAutostart(
+  { view }: ClusterContext,
+  { guest, at, detail }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
   if (view === null || at === null) return [];
-  const { failover, nodes } = container;
+  const { failover, nodes } = guest;
   if (view.standalone && nodes.every(({ cluster }) => cluster === view.cluster)) return [];
   // Without its config nothing can start the original. places.ts says whether the config can be moved.
   if (failover.identity === 'same-vmid') return [];
-  const obstacle = returnObstacle(container, view, at);
+  const obstacle = autostartBlockObstacle(guest, view, at);
   if (obstacle === null || failover.autostart === 'proxwarden') return [];
   const accepted = failover.returnRisk === 'accepted';
   if (accepted && detail?.onboot !== true) return [];
-  const most = `two copies could run for at most about ${formatDuration(reactionMs(container))}, until the next run has stopped it`;
-  const cure =
+  const most = `two copies could run for at most about ${formatDuration(reactionMs(guest))}, until the next run has stopped it`;
+  const remedy =
     'failover.autostart: proxwarden (its onboot is off ahead of time, and ProxWarden starts it after a boot)';
   return [
     {
@@ -44,8 +48,8 @@ function returns({ view }: ClusterLook, { container, at, detail }: ContainerLook
         about,
         `its original ${detail?.onboot === true ? 'starts (onboot=1)' : 'could start'} when a dead node returns, and that can't be prevented: ${obstacle.why}${accepted ? `; the inventory accepts that (returnRisk: accepted): ${most}` : ', so a failover from a dead node is blocked'}`,
         accepted
-          ? `${cure} rules that out; else, when ${at.node} has died, unplug its network before you power it on`
-          : `${obstacle.fix === null ? '' : `${obstacle.fix}, or set `}${cure}`,
+          ? `${remedy} rules that out; else, when ${at.node} has died, unplug its network before you power it on`
+          : `${obstacle.fix === null ? '' : `${obstacle.fix}, or set `}${remedy}`,
       ),
       level: accepted ? 'note' : 'fail',
     },
@@ -53,22 +57,28 @@ function returns({ view }: ClusterLook, { container, at, detail }: ContainerLook
 }
 
 /** Containers that count as dead on the other nodes' word alone. */
-function cutOff({ view }: ClusterLook, { container, at, detail }: ContainerLook, about: Subject): Finding[] {
+function checkPartitionRisk(
+  { view }: ClusterContext,
+  { guest, at, detail }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
   if (view === null || at === null) return [];
-  const one = exposures(container, at, view, detail?.onboot).find(({ when }) => when === 'cut-off');
-  if (one === undefined) return [];
+  const exposure = splitBrainExposures(guest, at, view, detail?.onboot).find(
+    ({ when }) => when === 'cut-off',
+  );
+  if (exposure === undefined) return [];
   return [
     finding(
       'two-copies',
       about,
-      `if ${at.node} is cut off and lives, two copies run until its link is mended, and then for at most about ${formatDuration(one.ms)} more (proof: offline-accepted takes that risk)`,
+      `if ${at.node} is cut off and lives, two copies run until its link is mended, and then for at most about ${formatDuration(exposure.ms)} more (proof: offline-accepted takes that risk)`,
       `a fence for ${at.node} and proof: stopped rule that out`,
     ),
   ];
 }
 
-function autostart({ container, detail }: ContainerLook, about: Subject): Finding[] {
-  if (container.failover.autostart !== 'proxwarden') return [];
+function checkManagedAutostart({ guest, detail }: GuestContext, about: Subject): DoctorFinding[] {
+  if (guest.failover.autostart !== 'proxwarden') return [];
   return [
     finding(
       'autostart-ours',
@@ -80,7 +90,11 @@ function autostart({ container, detail }: ContainerLook, about: Subject): Findin
 }
 
 /** An onboot that a failover has turned off, but did not turn on again. */
-function lost({ container: { name }, at, detail }: ContainerLook, state: State, about: Subject): Finding[] {
+function checkLostOnboot(
+  { guest: { name }, at, detail }: GuestContext,
+  state: State,
+  about: Subject,
+): DoctorFinding[] {
   if (state.containers[name]?.onbootOwed !== true || at === null || detail?.onboot !== false) return [];
   return [
     finding(
@@ -88,7 +102,7 @@ function lost({ container: { name }, at, detail }: ContainerLook, state: State, 
       about,
       `it had onboot=1 before its last failover and has onboot=0 now: after a boot of ${at.node} it stays down`,
       'the next check-and-failover turns it on once it runs and `ack` has been said; or do it yourself',
-      [pctOrQm(at, 'set', '--onboot 1')],
+      [guestCommand(at, 'set', '--onboot 1')],
     ),
   ];
 }

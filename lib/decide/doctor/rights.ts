@@ -3,20 +3,20 @@ import { mappingPath } from '../../model/mappings.ts';
 import { heldAt, STANDARD_PATHS } from '../../model/privileges.ts';
 import { formatDuration } from '../../units.ts';
 import { nextVmid } from '../copies/next-copy.ts';
-import { guardHolds } from '../nodes/ha-guard.ts';
+import { isGuardEnforced } from '../nodes/ha-guard.ts';
 import { needsNoGuard } from '../proof/return.ts';
-import type { Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type Look } from './look.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
 import { restoreStorages } from './places.ts';
 import { privilegesOf, type Role } from '../../roles.ts';
 import { listed } from '../../text.ts';
 import { groupBy } from '../../lists.ts';
 
-const CONTAINERS = 'see, back up, stop and copy guests';
-const SOON_MS = 30 * 86_400_000;
+const GUEST_PURPOSE = 'see, back up, stop and copy guests';
+const EXPIRY_WARNING_MS = 30 * 86_400_000;
 
 /** Privileges that ProxWarden does not need, but that a thief would want most. */
-const DANGEROUS = [
+const DANGEROUS_PRIVILEGES = [
   'Permissions.Modify',
   'User.Modify',
   'Realm.Allocate',
@@ -30,7 +30,7 @@ const DANGEROUS = [
   'Datastore.Allocate',
 ];
 
-interface Need {
+interface RequiredPrivileges {
   readonly path: string;
   readonly role: Role;
   readonly privileges: readonly string[];
@@ -38,11 +38,11 @@ interface Need {
   readonly grantAt: string;
   readonly purpose: string;
   /** The steps for a person, if `init --rights` does not grant the privileges. */
-  readonly byHand?: Pick<Finding, 'fix' | 'commands'>;
+  readonly byHand?: Pick<DoctorFinding, 'fix' | 'commands'>;
 }
 
 /** Before 9.0, the privilege to ask guest agents allows anything in their machines, so nobody gets it without being asked. */
-const ASK_AGENTS_BEFORE_9 = {
+const AGENT_PRIVILEGES_BEFORE_9 = {
   privileges: ['VM.Monitor'],
   byHand: {
     fix: 'Proxmox VE 8 has no smaller right, and this one allows any command in every virtual machine. A check by the network needs none. If you want it all the same:',
@@ -50,8 +50,8 @@ const ASK_AGENTS_BEFORE_9 = {
   },
 } as const;
 
-export function checkRights(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => {
+export function checkPrivileges(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
     const { facts } = cluster;
     const about: Subject = { cluster: cluster.name, kind: 'credential', name: facts.tokenId ?? 'token' };
     if (facts.credentialProblem !== null)
@@ -67,7 +67,11 @@ export function checkRights(look: Look): Finding[] {
             : `pveum user token list ${userOf(facts.tokenId)}`,
         ]),
       ];
-    return [...expiry(cluster, look.facts.at, about), ...missing(cluster, about), ...excess(cluster, about)];
+    return [
+      ...checkExpiry(cluster, context.facts.at, about),
+      ...checkMissingPrivileges(cluster, about),
+      ...checkExcessPrivileges(cluster, about),
+    ];
   });
 }
 
@@ -75,9 +79,9 @@ function userOf(tokenId: string | null): string {
   return tokenId?.split('!')[0] ?? 'USER';
 }
 
-function expiry({ facts }: ClusterLook, now: number, about: Subject): Finding[] {
+function checkExpiry({ facts }: ClusterContext, now: number, about: Subject): DoctorFinding[] {
   const left = facts.token?.expires == null ? Infinity : facts.token.expires - now;
-  if (left > SOON_MS) return [];
+  if (left > EXPIRY_WARNING_MS) return [];
   const [user = '', name = ''] = (facts.tokenId ?? '').split('!');
   return [
     finding('token-expires', about, `it expires in ${formatDuration(left)}`, 'give it more time:', [
@@ -86,10 +90,10 @@ function expiry({ facts }: ClusterLook, now: number, about: Subject): Finding[] 
   ];
 }
 
-function missing(cluster: ClusterLook, about: Subject): Finding[] {
+function checkMissingPrivileges(cluster: ClusterContext, about: Subject): DoctorFinding[] {
   const { privileges } = cluster.facts;
   if (privileges === null) return [];
-  const lacking = needs(cluster)
+  const lacking = requiredPrivileges(cluster)
     .map((need) => ({
       ...need,
       privileges: need.privileges.filter((p) => !heldAt(privileges, need.path).has(p)),
@@ -99,10 +103,12 @@ function missing(cluster: ClusterLook, about: Subject): Finding[] {
     lacking,
     ({ role, grantAt, privileges: those }) => `${role} ${grantAt} ${those.join(' ')}`,
   );
-  return [...groups.values()].flatMap((needing): Finding[] => {
+  return [...groups.values()].flatMap((needing): DoctorFinding[] => {
     const [first] = needing;
     if (first === undefined) return [];
-    const all = needs(cluster).filter((n) => n.role === first.role && n.grantAt === first.grantAt);
+    const all = requiredPrivileges(cluster).filter(
+      (n) => n.role === first.role && n.grantAt === first.grantAt,
+    );
     // If the privilege is missing on all paths below, it is enough to name the path at which to grant it.
     const paths = needing.length === all.length ? [first.grantAt] : [...new Set(needing.map((n) => n.path))];
     return [
@@ -111,19 +117,19 @@ function missing(cluster: ClusterLook, about: Subject): Finding[] {
         about,
         `it lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
         first.byHand?.fix ?? 'this gives it what it lacks, with the password of root:',
-        first.byHand?.commands ?? [rightsCommand(cluster)],
+        first.byHand?.commands ?? [grantPrivilegesCommand(cluster)],
       ),
     ];
   });
 }
 
 /** The command that gives a cluster's token everything that it lacks. */
-export function rightsCommand({ name, isOnly }: Pick<ClusterLook, 'name' | 'isOnly'>): string {
+export function grantPrivilegesCommand({ name, isOnly }: Pick<ClusterContext, 'name' | 'isOnly'>): string {
   return `proxwarden init --rights${isOnly ? '' : ` --cluster ${name}`}`;
 }
 
 /** The privileges that the inventory's containers, storages and nodes need. */
-function needs(cluster: ClusterLook): Need[] {
+function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
   const { view, facts } = cluster;
   const guarded = cluster.containers.filter((c) => c.isProtected);
   const need = (
@@ -132,7 +138,7 @@ function needs(cluster: ClusterLook): Need[] {
     purpose: string,
     grantAt = path,
     only?: readonly string[],
-  ): Need => ({
+  ): RequiredPrivileges => ({
     path,
     role,
     privileges: only ?? privilegesOf(role),
@@ -148,38 +154,40 @@ function needs(cluster: ClusterLook): Need[] {
   if (
     view !== null &&
     !view.standalone &&
-    guardHolds(view) &&
+    isGuardEnforced(view) &&
     guarded.some(
-      ({ container, at }) =>
-        container.failover.returnRisk === 'refused' &&
-        container.failover.identity === 'new-vmid' &&
-        container.failover.autostart === 'pve' &&
-        (at === null || !needsNoGuard(container, view, at)),
+      ({ guest, at }) =>
+        guest.failover.returnRisk === 'refused' &&
+        guest.failover.identity === 'new-vmid' &&
+        guest.failover.autostart === 'pve' &&
+        (at === null || !needsNoGuard(guest, view, at)),
     )
   )
     found.push(need('/', 'ProxWardenGuard', 'keep a dead node’s original from starting when it returns'));
-  for (const { container, at, isProtected, backups } of cluster.containers) {
-    const vmid = at?.vmid ?? container.vmid;
+  for (const { guest, at, isProtected, backups } of cluster.containers) {
+    const vmid = at?.vmid ?? guest.vmid;
     found.push(
       need(
         `/vms/${vmid}`,
         'ProxWarden',
-        isProtected ? CONTAINERS : 'see it',
+        isProtected ? GUEST_PURPOSE : 'see it',
         '/vms',
         isProtected ? undefined : ['VM.Audit'],
       ),
     );
-    if (container.checks.some(({ kind }) => kind === 'agent'))
+    if (guest.checks.some(({ kind }) => kind === 'agent'))
       found.push({
         ...need(`/vms/${vmid}`, 'ProxWardenVm', 'ask its guest agent', '/vms', ['VM.GuestAgent.Audit']),
-        ...(Number.parseInt(view?.version ?? '', 10) < 9 ? ASK_AGENTS_BEFORE_9 : {}),
+        ...(Number.parseInt(view?.version ?? '', 10) < 9 ? AGENT_PRIVILEGES_BEFORE_9 : {}),
       });
     // A copy's vmid is in no pool and has no entry of its own, so only privileges that /vms passes on count.
-    const next = `/vms/${nextVmid(container, at ?? container, (at?.epoch ?? 0) + 1)}`;
-    if (isProtected) found.push(need(next, 'ProxWarden', CONTAINERS, '/vms'));
+    const next = `/vms/${nextVmid(guest, at ?? guest, (at?.epoch ?? 0) + 1)}`;
+    if (isProtected) found.push(need(next, 'ProxWarden', GUEST_PURPOSE, '/vms'));
     const { vm, devices = [] } = backups[0]?.archived?.config ?? {};
-    const sticks = devices.filter((device) => device.key.startsWith('usb') && mappingPath(device) === null);
-    if (isProtected && vm !== undefined && vm.media.length + sticks.length > 0)
+    const usbDevices = devices.filter(
+      (device) => device.key.startsWith('usb') && mappingPath(device) === null,
+    );
+    if (isProtected && vm !== undefined && vm.media.length + usbDevices.length > 0)
       found.push(
         need(next, 'ProxWardenVm', 'leave out what only its node has', '/vms', [
           'VM.Config.CDROM',
@@ -187,9 +195,9 @@ function needs(cluster: ClusterLook): Need[] {
         ]),
       );
     found.push(
-      need(`/storage/${container.backup.storage}`, 'ProxWardenStore', 'list, make and read backups'),
+      need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, make and read backups'),
       ...(isProtected
-        ? restoreStorages(container).map((id) => need(`/storage/${id}`, 'ProxWardenStore', 'restore to it'))
+        ? restoreStorages(guest).map((id) => need(`/storage/${id}`, 'ProxWardenStore', 'restore to it'))
         : []),
     );
   }
@@ -211,12 +219,12 @@ function needs(cluster: ClusterLook): Need[] {
   return [...new Map(found.map((n) => [`${n.path} ${n.role} ${n.purpose}`, n])).values()];
 }
 
-function excess(cluster: ClusterLook, about: Subject): Finding[] {
+function checkExcessPrivileges(cluster: ClusterContext, about: Subject): DoctorFinding[] {
   const { privileges, tokenId } = cluster.facts;
   if (privileges === null) return [];
   const everywhere = STANDARD_PATHS.flatMap((path) => [...heldAt(privileges, path)]);
-  const needed = new Set(needs(cluster).flatMap((need) => need.privileges));
-  const more = DANGEROUS.filter((name) => everywhere.includes(name) && !needed.has(name));
+  const needed = new Set(requiredPrivileges(cluster).flatMap((need) => need.privileges));
+  const more = DANGEROUS_PRIVILEGES.filter((name) => everywhere.includes(name) && !needed.has(name));
   if (more.length === 0) return [];
   return [
     finding(

@@ -1,22 +1,27 @@
 /** Checks the machine that ProxWarden runs on, and the canaries that tell its own trouble from the cluster's. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { isPublic } from '../../address.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
 import { formatAgo } from '../../units.ts';
 import { pauseText } from '../brakes.ts';
-import { countLastsMs, paceMs, slowerThanWished, tooRare } from '../health/pace.ts';
-import type { Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type Look } from './look.ts';
-import { addressesOn } from './addresses.ts';
-import { hostOf } from '../../model/probe.ts';
+import {
+  countLifetimeMs,
+  measuredIntervalMs,
+  slowPollingWarning,
+  rarePollingProblem,
+} from '../health/pace.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { addressesOnNode } from './addresses.ts';
+import { probeHost } from '../../model/probe.ts';
 import { listed } from '../../text.ts';
 
 const SILENT_INTERVALS = 3;
 
-export function checkRunner(look: Look): Finding[] {
-  const { runner } = look.facts;
+export function checkHost(context: DoctorContext): DoctorFinding[] {
+  const { runner } = context.facts;
   const about: Subject = { cluster: null, kind: 'runner', name: 'this machine' };
-  const found: Finding[] = [];
+  const found: DoctorFinding[] = [];
   if (runner.stateProblem !== null)
     found.push(
       finding(
@@ -26,30 +31,35 @@ export function checkRunner(look: Look): Finding[] {
         'make it writable for the user that runs ProxWarden, or name another one: --state DIR or $PROXWARDEN_STATE',
       ),
     );
-  found.push(...place(look, about), ...cron(look, about), ...paused(look, about), ...ownPlace(look, about));
+  found.push(
+    ...checkStateFilesystem(context, about),
+    ...checkSchedule(context, about),
+    ...checkPause(context, about),
+    ...checkHostLocation(context, about),
+  );
   return found;
 }
 
 /** Reports how well the state folder's file system suits it. */
-function place(look: Look, about: Subject): Finding[] {
-  const { facts } = look;
+function checkStateFilesystem(context: DoctorContext, about: Subject): DoctorFinding[] {
+  const { facts } = context;
   const { stateDir, stateFs } = facts.runner;
   const on = `the state folder ${stateDir} is on ${stateFs.type ?? 'an unknown file system'}`;
-  const elsewhere = 'name a folder on a disk of this machine: --state DIR or $PROXWARDEN_STATE';
+  const useLocalDisk = 'name a folder on a disk of this machine: --state DIR or $PROXWARDEN_STATE';
   switch (stateFs.kind) {
     case 'own':
       return [];
     case 'cluster':
-      return alone(look, about);
+      return checkSingleHost(context, about);
     case 'refused':
-      return [finding('state-unsafe', about, `${on}: ${stateFs.why}; nothing is done with it`, elsewhere)];
+      return [finding('state-unsafe', about, `${on}: ${stateFs.why}; nothing is done with it`, useLocalDisk)];
     case 'volatile':
       return [
         finding(
           'state-volatile',
           about,
           `${on}, which goes with its container or at the next boot: counts begin anew then, and pauses, maintenance and hands-off are forgotten`,
-          elsewhere,
+          useLocalDisk,
         ),
       ];
     case 'shared':
@@ -68,38 +78,44 @@ function place(look: Look, about: Subject): Finding[] {
   }
 }
 
-function cron({ facts, inventory }: Look, about: Subject): Finding[] {
-  const automatic = Object.values(inventory.containers).filter(
-    (c) => c.mode === 'protect' && c.failover.auto,
-  );
+function checkSchedule({ facts, inventory }: DoctorContext, about: Subject): DoctorFinding[] {
+  const automatic = Object.values(inventory.guests).filter((c) => c.mode === 'protect' && c.failover.auto);
   if (automatic.length === 0) return [];
   const { lastRunAt: last, recentRuns, everyMs } = facts.state;
   const fix = 'let it run by itself:';
   if (last === null)
     return [
-      finding('cron-never', about, 'check-and-failover has never run with this state folder', fix, [INSTALL]),
+      finding('cron-never', about, 'check-and-failover has never run with this state folder', fix, [
+        INSTALL_COMMAND,
+      ]),
     ];
   const age = facts.at - last;
-  const rare = automatic.flatMap((c) => tooRare(c, recentRuns) ?? []);
-  const slow = automatic.flatMap((c) => slowerThanWished(c, everyMs ?? paceMs(recentRuns)) ?? []);
+  const rare = automatic.flatMap((c) => rarePollingProblem(c, recentRuns) ?? []);
+  const slow = automatic.flatMap(
+    (c) => slowPollingWarning(c, everyMs ?? measuredIntervalMs(recentRuns)) ?? [],
+  );
   if (rare[0] !== undefined)
-    return [finding('cron-rare', about, rare[0], 'every minute it does with', [INSTALL])];
-  if (age > Math.max(...automatic.map((c) => countLastsMs(c, recentRuns))))
+    return [finding('cron-rare', about, rare[0], 'every minute it does with', [INSTALL_COMMAND])];
+  if (age > Math.max(...automatic.map((c) => countLifetimeMs(c, recentRuns))))
     return [
       finding(
         'cron-silent',
         about,
         `check-and-failover ran last ${formatAgo(facts.at - age, facts.at)}: nothing is watched`,
         fix,
-        [INSTALL],
+        [INSTALL_COMMAND],
       ),
     ];
   return slow[0] === undefined
     ? []
-    : [finding('cron-slow', about, slow[0], 'look several times a minute:', [`${INSTALL} --every 10s`])];
+    : [
+        finding('cron-slow', about, slow[0], 'look several times a minute:', [
+          `${INSTALL_COMMAND} --every 10s`,
+        ]),
+      ];
 }
 
-function paused({ facts: { state, at } }: Look, about: Subject): Finding[] {
+function checkPause({ facts: { state, at } }: DoctorContext, about: Subject): DoctorFinding[] {
   return state.paused === null
     ? []
     : [
@@ -112,11 +128,11 @@ function paused({ facts: { state, at } }: Look, about: Subject): Finding[] {
         ),
       ];
 }
-const INSTALL = 'proxwarden install';
+const INSTALL_COMMAND = 'proxwarden install';
 
-function ownPlace({ clusters, facts }: Look, about: Subject): Finding[] {
+function checkHostLocation({ clusters, facts }: DoctorContext, about: Subject): DoctorFinding[] {
   const { addresses, macs, stateFs } = facts.runner;
-  const found: Finding[] = [];
+  const found: DoctorFinding[] = [];
   for (const cluster of clusters) {
     const node = cluster.facts.nodes.find((n) => n.ip !== null && addresses.includes(n.ip));
     const hosts = new Set(cluster.containers.filter((c) => c.isProtected).map((c) => c.at?.node));
@@ -130,7 +146,7 @@ function ownPlace({ clusters, facts }: Look, about: Subject): Finding[] {
           'run ProxWarden on a machine that is none of the protected nodes: a Raspberry Pi, the NAS, the QDevice',
         ),
       );
-    for (const { container, detail } of cluster.containers.filter((c) => c.isProtected))
+    for (const { guest, detail } of cluster.containers.filter((c) => c.isProtected))
       if (
         detail?.macs.some((mac) => macs.includes(mac)) === true ||
         detail?.ips.some((ip) => addresses.includes(ip)) === true
@@ -139,7 +155,7 @@ function ownPlace({ clusters, facts }: Look, about: Subject): Finding[] {
           finding(
             'runner-in-container',
             about,
-            `this machine is ${container.name} (${ctOrVm(detail)}) itself: it can't restore itself`,
+            `this machine is ${guest.name} (${guestLabel(detail)}) itself: it can't restore itself`,
             'run ProxWarden outside of what it protects',
           ),
         );
@@ -148,8 +164,8 @@ function ownPlace({ clusters, facts }: Look, about: Subject): Finding[] {
 }
 
 /** Finds a state that all nodes share while at most one of them runs check-and-failover. */
-function alone({ facts, inventory }: Look, about: Subject): Finding[] {
-  const interval = Math.max(60_000, ...Object.values(inventory.containers).map((c) => c.intervalMs));
+function checkSingleHost({ facts, inventory }: DoctorContext, about: Subject): DoctorFinding[] {
+  const interval = Math.max(60_000, ...Object.values(inventory.guests).map((c) => c.intervalMs));
   const live = Object.entries(facts.state.runners)
     .filter(([, at]) => facts.at - at <= SILENT_INTERVALS * interval)
     .map(([host]) => host);
@@ -165,13 +181,13 @@ function alone({ facts, inventory }: Look, about: Subject): Finding[] {
       ];
 }
 
-export function checkCanaries(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => {
+export function checkCanaries(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
     const about: Subject = { cluster: cluster.name, kind: 'canaries', name: 'canaries' };
     const { canaries } = cluster.config;
     const fix =
       'name things outside of the nodes that answer as long as the runner’s network works: the gateway, the NAS, the backup server';
-    const found: Finding[] = [];
+    const found: DoctorFinding[] = [];
     if (canaries.length === 0)
       found.push(
         finding(
@@ -190,7 +206,7 @@ export function checkCanaries(look: Look): Finding[] {
           fix,
         ),
       );
-    if (canaries.length > 0 && canaries.every((spec) => isPublic(addressOf(spec, look))))
+    if (canaries.length > 0 && canaries.every((spec) => isPublic(addressOf(spec, context))))
       found.push(
         finding(
           'canaries-outside',
@@ -199,7 +215,7 @@ export function checkCanaries(look: Look): Finding[] {
           fix,
         ),
       );
-    const results = new Map(look.facts.observation.canaries.map((probe) => [probe.probe, probe]));
+    const results = new Map(context.facts.observation.canaries.map((probe) => [probe.probe, probe]));
     for (const { label } of canaries) {
       const result = results.get(label);
       if (result !== undefined && !result.ok)
@@ -212,31 +228,38 @@ export function checkCanaries(look: Look): Finding[] {
           ),
         );
     }
-    found.push(...inside(cluster, look, about, fix));
+    found.push(...checkCanariesOnNodes(cluster, context, about, fix));
     return found;
   });
 }
 
 /** The address of a canary's name, if it has answered. */
-function addressOf(spec: ProbeSpec, { facts }: Look): string {
-  return facts.observation.canaries.find(({ probe }) => probe === spec.label)?.address ?? hostOf(spec);
+function addressOf(spec: ProbeSpec, { facts }: DoctorContext): string {
+  return facts.observation.canaries.find(({ probe }) => probe === spec.label)?.address ?? probeHost(spec);
 }
 
 /** Canaries that fall silent together with a node: if fewer than half are left, its death looks like trouble of the runner. */
-function inside(cluster: ClusterLook, { facts }: Look, about: Subject, fix: string): Finding[] {
+function checkCanariesOnNodes(
+  cluster: ClusterContext,
+  { facts }: DoctorContext,
+  about: Subject,
+  fix: string,
+): DoctorFinding[] {
   const { canaries } = cluster.config;
   const guests = new Set(cluster.containers.flatMap(({ detail }) => detail?.ips ?? []));
   return cluster.facts.nodes.flatMap(({ name }) => {
-    const addresses = addressesOn(facts, cluster.name, name);
+    const addresses = addressesOnNode(facts, cluster.name, name);
     // By the cluster's own word, a guest goes down with this node, so it does not count as a canary.
-    const counting = canaries.filter((spec) => !addresses.has(hostOf(spec)) || !guests.has(hostOf(spec)));
-    const silent = counting.filter((spec) => addresses.has(hostOf(spec)));
-    if (silent.length === 0 || (counting.length - silent.length) * 2 >= counting.length) return [];
+    const counting = canaries.filter(
+      (spec) => !addresses.has(probeHost(spec)) || !guests.has(probeHost(spec)),
+    );
+    const affected = counting.filter((spec) => addresses.has(probeHost(spec)));
+    if (affected.length === 0 || (counting.length - affected.length) * 2 >= counting.length) return [];
     return [
       finding(
         'canary-inside',
         about,
-        `${listed(silent.map((spec) => spec.label))} ${silent.length === 1 ? 'is' : 'are'} on ${name}: when it dies fewer than half of the canaries answer, and nothing is done`,
+        `${listed(affected.map((spec) => spec.label))} ${affected.length === 1 ? 'is' : 'are'} on ${name}: when it dies fewer than half of the canaries answer, and nothing is done`,
         fix,
       ),
     ];
@@ -244,7 +267,7 @@ function inside(cluster: ClusterLook, { facts }: Look, about: Subject, fix: stri
 }
 
 /** The text for a subject without findings. */
-export function canariesSummary(look: Look, cluster: string): string {
-  const labels = look.clusters.find((c) => c.name === cluster)?.config.canaries.map((c) => c.label) ?? [];
+export function canariesSummary(context: DoctorContext, cluster: string): string {
+  const labels = context.clusters.find((c) => c.name === cluster)?.config.canaries.map((c) => c.label) ?? [];
   return `${listed(labels)} answer${labels.length === 1 ? 's' : ''}`;
 }

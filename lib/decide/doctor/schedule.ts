@@ -6,14 +6,14 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
 /** The meaning of these words. */
-const EVENTS: Readonly<Record<string, string>> = {
+const SHORTHANDS: Readonly<Record<string, string>> = {
   minutely: '*:*',
   hourly: '*:0',
   daily: '0:0',
   weekly: 'mon 0:0',
 };
 /** Events that don't repeat every week. */
-const WORDS: Readonly<Record<string, number>> = {
+const LONG_PERIODS: Readonly<Record<string, number>> = {
   monthly: 31 * DAY_MS,
   quarterly: 92 * DAY_MS,
   semiannually: 184 * DAY_MS,
@@ -23,9 +23,9 @@ const WORDS: Readonly<Record<string, number>> = {
 };
 
 /** The longest time between two runs, milliseconds; null: the event is not understood. */
-export function longestGap(schedule: string): number | null {
+export function longestScheduleGap(schedule: string): number | null {
   const word = schedule.trim().toLowerCase();
-  if (Object.hasOwn(WORDS, word)) return WORDS[word] ?? null;
+  if (Object.hasOwn(LONG_PERIODS, word)) return LONG_PERIODS[word] ?? null;
   const moments = runsOfWeek(schedule);
   const [first] = moments ?? [];
   if (moments === null || first === undefined) return null;
@@ -36,7 +36,7 @@ export function longestGap(schedule: string): number | null {
 /** The runs in each week, as minutes since Monday began, in order; null: the event is not understood, or the weeks differ. */
 export function runsOfWeek(schedule: string): readonly number[] | null {
   const event = schedule.trim().toLowerCase();
-  const words = (Object.hasOwn(EVENTS, event) ? (EVENTS[event] ?? event) : event).split(/\s+/);
+  const words = (Object.hasOwn(SHORTHANDS, event) ? (SHORTHANDS[event] ?? event) : event).split(/\s+/);
   const times = words.filter((word) => word.includes(':') || /^[*\d]/.test(word));
   const days = words.filter((word) => !times.includes(word));
   const [time = '0:0', second] = times;

@@ -5,19 +5,19 @@ import {
   conflictsOf,
   conflictText,
   createNamespaceCommands,
-  separateId,
+  dedicatedStorageId,
 } from '../backups/shared-directory.ts';
-import type { Finding } from './facts.ts';
-import { finding, type Look } from './look.ts';
+import type { DoctorFinding } from './facts.ts';
+import { finding, type DoctorContext } from './look.ts';
 
-export function checkSharedDirectories({ clusters }: Look): Finding[] {
+export function checkSharedDirectories({ clusters }: DoctorContext): DoctorFinding[] {
   const all = clusters.flatMap(({ facts }) => facts.directories ?? []);
   return all.flatMap((own) => {
     const conflicts = conflictsOf(own, all);
     if (conflicts.length === 0) return [];
     const { cluster, storage, jobs } = own;
     const others = conflicts.map(({ other }) => other);
-    const id = separateId(own);
+    const id = dedicatedStorageId(own);
     const kind = storage.type === 'pbs' ? 'namespace' : 'directory';
     return [
       finding(
@@ -27,7 +27,9 @@ export function checkSharedDirectories({ clusters }: Look): Finding[] {
         `give each its own ${kind}. Run the commands below on ${cluster}; for failovers they also add the storage of ${listed(others.map((other) => other.cluster))}. Set backup.storage to ${id} for ${cluster} and remove backup.storageIn. When all are changed, run \`proxwarden init --rights --cluster ${cluster}\` and \`proxwarden backup\``,
         [
           ...createNamespaceCommands(storage, cluster),
-          ...[own, ...others].flatMap((one) => addStorageCommands(storage, separateId(one), one.cluster)),
+          ...[own, ...others].flatMap((directory) =>
+            addStorageCommands(storage, dedicatedStorageId(directory), directory.cluster),
+          ),
           ...jobs.map((job) => `pvesh set /cluster/backup/${job} --storage ${id}`),
         ],
       ),

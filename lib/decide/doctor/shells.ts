@@ -1,14 +1,14 @@
 /** Checks root shells on the nodes, if something needs them: a failover with the same vmid, a restore by pct, ending an orphan. Pure. */
-import type { Cluster, Container } from '../../model/inventory.ts';
-import { movingObstacles } from '../copies/same-vmid.ts';
-import type { Finding } from './facts.ts';
-import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
+import type { Cluster, ProtectedGuest } from '../../model/inventory.ts';
+import { configMoveObstacles } from '../copies/same-vmid.ts';
+import type { DoctorFinding } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
 import { listed } from '../../text.ts';
 
 /** Settings that need a root shell on some node of the cluster: `failover.identity: same-vmid (web)`; empty: there are none. */
-function shellUses(cluster: Cluster, containers: readonly Container[]): string[] {
-  const ours = containers.filter((c) => c.cluster === cluster.name && c.mode === 'protect');
-  const use = (what: string, users: readonly Container[]): string[] =>
+function shellUses(cluster: Cluster, guests: readonly ProtectedGuest[]): string[] {
+  const ours = guests.filter((c) => c.cluster === cluster.name && c.mode === 'protect');
+  const use = (what: string, users: readonly ProtectedGuest[]): string[] =>
     users.length === 0 ? [] : [`${what} (${listed(users.map((c) => c.name))})`];
   return [
     ...use(
@@ -26,10 +26,10 @@ function shellUses(cluster: Cluster, containers: readonly Container[]): string[]
   ];
 }
 
-export function checkShells(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => [
-    ...silent(cluster, look),
-    ...cluster.containers.flatMap((one) => blocked(cluster, one)),
+export function checkShells(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...checkShellAccess(cluster, context),
+    ...cluster.containers.flatMap((guest) => checkConfigMove(cluster, guest)),
   ]);
 }
 
@@ -37,9 +37,12 @@ export function checkShells(look: Look): Finding[] {
  * Nodes without a working root shell. Moving a config needs a shell on any node; a restore by pct and lxc-stop need one on that
  * very node.
  */
-function silent({ name, config, facts }: ClusterLook, { inventory }: Look): Finding[] {
+function checkShellAccess(
+  { name, config, facts }: ClusterContext,
+  { inventory }: DoctorContext,
+): DoctorFinding[] {
   const shells = facts.shells ?? [];
-  const uses = shellUses(config, Object.values(inventory.containers));
+  const uses = shellUses(config, Object.values(inventory.guests));
   const none = shells.every(({ why }) => why !== null);
   return shells.flatMap(({ node, why, hint }) =>
     why === null
@@ -59,12 +62,15 @@ function silent({ name, config, facts }: ClusterLook, { inventory }: Look): Find
   );
 }
 
-function blocked({ name, config, view, facts }: ClusterLook, one: ContainerLook): Finding[] {
-  const { container, at, detail, backups, isProtected } = one;
-  if (!isProtected || view === null || at === null || container.failover.identity !== 'same-vmid') return [];
+function checkConfigMove(
+  { name, config, view, facts }: ClusterContext,
+  context: GuestContext,
+): DoctorFinding[] {
+  const { guest, at, detail, backups, isProtected } = context;
+  if (!isProtected || view === null || at === null || guest.failover.identity !== 'same-vmid') return [];
   const archived = backups[0]?.archived?.config ?? null;
-  const obstacles = movingObstacles({
-    container,
+  const obstacles = configMoveObstacles({
+    guest,
     current: at,
     view,
     cluster: config,
@@ -74,7 +80,7 @@ function blocked({ name, config, view, facts }: ClusterLook, one: ContainerLook)
   return obstacles.map(({ what, fix }) =>
     finding(
       'same-vmid-blocked',
-      { cluster: name, kind: 'container', name: container.name },
+      { cluster: name, kind: 'container', name: guest.name },
       `its config can't be moved aside for a copy with the same vmid: ${what}`,
       fix,
     ),

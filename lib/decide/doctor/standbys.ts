@@ -2,55 +2,59 @@
  * Checks standbys: may they be made, are they fresh, is one left that only a person may delete, and which containers are worth
  * one. Pure.
  */
-import { ctOrVm, isTask } from '../../model/guest-kind.ts';
+import { guestLabel, isTask } from '../../model/guest-kind.ts';
 import { standbyVmids } from '../../model/standby.ts';
 import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
 import { listed } from '../../text.ts';
 import { formatAgo } from '../../units.ts';
-import { containerIn } from '../copies/clusters-and-vmids.ts';
-import { destroyTouched } from '../standby/kept.ts';
-import { barredIn, standbyOverview } from '../standby/overview.ts';
+import { guestForCluster } from '../copies/clusters-and-vmids.ts';
+import { destroyStandbyCommand } from '../standby/kept.ts';
+import { blockerFromObservation, standbyOverview } from '../standby/overview.ts';
 import { tagObstacle } from '../standby/tags.ts';
-import { roughly, timesOf } from '../times/expected.ts';
-import { copiesIn } from './copies-saved.ts';
-import { mayMakeCopies } from './drills.ts';
-import type { Finding, Subject } from './facts.ts';
+import { formatRoughDuration, createEstimator } from '../times/expected.ts';
+import { exclusionsForJob } from './copies-saved.ts';
+import { mayCreateTestCopies } from './drills.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
 import { heldAt } from '../../model/privileges.ts';
-import { rightsCommand } from './rights.ts';
-import { finding, type ClusterLook, type ContainerLook, type Look } from './look.ts';
+import { grantPrivilegesCommand } from './rights.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
 
 /** By then a new backup has been restored. */
 const FRESH_MS = 3 * 3_600_000;
 /** A restore that takes longer than this is worth a standby; a shorter one isn't. */
-const LONG_MS = 120_000;
+const SLOW_RESTORE_MS = 120_000;
 const SHORT_MS = 15_000;
 
-export function checkStandbys(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => [
-    ...rights(cluster),
-    ...freshness(cluster, look),
-    ...stillInPool(cluster),
-    ...savedToo(cluster),
-    ...worth(cluster, look),
+export function checkStandbys(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...checkStandbyPrivileges(cluster),
+    ...checkFreshness(cluster, context),
+    ...checkPoolMembership(cluster),
+    ...checkNeedlessBackups(cluster),
+    ...suggestStandbys(cluster, context),
   ]);
 }
 
 /** The token can't list the pool, but a member shows by the privileges that the token has on it. */
-function stillInPool({ name: cluster, containers, facts: { privileges } }: ClusterLook): Finding[] {
+function checkPoolMembership({
+  name: cluster,
+  containers,
+  facts: { privileges },
+}: ClusterContext): DoctorFinding[] {
   if (privileges === null) return [];
   const usual = heldAt(privileges, '/vms');
   const extra = [...heldAt(privileges, `/pool/${DRILL_POOL}`)].filter(
     (one) => one.startsWith('VM.') && !usual.has(one),
   );
-  return containers.flatMap(({ container: { name, vmid }, at }) => {
+  return containers.flatMap(({ guest: { name, vmid }, at }) => {
     if (at === null || extra.length === 0 || !standbyVmids(vmid).includes(at.vmid)) return [];
-    const held = heldAt(privileges, `/vms/${at.vmid}`);
-    if (!extra.every((one) => held.has(one))) return [];
+    const granted = heldAt(privileges, `/vms/${at.vmid}`);
+    if (!extra.every((one) => granted.has(one))) return [];
     return [
       finding(
         'standby-in-pool',
         { cluster, kind: 'container', name },
-        `${ctOrVm(at)} is the live guest, and is still in the test pool, where the token has ${listed(extra)}`,
+        `${guestLabel(at)} is the live guest, and is still in the test pool, where the token has ${listed(extra)}`,
         'take it out, as root on a node:',
         [leavePoolCommand(at.vmid)],
       ),
@@ -58,12 +62,12 @@ function stillInPool({ name: cluster, containers, facts: { privileges } }: Clust
   });
 }
 
-function withStandby({ containers }: ClusterLook): readonly ContainerLook[] {
-  return containers.filter(({ container }) => container.standby !== undefined);
+function guestsWithStandby({ containers }: ClusterContext): readonly GuestContext[] {
+  return containers.filter(({ guest }) => guest.standby !== undefined);
 }
 
-function rights(cluster: ClusterLook): Finding[] {
-  const wanted = withStandby(cluster);
+function checkStandbyPrivileges(cluster: ClusterContext): DoctorFinding[] {
+  const wanted = guestsWithStandby(cluster);
   const who = cluster.facts.tokenId;
   const about: Subject = { cluster: cluster.name, kind: 'credential', name: who ?? 'token' };
   const { tags } = cluster.facts;
@@ -73,42 +77,47 @@ function rights(cluster: ClusterLook): Finding[] {
       finding(
         'standby-right',
         about,
-        `no standby can be taken over, so ${listed(wanted.map(({ container }) => container.name))} would have to be restored first: ${obstacle.why}`,
+        `no standby can be taken over, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first: ${obstacle.why}`,
         'let ProxWarden set its own, as root on a node:',
         obstacle.commands,
       ),
     ];
-  if (wanted.length === 0 || mayMakeCopies(cluster)) return [];
+  if (wanted.length === 0 || mayCreateTestCopies(cluster)) return [];
   return [
     finding(
       'standby-right',
       about,
-      `it may not make standbys, so ${listed(wanted.map(({ container }) => container.name))} would have to be restored first`,
+      `it may not make standbys, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first`,
       'this gives it a pool for them, with the password of root:',
-      [rightsCommand(cluster)],
+      [grantPrivilegesCommand(cluster)],
     ),
   ];
 }
 
-function freshness({ name: cluster, containers, view }: ClusterLook, { inventory, facts }: Look): Finding[] {
+function checkFreshness(
+  { name: cluster, containers, view }: ClusterContext,
+  { inventory, facts }: DoctorContext,
+): DoctorFinding[] {
   const { standbys, at: now } = facts;
   if (standbys === undefined) return [];
-  const barred = barredIn(facts.observation.clusters, { saved: false });
-  const rows = standbyOverview(inventory.containers, standbys, facts.state.containers, barred);
-  return containers.flatMap(({ container: { name, standby }, at, choice }) => {
-    const row = rows.find((one) => one.container === name);
+  const barred = blockerFromObservation(facts.observation.clusters, { saved: false });
+  const rows = standbyOverview(inventory.guests, standbys, facts.state.containers, barred);
+  return containers.flatMap(({ guest: { name, standby }, at, choice }) => {
+    const row = rows.find((overview) => overview.container === name);
     if (row === undefined) return [];
     const about: Subject = { cluster, kind: 'container', name };
-    const touched = row.others.flatMap((one) => {
-      const there = view?.guests.find(({ vmid }) => vmid === one.vmid);
+    const touched = row.others.flatMap((other) => {
+      const there = view?.guests.find(({ vmid }) => vmid === other.vmid);
       // The last refresh noted this, and the standby may be gone by now.
-      const isGone = view !== null && view.cluster === one.cluster && there === undefined;
-      return one.kept === null || isGone ? [] : [{ ...one, status: there?.status }];
+      const isGone = view !== null && view.cluster === other.cluster && there === undefined;
+      return other.kept === null || isGone ? [] : [{ ...other, status: there?.status }];
     });
     const newest = choice?.chosen ?? null;
     const isLate =
       newest !== null && now - newest.at > FRESH_MS && (row.ready?.backupAt ?? -Infinity) < newest.at;
-    const [unusable = null] = row.others.flatMap((one) => (one.kept === null ? (barred(one) ?? []) : []));
+    const [unusable = null] = row.others.flatMap((other) =>
+      other.kept === null ? (barred(other) ?? []) : [],
+    );
     const why = standbys.containers[name]?.problem ?? (row.ready === null ? unusable : null);
     // A failover onto the standby looks like this. A new standby is made when the container has moved on.
     const runsThere =
@@ -118,9 +127,9 @@ function freshness({ name: cluster, containers, view }: ClusterLook, { inventory
         finding(
           'standby-touched',
           about,
-          `its standby ${ctOrVm({ vmid, type })} on ${node} is left alone: ${kept ?? ''}`,
+          `its standby ${guestLabel({ vmid, type })} on ${node} is left alone: ${kept ?? ''}`,
           `when nobody needs what is in it, on ${node}:`,
-          [destroyTouched({ vmid, type, kept }, status)],
+          [destroyStandbyCommand({ vmid, type, kept }, status)],
         ),
       ),
       ...(standby !== undefined && !runsThere && (isLate || why !== null)
@@ -139,9 +148,9 @@ function freshness({ name: cluster, containers, view }: ClusterLook, { inventory
 }
 
 /** A job over all guests takes the time and the room of another backup for each standby. */
-function savedToo(cluster: ClusterLook): Finding[] {
+function checkNeedlessBackups(cluster: ClusterContext): DoctorFinding[] {
   return (cluster.facts.jobs ?? []).flatMap((job) => {
-    const copies = copiesIn(cluster, job);
+    const copies = exclusionsForJob(cluster, job);
     if (!job.enabled || copies === null || copies.standbys.length === 0) return [];
     return [
       finding(
@@ -156,19 +165,19 @@ function savedToo(cluster: ClusterLook): Finding[] {
 }
 
 /** Containers that are worth a standby, by the time that restores have taken here. Before the first restore nobody knows. */
-function worth(cluster: ClusterLook, { facts }: Look): Finding[] {
+function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   const { journals = [] } = facts;
   const isMeasured = journals.some(({ steps }) =>
     steps.some(({ task }) => isTask(task, 'restore') && task.endedAt !== undefined),
   );
   if (!isMeasured) return [];
-  const times = timesOf(journals);
-  const restores = cluster.containers.flatMap(({ container, at, choice, isProtected }) => {
-    const { name, standby, nodes, failover } = container;
+  const times = createEstimator(journals);
+  const restores = cluster.containers.flatMap(({ guest, at, choice, isProtected }) => {
+    const { name, standby, nodes, failover } = guest;
     const target = standby?.target ?? nodes[0];
     if (!isProtected || failover.identity === 'same-vmid' || !choice?.chosen || target === undefined)
       return [];
-    const { storage } = containerIn(container, cluster.name).backup;
+    const { storage } = guestForCluster(guest, cluster.name).backup;
     const bytes = choice.chosen.size;
     const ms = times.task({
       container: name,
@@ -180,9 +189,11 @@ function worth(cluster: ClusterLook, { facts }: Look): Finding[] {
     });
     return ms === null ? [] : [{ name, ms, has: standby !== undefined }];
   });
-  const told = (those: typeof restores): string =>
-    listed(those.map(({ name, ms }) => `${name} (${roughly(ms)})`));
-  const long = restores.filter(({ ms, has }) => !has && ms >= LONG_MS).toSorted((a, b) => b.ms - a.ms);
+  const reported = (those: typeof restores): string =>
+    listed(those.map(({ name, ms }) => `${name} (${formatRoughDuration(ms)})`));
+  const long = restores
+    .filter(({ ms, has }) => !has && ms >= SLOW_RESTORE_MS)
+    .toSorted((a, b) => b.ms - a.ms);
   const short = restores.filter(({ ms, has }) => has && ms < SHORT_MS);
   const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
   return [
@@ -192,7 +203,7 @@ function worth(cluster: ClusterLook, { facts }: Look): Finding[] {
           finding(
             'standby-worth',
             about,
-            `a standby would save the restore when a node dies: ${told(long)}`,
+            `a standby would save the restore when a node dies: ${reported(long)}`,
             'write standby: { node: … } to them; each takes the room of two copies',
           ),
         ]),
@@ -202,7 +213,7 @@ function worth(cluster: ClusterLook, { facts }: Look): Finding[] {
           finding(
             'standby-small',
             about,
-            `a standby saves little more than its disk costs where a restore is as short: ${told(short)}`,
+            `a standby saves little more than its disk costs where a restore is as short: ${reported(short)}`,
             'take standby: out of their entries, if you need the room',
           ),
         ]),

@@ -2,73 +2,85 @@
  * Makes supposed observations: the real one, changed as if a node died, a service hung or the network split. The usual
  * functions decide on them. Pure.
  */
-import { askedAt } from '../canaries.ts';
+import { checkedAddresses } from '../canaries.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
-import type { Container, Inventory } from '../../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
-import { isOnlySeenToRun } from '../../model/only-runs.ts';
-import { emptyContainerState, type State } from '../../model/state.ts';
+import { hasOnlyStatusCheck } from '../../model/only-runs.ts';
+import { emptyGuestState, type State } from '../../model/state.ts';
 import { assess } from '../decide.ts';
 import type { ClusterView, Observation, ProbeResult } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { isLeftAlone, stoppedKey } from '../health/stopped-by-hand.ts';
-import { SILENT_LONG_MS } from '../proof/proof.ts';
-import { recalled } from '../nodes/silent-cluster.ts';
-import type { Facts } from './facts.ts';
-import { aloneWithout } from './alone.ts';
-import { addressesOn } from './addresses.ts';
-import { hostOf } from '../../model/probe.ts';
-import { blind, withoutNode } from './without-node.ts';
+import type { Copy } from '../../model/decision.ts';
+import { isGuestStoppedManually, stoppedCopyKey } from '../health/stopped-by-hand.ts';
+import { MIN_OFFLINE_MS } from '../proof/proof.ts';
+import { withLastKnownMembers } from '../nodes/silent-cluster.ts';
+import type { DoctorFacts } from './facts.ts';
+import { survivorWithout } from './alone.ts';
+import { addressesOnNode } from './addresses.ts';
+import { probeHost } from '../../model/probe.ts';
+import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
 
-export interface Supposed {
+export interface Simulation {
   readonly observation: Observation;
   readonly state: State;
 }
 
 /** The current copy of each container; null: it can't be seen. */
-export function whereabouts(inventory: Inventory, facts: Facts): ReadonlyMap<string, Incarnation | null> {
+export function currentCopies(inventory: Inventory, facts: DoctorFacts): ReadonlyMap<string, Copy | null> {
   return new Map(
-    assess(inventory, facts.observation, facts.state).map((a) => [a.container.name, a.incarnations.current]),
+    assess(inventory, facts.observation, facts.state).map((a) => [a.guest.name, a.copies.current]),
   );
 }
 
 /** Nodes that are down already, as the others say. */
-export function downNow(view: ClusterView | undefined): string[] {
+export function offlineNodes(view: ClusterView | undefined): string[] {
   if (view?.leftAlone !== undefined) return [view.leftAlone.other];
   return view?.nodes.flatMap(({ name, online }) => (online ? [] : [name])) ?? [];
 }
 
 /** The node is off: it and everything on it are silent, and the others call it offline, if they still have quorum. */
-export function nodeDead(inventory: Inventory, facts: Facts, cluster: string, node: string): Supposed {
-  const where = whereabouts(inventory, facts);
+export function simulateNodeFailure(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  cluster: string,
+  node: string,
+): Simulation {
+  const where = currentCopies(inventory, facts);
   const lost = (name: string): boolean => {
     const at = where.get(name);
     return at?.cluster === cluster && at.node === node;
   };
-  const silent = addressesOn(facts, cluster, node);
-  const observation = suppose(inventory, facts, lost, (spec) => silent.has(hostOf(spec)));
-  const state = ripe(inventory, facts, lost);
+  const lostAddresses = addressesOnNode(facts, cluster, node);
+  const observation = simulateObservation(inventory, facts, lost, (spec) =>
+    lostAddresses.has(probeHost(spec)),
+  );
+  const state = withFailuresCounted(inventory, facts, lost);
   const view = observation.clusters[cluster];
-  if (view !== undefined && !downNow(view).includes(node))
-    observation.clusters[cluster] = recalled(
-      withoutNode(
+  if (view !== undefined && !offlineNodes(view).includes(node))
+    observation.clusters[cluster] = withLastKnownMembers(
+      viewWithoutNode(
         view,
         node,
         facts.clusters[cluster],
         facts.at,
-        aloneWithout(inventory, facts, cluster, node),
+        survivorWithout(inventory, facts, cluster, node),
       ),
       state,
     );
   dropLocalBackups(observation, facts.observation, cluster);
   // The runs that counted the failures have not seen the node either.
-  state.silent[`${cluster}/${node}`] = { since: facts.at - SILENT_LONG_MS, at: facts.at };
+  state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
   return { observation, state };
 }
 
 /** The node's corosync link is cut. It runs on, and the runner still reaches it and its services. */
-export function nodeCutOff(inventory: Inventory, facts: Facts, cluster: string, node: string): Supposed {
-  const observation = suppose(
+export function simulateNodePartition(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  cluster: string,
+  node: string,
+): Simulation {
+  const observation = simulateObservation(
     inventory,
     facts,
     () => false,
@@ -76,7 +88,7 @@ export function nodeCutOff(inventory: Inventory, facts: Facts, cluster: string, 
   );
   const before = observation.clusters[cluster];
   if (before !== undefined) {
-    const view = withoutNode(before, node, facts.clusters[cluster], facts.at);
+    const view = viewWithoutNode(before, node, facts.clusters[cluster], facts.at);
     observation.clusters[cluster] = {
       ...view,
       endpoints: view.endpoints.map((e) =>
@@ -84,66 +96,66 @@ export function nodeCutOff(inventory: Inventory, facts: Facts, cluster: string, 
       ),
     };
   }
-  return { observation, state: ripe(inventory, facts, () => true) };
+  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
 }
 
 /** The runner reaches nothing at all, or only nodes without quorum. */
-export function runnerCutOff(inventory: Inventory, facts: Facts): Supposed {
-  const observation = suppose(
+export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts): Simulation {
+  const observation = simulateObservation(
     inventory,
     facts,
     () => true,
     () => true,
   );
   for (const view of Object.values(observation.clusters))
-    observation.clusters[view.cluster] = blind(view, 'no answer', () => true);
-  return { observation, state: ripe(inventory, facts, () => true) };
+    observation.clusters[view.cluster] = viewWithoutQuorum(view, 'no answer', () => true);
+  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
 }
 
 /** The container runs on a living node, but its service does not answer. `restarted`: a restart has been tried. */
-export function serviceDead(
+export function simulateServiceFailure(
   inventory: Inventory,
-  facts: Facts,
-  container: Container,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
   restarted: boolean,
-): Supposed {
+): Simulation {
   // Whether the container's service can hang. Without a check of the service, nobody notices.
-  const hung = (name: string): boolean => name === container.name && !isOnlySeenToRun(container);
-  const observation = suppose(inventory, facts, hung, () => false);
-  const at = whereabouts(inventory, facts).get(container.name);
+  const hung = (name: string): boolean => name === guest.name && !hasOnlyStatusCheck(guest);
+  const observation = simulateObservation(inventory, facts, hung, () => false);
+  const at = currentCopies(inventory, facts).get(guest.name);
   const view = at === null || at === undefined ? undefined : observation.clusters[at.cluster];
   if (view !== undefined)
     view.details = view.details.map((d) =>
       d.vmid === at?.vmid && d.node === at.node ? { ...d, status: 'running', lock: null, lastTask: null } : d,
     );
-  const state = ripe(inventory, facts, hung);
-  const record = state.containers[container.name];
+  const state = withFailuresCounted(inventory, facts, hung);
+  const record = state.containers[guest.name];
   if (record !== undefined) record.restartedAt = restarted ? facts.at : null;
   return { observation, state };
 }
 
 /** Copies the observation with fresh times, and silences the services of `failing` and some canaries. */
-function suppose(
+function simulateObservation(
   inventory: Inventory,
-  facts: Facts,
-  failing: (container: string) => boolean,
-  silent: (canary: ProbeSpec) => boolean,
+  facts: DoctorFacts,
+  failing: (guest: string) => boolean,
+  lostAddresses: (canary: ProbeSpec) => boolean,
 ): Observation {
   const { at } = facts;
   const { observation } = facts;
   const quiet = new Set(
     Object.values(inventory.clusters)
       .flatMap((c) => c.canaries)
-      .filter(silent)
+      .filter(lostAddresses)
       .map((spec) => spec.label),
   );
   const probes: Record<string, ProbeResult[]> = {};
   for (const [name, results] of Object.entries(observation.probes))
-    probes[name] = results.map((probe) => (failing(name) ? mute(probe) : wake(probe)));
+    probes[name] = results.map((probe) => (failing(name) ? asUnresponsive(probe) : asPassing(probe)));
   return {
     ...observation,
     at,
-    canaries: observation.canaries.map((probe) => (quiet.has(probe.probe) ? mute(probe) : probe)),
+    canaries: observation.canaries.map((probe) => (quiet.has(probe.probe) ? asUnresponsive(probe) : probe)),
     probes,
     clusters: Object.fromEntries(
       Object.entries(observation.clusters).map(([name, view]) => [
@@ -154,30 +166,34 @@ function suppose(
   };
 }
 
-function mute(probe: ProbeResult): ProbeResult {
+function asUnresponsive(probe: ProbeResult): ProbeResult {
   return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no answer' };
 }
 
 /** Makes a silent service answer. `doctor` has a finding of its own for it, and here looks at other events. */
-function wake(probe: ProbeResult): ProbeResult {
+function asPassing(probe: ProbeResult): ProbeResult {
   return { ...probe, ok: true, answered: true, reason: 'answers' };
 }
 
 /** The state when the failures have been counted, with the identities that the containers' configs show. */
-function ripe(inventory: Inventory, facts: Facts, counts: (container: string) => boolean): State {
+function withFailuresCounted(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  counts: (guest: string) => boolean,
+): State {
   const state = structuredClone(facts.state);
   for (const { cluster, nodes } of Object.values(facts.observation.clusters))
     for (const { name, online } of nodes) if (online) state.lastSeenOnline[`${cluster}/${name}`] = facts.at;
   // A node that has just come back has answered for long enough by then.
   for (const one of Object.values(state.returned ?? {})) one.at = 0;
-  for (const { container, incarnations, verdict } of assess(inventory, facts.observation, facts.state)) {
-    const record = (state.containers[container.name] ??= emptyContainerState());
-    const { current } = incarnations;
-    const isOff = current !== null && isLeftAlone(verdict);
+  for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
+    const record = (state.containers[guest.name] ??= emptyGuestState());
+    const { current } = copies;
+    const isOff = current !== null && isGuestStoppedManually(verdict);
     record.stoppedByHand = isOff ? verdict.reason : null;
-    if (isOff) record.stoppedCopy = stoppedKey(current);
-    if (counts(container.name)) {
-      record.failures = Math.max(record.failures, container.failureThreshold);
+    if (isOff) record.stoppedCopy = stoppedCopyKey(current);
+    if (counts(guest.name)) {
+      record.failures = Math.max(record.failures, guest.failureThreshold);
       record.streak = { kind: 'failing', since: 0 };
     }
     if (current === null) continue;
@@ -194,7 +210,7 @@ function ripe(inventory: Inventory, facts: Facts, counts: (container: string) =>
         vmid: current.vmid,
         macs: detail.macs,
         ips: detail.ips,
-        ...askedAt(container, detail),
+        ...checkedAddresses(guest, detail),
         onboot: detail.onboot,
         memMax: detail.memMax,
         readAt: detail.readAt,
@@ -215,8 +231,8 @@ function dropLocalBackups(supposed: Observation, real: Observation, cluster: str
   const view = supposed.clusters[cluster];
   if (view === undefined) return;
   const seen = (v: ClusterView | undefined, storage: string): string | undefined => {
-    const alive = new Set(v?.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
-    return v?.storages.find((s) => s.storage === storage && s.active && alive.has(s.node))?.node;
+    const onlineNames = new Set(v?.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
+    return v?.storages.find((s) => s.storage === storage && s.active && onlineNames.has(s.node))?.node;
   };
   supposed.backups = supposed.backups.filter((backup) => {
     if (backup.cluster !== cluster) return true;

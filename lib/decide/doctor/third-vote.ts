@@ -6,14 +6,14 @@ import { listed } from '../../text.ts';
 import type { ClusterFacts } from './facts.ts';
 import { deviceVotes } from '../nodes/quorum-without.ts';
 
-export interface Recipe {
+export interface QDeviceRecipe {
   readonly fix: string;
   readonly commands: readonly string[];
   /** Errors that the commands may give, and what helps then. */
   readonly troubles: readonly string[];
 }
 
-export interface Votes {
+export interface QDeviceInput {
   readonly nodes: readonly { readonly name: string; readonly ip: string | null }[];
   /** The machine that runs ProxWarden. */
   readonly runner: { readonly addresses: readonly string[]; readonly macs: readonly string[] };
@@ -22,23 +22,23 @@ export interface Votes {
 export const RESTART_QDEVICE = 'systemctl restart corosync-qdevice';
 
 /** The step that makes an existing QDevice vote again; null: there is none, or it votes. */
-export function voteAgain({ qdevice, deaf = [] }: Pick<ClusterFacts, 'qdevice' | 'deaf'>): string | null {
+export function qdeviceFix({ qdevice, deaf = [] }: Pick<ClusterFacts, 'qdevice' | 'deaf'>): string | null {
   if (deaf.length > 0) return `type \`${RESTART_QDEVICE}\` on ${listed(deaf)}`;
   const isLost = qdevice !== null && qdevice !== 'unread' && !deviceVotes(qdevice.state);
   return isLost ? 'bring the QDevice back (`proxwarden doctor` shows how)' : null;
 }
 
 /** The beginning of guests' MAC addresses, unless somebody has chosen another one (Proxmox VE 8.1 and later). */
-const GUEST_MAC = 'BC:24:11:';
+const GUEST_MAC_PREFIX = 'BC:24:11:';
 
 /** The steps for these nodes. They use the machine that runs ProxWarden, unless that goes down with one of the nodes. */
-export function thirdVoteRecipe({ nodes, runner }: Votes): Recipe {
+export function qdeviceRecipe({ nodes, runner }: QDeviceInput): QDeviceRecipe {
   const { addresses, macs } = runner;
   const names = nodes.map(({ name }) => name);
   const first = names[0] ?? 'one node';
   const isNode = nodes.some(({ ip }) => ip !== null && addresses.includes(ip));
-  const isGuest = macs.some((mac) => mac.startsWith(GUEST_MAC));
-  const here = isNode || isGuest ? null : nearest(addresses, nodes[0]?.ip ?? '');
+  const isGuest = macs.some((mac) => mac.startsWith(GUEST_MAC_PREFIX));
+  const here = isNode || isGuest ? null : nearestAddress(addresses, nodes[0]?.ip ?? '');
   const there = here === null ? 'that machine' : 'this machine';
   const steps: readonly (readonly [string, string])[] = [
     ['apt install corosync-qnetd', `on ${there}`],
@@ -59,7 +59,7 @@ export function thirdVoteRecipe({ nodes, runner }: Votes): Recipe {
 }
 
 /** Chooses the address that has most in common with a node's, since the nodes reach that network. */
-function nearest(addresses: readonly string[], node: string): string | null {
+function nearestAddress(addresses: readonly string[], node: string): string | null {
   const common = (address: string): number => {
     let length = 0;
     while (length < address.length && address[length] === node[length]) length += 1;

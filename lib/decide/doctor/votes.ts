@@ -1,36 +1,42 @@
 /** Checks who may go on when a node dies: quorum, the QDevice, and what Proxmox VE's own HA manager does without quorum. Pure. */
 import { listed } from '../../text.ts';
-import type { Finding, Subject } from './facts.ts';
-import { finding, type ClusterLook, type Look } from './look.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
 import { fenceName } from '../../model/fence.ts';
-import { untried } from '../nodes/takes-down.ts';
-import { aloneWithout } from './alone.ts';
+import { unverifiedFences } from '../nodes/takes-down.ts';
+import { survivorWithout } from './alone.ts';
 import { deviceVotes, quorateWithout } from '../nodes/quorum-without.ts';
-import { RESTART_QDEVICE, thirdVoteRecipe } from './third-vote.ts';
-import { isToRun } from '../nodes/ha-guard.ts';
-import { armedNow } from '../nodes/watchdog.ts';
+import { RESTART_QDEVICE, qdeviceRecipe } from './third-vote.ts';
+import { isHaStartRequested } from '../nodes/ha-guard.ts';
+import { nodesWithArmedWatchdog } from '../nodes/watchdog.ts';
 
-export function checkVotes(look: Look): Finding[] {
-  return look.clusters.flatMap((cluster) => {
+export function checkVotes(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
     const { name, view } = cluster;
     if (view === null || view.standalone) return [];
     const about: Subject = { cluster: name, kind: 'cluster', name };
     return [
-      ...device(cluster, about),
-      ...twoNode(cluster, about),
-      ...fragile(cluster, look, about),
-      ...resets(cluster),
+      ...checkQDevice(cluster, about),
+      ...checkTwoNodeOption(cluster, about),
+      ...checkQuorumMargin(cluster, context, about),
+      ...checkSelfFencing(cluster),
     ];
   });
 }
 
-function device({ facts: { qdevice, deaf = [] }, name, view }: ClusterLook, about: Subject): Finding[] {
-  const unheardBy = deaf.map((node) => unheard({ cluster: name, kind: 'node', name: node }));
+function checkQDevice(
+  { facts: { qdevice, deaf = [] }, name, view }: ClusterContext,
+  about: Subject,
+): DoctorFinding[] {
+  const stoppedFindings = deaf.map((node) =>
+    qdeviceStoppedFinding({ cluster: name, kind: 'node', name: node }),
+  );
   // If no node asks the QDevice, nobody knows whether it would vote.
   const isAsked = view?.nodes.some((node) => node.online && !deaf.includes(node.name)) === true;
-  if (qdevice === null || qdevice === 'unread' || deviceVotes(qdevice.state) || !isAsked) return unheardBy;
+  if (qdevice === null || qdevice === 'unread' || deviceVotes(qdevice.state) || !isAsked)
+    return stoppedFindings;
   return [
-    ...unheardBy,
+    ...stoppedFindings,
     finding(
       'qdevice-lost',
       about,
@@ -41,7 +47,7 @@ function device({ facts: { qdevice, deaf = [] }, name, view }: ClusterLook, abou
   ];
 }
 
-function unheard(about: Subject): Finding {
+function qdeviceStoppedFinding(about: Subject): DoctorFinding {
   return {
     ...finding(
       'qdevice-unheard',
@@ -56,7 +62,7 @@ function unheard(about: Subject): Finding {
   };
 }
 
-function twoNode({ facts }: ClusterLook, about: Subject): Finding[] {
+function checkTwoNodeOption({ facts }: ClusterContext, about: Subject): DoctorFinding[] {
   if (facts.shells?.some((shell) => shell.twoNode === true) !== true) return [];
   return [
     finding(
@@ -69,20 +75,25 @@ function twoNode({ facts }: ClusterLook, about: Subject): Finding[] {
 }
 
 /** Nodes without which the others have no quorum. */
-function needed({ view, facts }: ClusterLook): string[] {
+function quorumCriticalNodes({ view, facts }: ClusterContext): string[] {
   const nodes = view?.nodes ?? [];
   return nodes.filter((n) => n.online && !quorateWithout(nodes, n.name, facts)).map((n) => n.name);
 }
 
-function fragile(cluster: ClusterLook, look: Look, about: Subject): Finding[] {
+function checkQuorumMargin(cluster: ClusterContext, context: DoctorContext, about: Subject): DoctorFinding[] {
   const { name: ofCluster, view, facts, containers } = cluster;
-  const { runner } = look.facts;
+  const { runner } = context.facts;
   const nodes = view?.nodes ?? [];
-  const matters = new Set(containers.flatMap((c) => (c.isProtected && c.at !== null ? [c.at.node] : [])));
-  const some = needed(cluster).filter((name) => matters.has(name));
-  const those = some.filter((name) => aloneWithout(look.inventory, look.facts, ofCluster, name) === null);
-  if (those.length === 0) return some.flatMap((name) => untriedFences(cluster, look, name));
-  const text = `when ${those.join(' or ')} dies the rest has no quorum, and without quorum nothing can be restored`;
+  const nodesWithGuests = new Set(
+    containers.flatMap((c) => (c.isProtected && c.at !== null ? [c.at.node] : [])),
+  );
+  const criticalNodes = quorumCriticalNodes(cluster).filter((name) => nodesWithGuests.has(name));
+  const fatalNodes = criticalNodes.filter(
+    (name) => survivorWithout(context.inventory, context.facts, ofCluster, name) === null,
+  );
+  if (fatalNodes.length === 0)
+    return criticalNodes.flatMap((name) => checkUntestedFences(cluster, context, name));
+  const text = `when ${fatalNodes.join(' or ')} dies the rest has no quorum, and without quorum nothing can be restored`;
   const down = nodes.filter((n) => !n.online).map((n) => n.name);
   if (down.length > 0) return [finding('quorum-fragile', about, text, `bring ${listed(down)} back`)];
   // The QDevice exists, and another finding says that it does not vote.
@@ -90,7 +101,7 @@ function fragile(cluster: ClusterLook, look: Look, about: Subject): Finding[] {
   if (nodes.length % 2 === 1)
     return [finding('quorum-fragile', about, text, 'give each node one vote', ['pvecm status'])];
   const unread = facts.qdevice === 'unread' ? ' (whether there is a QDevice could not be read)' : '';
-  const { fix, commands, troubles } = thirdVoteRecipe({
+  const { fix, commands, troubles } = qdeviceRecipe({
     nodes: nodes.map(({ name, ip }) => ({ name, ip: ip ?? null })),
     runner,
   });
@@ -100,8 +111,12 @@ function fragile(cluster: ClusterLook, look: Look, about: Subject): Finding[] {
 }
 
 /** Fences that have never been seen to work, where the votes are lowered after an “off”: it has to come from the right plug. */
-function untriedFences({ name: cluster, config }: ClusterLook, { facts }: Look, node: string): Finding[] {
-  const fences = untried(facts.state, `${cluster}/${node}`, config.nodes[node]?.fence ?? []);
+function checkUntestedFences(
+  { name: cluster, config }: ClusterContext,
+  { facts }: DoctorContext,
+  node: string,
+): DoctorFinding[] {
+  const fences = unverifiedFences(facts.state, `${cluster}/${node}`, config.nodes[node]?.fence ?? []);
   if (fences.length === 0) return [];
   return [
     finding(
@@ -118,8 +133,8 @@ function untriedFences({ name: cluster, config }: ClusterLook, { facts }: Look, 
  * Whether an HA entry has armed the node's watchdog: one that has gone, or one that keeps a guest down, as a guard does
  * (PROXMOX.md, “Keep a dead node’s container from starting”).
  */
-function armed({ name: cluster, view }: ClusterLook, node: string): Finding[] {
-  if (view === null || !armedNow(view).includes(node)) return [];
+function checkArmedWatchdog({ name: cluster, view }: ClusterContext, node: string): DoctorFinding[] {
+  if (view === null || !nodesWithArmedWatchdog(view).includes(node)) return [];
   return [
     finding(
       'watchdog-armed',
@@ -132,15 +147,16 @@ function armed({ name: cluster, view }: ClusterLook, node: string): Finding[] {
 }
 
 /** Nodes that run guests under HA, and so reset themselves without quorum (PROXMOX.md, “Quorum”). */
-function resets(cluster: ClusterLook): Finding[] {
+function checkSelfFencing(cluster: ClusterContext): DoctorFinding[] {
   const { name, view } = cluster;
-  if (view === null || needed(cluster).length === 0) return [];
+  if (view === null || quorumCriticalNodes(cluster).length === 0) return [];
   return view.nodes.flatMap((node) => {
     const services = view.ha.filter(
       (entry) =>
-        isToRun(entry) && view.guests.some((g) => g.node === node.name && entry.sid.endsWith(`:${g.vmid}`)),
+        isHaStartRequested(entry) &&
+        view.guests.some((g) => g.node === node.name && entry.sid.endsWith(`:${g.vmid}`)),
     );
-    if (services.length === 0) return armed(cluster, node.name);
+    if (services.length === 0) return checkArmedWatchdog(cluster, node.name);
     const sids = services.map(({ sid }) => sid);
     return [
       finding(

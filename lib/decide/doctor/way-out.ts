@@ -3,29 +3,32 @@ import { isIP } from 'node:net';
 import { isLoopback, isPublic } from '../../address.ts';
 import type { Cluster } from '../../model/inventory.ts';
 import type { FenceConfig } from '../../model/fence.ts';
-import type { NotifyVia } from '../../model/notify.ts';
-import { hostOf } from '../../model/probe.ts';
+import type { NotifyChannel } from '../../model/notify.ts';
+import { probeHost } from '../../model/probe.ts';
 import { listed } from '../../text.ts';
 import { hostIn } from '../../url.ts';
-import { askedAt } from '../canaries.ts';
-import type { Finding } from './facts.ts';
-import { finding, type ClusterLook, type Look } from './look.ts';
+import { checkedAddresses } from '../canaries.ts';
+import type { DoctorFinding } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
 
 /** A canary that is a guest counts as such a guest, since people usually name their gateway and name server as canaries. */
-export function checkWayOut({ clusters, inventory }: Look): Finding[] {
-  const told = inventory.notify.to.map(({ via }) => hostOfWay(via));
-  const isMute = told.length > 0 && told.every((host) => host !== null && (isName(host) || isPublic(host)));
+export function checkNetworkGuests({ clusters, inventory }: DoctorContext): DoctorFinding[] {
+  const reported = inventory.notify.to.map(({ via }) => hostOfChannel(via));
+  const losesNotifications =
+    reported.length > 0 && reported.every((host) => host !== null && (isHostname(host) || isPublic(host)));
   return clusters.flatMap((cluster) => {
-    const names = [...new Set(hostsIn(cluster.config).filter((host) => isName(host)))];
+    const names = [...new Set(requiredHosts(cluster.config).filter((host) => isHostname(host)))];
     const lost = [
       ...(names.length === 0
         ? []
         : [`ProxWarden may not find ${listed(names)}, which the inventory calls by name`]),
-      ...(isMute ? ['nobody is told of it, because all messages go through the internet'] : []),
+      ...(losesNotifications ? ['nobody is told of it, because all messages go through the internet'] : []),
     ];
     const help = [
       ...(names.length === 0 ? [] : ['write addresses in place of the names']),
-      ...(isMute ? ['add a way to tell people that stays in the house, such as your own ntfy'] : []),
+      ...(losesNotifications
+        ? ['add a way to tell people that stays in the house, such as your own ntfy']
+        : []),
     ];
     return lost.length === 0
       ? []
@@ -40,25 +43,25 @@ export function checkWayOut({ clusters, inventory }: Look): Finding[] {
   });
 }
 
-function canariesThatAreGuests({ config, containers }: ClusterLook): { name: string; canary: string }[] {
-  return containers.flatMap(({ container, detail, isProtected }) => {
+function canariesThatAreGuests({ config, containers }: ClusterContext): { name: string; canary: string }[] {
+  return containers.flatMap(({ guest, detail, isProtected }) => {
     if (detail === null || !isProtected) return [];
-    const own = [...detail.ips, ...(askedAt(container, detail).asked ?? [])];
-    const canary = config.canaries.find((spec) => own.includes(hostOf(spec)));
-    return canary === undefined ? [] : [{ name: container.name, canary: canary.label }];
+    const own = [...detail.ips, ...(checkedAddresses(guest, detail).asked ?? [])];
+    const canary = config.canaries.find((spec) => own.includes(probeHost(spec)));
+    return canary === undefined ? [] : [{ name: guest.name, canary: canary.label }];
   });
 }
 
 /** The hosts that a failover has to reach: the nodes' APIs, and the devices that cut their power. */
-function hostsIn({ endpoints, nodes }: Cluster): string[] {
-  const fences = Object.values(nodes).flatMap(({ fence }) => fence.flatMap((one) => hostsOfFence(one)));
+function requiredHosts({ endpoints, nodes }: Cluster): string[] {
+  const fences = Object.values(nodes).flatMap(({ fence }) => fence.flatMap((config) => hostsOfFence(config)));
   return [...endpoints.map((url) => hostIn(url)), ...fences];
 }
 
 function hostsOfFence(fence: FenceConfig): string[] {
   switch (fence.driver) {
     case 'all':
-      return fence.of.flatMap((one) => hostsOfFence(one));
+      return fence.of.flatMap((config) => hostsOfFence(config));
     case 'http':
       return [hostIn(fence.off.url), hostIn(fence.status.url)];
     case 'redfish':
@@ -74,7 +77,7 @@ function hostsOfFence(fence: FenceConfig): string[] {
 }
 
 /** Null: the host is not known. */
-function hostOfWay(via: NotifyVia): string | null {
+function hostOfChannel(via: NotifyChannel): string | null {
   switch (via.kind) {
     case 'email':
       return via.server.host;
@@ -93,6 +96,6 @@ function hostOfWay(via: NotifyVia): string | null {
   }
 }
 
-function isName(host: string): boolean {
+function isHostname(host: string): boolean {
   return host !== '' && isIP(host.replace(/^\[|\]$/g, '')) === 0 && !isLoopback(host);
 }

@@ -1,28 +1,28 @@
 /** Supposes what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
 import { quorateWithout } from '../nodes/quorum-without.ts';
 import { isArmed } from '../nodes/watchdog.ts';
-import type { LeftAlone } from '../../model/left-alone.ts';
+import type { SurvivingNode } from '../../model/left-alone.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import { UNSEEN } from '../../model/unseen.ts';
+import { EMPTY_VIEW } from '../../model/unseen.ts';
 import type { ClusterFacts } from './facts.ts';
 
 /** The others' view once `node` is gone: quorate only with more than half of the votes. `alone`: the last of two nodes goes on. */
-export function withoutNode(
+export function viewWithoutNode(
   view: ClusterView,
   node: string,
   facts: ClusterFacts | undefined,
   at: number,
-  alone: LeftAlone | null = null,
+  alone: SurvivingNode | null = null,
 ): ClusterView {
   const gone = view.endpoints.filter((e) => e.node === node).map((e) => e.endpoint);
   const isGone = (endpoint: string): boolean => gone.includes(endpoint);
   const remaining = view.endpoints.find((e) => e.ok && e.quorate && !isGone(e.endpoint));
   if (view.via === null) return view;
-  if (remaining === undefined) return blind(view, 'no answer', isGone);
+  if (remaining === undefined) return viewWithoutQuorum(view, 'no answer', isGone);
   const quorate = view.standalone || quorateWithout(view.nodes, node, facts);
   if (!quorate && alone === null)
     return {
-      ...blind(view, 'no answer', isGone),
+      ...viewWithoutQuorum(view, 'no answer', isGone),
       problems: [`no endpoint of cluster ${view.cluster} has quorum`],
     };
   return {
@@ -55,7 +55,11 @@ export function withoutNode(
 }
 
 /** The view that an observation has of a cluster without a quorate endpoint. */
-export function blind(view: ClusterView, why: string, isGone: (endpoint: string) => boolean): ClusterView {
+export function viewWithoutQuorum(
+  view: ClusterView,
+  why: string,
+  isGone: (endpoint: string) => boolean,
+): ClusterView {
   return {
     ...view,
     endpoints: view.endpoints.map((e) =>
@@ -63,7 +67,7 @@ export function blind(view: ClusterView, why: string, isGone: (endpoint: string)
         ? { ...e, ok: false, silent: true, error: why, quorate: false, online: [] }
         : { ...e, quorate: false },
     ),
-    ...UNSEEN,
+    ...EMPTY_VIEW,
     problems: [],
   };
 }

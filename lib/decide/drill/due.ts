@@ -1,32 +1,35 @@
 /** Chooses the next container to test. Pure. */
 import type { Decision } from '../../model/decision.ts';
-import type { Drilled } from '../../model/drill.ts';
-import type { Container, Inventory } from '../../model/inventory.ts';
+import type { DrillHistory } from '../../model/drill.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
 import type { Observation } from '../../model/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state.ts';
-import { isWell, whyNotNow } from '../calm.ts';
+import { isHealthyAndIdle, whyBackgroundWorkWaits } from '../calm.ts';
 
 const DAY_MS = 86_400_000;
 /** A test that has just begun may have no journal yet. */
-const BEGINNING_MS = 5 * 60_000;
+const JOURNAL_DELAY_MS = 5 * 60_000;
 
 type ByName<T> = Readonly<Record<string, T>>;
 
 /** Containers that were never tested come first, then those with the oldest test. */
-export function oldestFirst(containers: readonly Container[], drilled: ByName<Drilled>): Container[] {
-  const testedAt = ({ name }: Container): number => drilled[name]?.last.at ?? 0;
-  return containers.toSorted((a, b) => testedAt(a) - testedAt(b) || a.priority - b.priority);
+export function leastRecentlyTestedFirst(
+  guests: readonly ProtectedGuest[],
+  drilled: ByName<DrillHistory>,
+): ProtectedGuest[] {
+  const testedAt = ({ name }: ProtectedGuest): number => drilled[name]?.last.at ?? 0;
+  return guests.toSorted((a, b) => testedAt(a) - testedAt(b) || a.priority - b.priority);
 }
 
-export interface DueInput {
-  readonly inventory: Pick<Inventory, 'containers'>;
+export interface DrillDueInput {
+  readonly inventory: Pick<Inventory, 'guests'>;
   readonly state: Pick<State, 'paused' | 'maintenance'>;
   readonly observation: Observation;
   readonly decisions: readonly Decision[];
   /** All operations that are under way. */
   readonly running: readonly Operation[];
-  readonly drilled: ByName<Drilled>;
+  readonly drilled: ByName<DrillHistory>;
   /** When a test of a container without a result was last begun, or was impossible. */
   readonly untested: ByName<{ readonly at: number }>;
   readonly now: number;
@@ -35,23 +38,23 @@ export interface DueInput {
 }
 
 /** The container to test now; null: none, or something else matters more. */
-export function dueForDrill(input: DueInput): Container | null {
+export function dueForDrill(input: DrillDueInput): ProtectedGuest | null {
   const { inventory, drilled, untested, now, minute } = input;
-  const begun = Object.values(untested).some(({ at }) => Math.abs(now - at) < BEGINNING_MS);
-  const due = Object.values(inventory.containers).filter(({ name, mode, drill }) => {
-    if (mode !== 'protect' || drill == null || !isWithin(minute, drill.between)) return false;
-    if (!isWell(input, name)) return false;
+  const begun = Object.values(untested).some(({ at }) => Math.abs(now - at) < JOURNAL_DELAY_MS);
+  const due = Object.values(inventory.guests).filter(({ name, mode, drill }) => {
+    if (mode !== 'protect' || drill == null || !isWithinWindow(minute, drill.between)) return false;
+    if (!isHealthyAndIdle(input, name)) return false;
     const last = drilled[name]?.last.at ?? 0;
     // A test without a result is tried again a day later.
     return now - last >= drill.everyMs && now - (untested[name]?.at ?? 0) >= DAY_MS;
   });
-  return begun || due.length === 0 || whyNotNow(input) !== null
+  return begun || due.length === 0 || whyBackgroundWorkWaits(input) !== null
     ? null
-    : (oldestFirst(due, drilled)[0] ?? null);
+    : (leastRecentlyTestedFirst(due, drilled)[0] ?? null);
 }
 
 /** If `from` is after `to`, the time goes over midnight. */
-function isWithin(minute: number, between: NonNullable<Container['drill']>['between']): boolean {
+function isWithinWindow(minute: number, between: NonNullable<ProtectedGuest['drill']>['between']): boolean {
   if (between === null) return true;
   const { from, to } = between;
   return from <= to ? minute >= from && minute < to : minute >= from || minute < to;

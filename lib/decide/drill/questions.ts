@@ -1,17 +1,17 @@
 /** Translates a container's own checks into questions that are asked from inside its test copy's network, and reads the answers. Pure. */
 import { isIP } from 'node:net';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
-import { hostOf } from '../../model/probe.ts';
-import type { CopyQuestion } from '../../model/runtime.ts';
+import { probeHost } from '../../model/probe.ts';
+import type { InGuestProbe } from '../../model/runtime.ts';
 import type { BackupView } from '../../model/storage.ts';
 import { plainText } from '../../text.ts';
 import { hostIn } from '../../url.ts';
 
-export interface Question {
+export interface IsolatedCheck {
   readonly spec: ProbeSpec;
   /** Null: only a guest agent can ask this. */
-  readonly ask: CopyQuestion | null;
+  readonly ask: InGuestProbe | null;
   /**
    * A failure speaks against the container. false: the check may go to something else, such as a reverse proxy, or miss
    * something that only the original has.
@@ -21,23 +21,23 @@ export interface Question {
 
 /** Addresses at which a virtual machine answers. Its config names them only for cloud-init; otherwise they come from its checks. */
 export function addressesOfVm(
-  { checks }: Pick<Container, 'checks'>,
+  { checks }: Pick<ProtectedGuest, 'checks'>,
   { archived }: Pick<BackupView, 'archived'>,
 ): string[] {
   const known = archived?.ips ?? [];
-  const asked = checks.map((spec) => hostOf(spec)).filter((host) => isIP(host) !== 0);
-  return known.length > 0 ? [...known] : [...new Set(asked)];
+  const checkedHosts = checks.map((spec) => probeHost(spec)).filter((host) => isIP(host) !== 0);
+  return known.length > 0 ? [...known] : [...new Set(checkedHosts)];
 }
 
 /**
  * Null: the check can't be asked there. `ips`: the copy's addresses; without any it only has 127.0.0.1. `isVm`: the copy is
  * asked at its address from outside, also by a ping.
  */
-export function questionOf(
+export function toIsolatedCheck(
   spec: ProbeSpec,
   ips: readonly string[],
   { isVm = false }: { readonly isVm?: boolean } = {},
-): Question | null {
+): IsolatedCheck | null {
   const at = (host: string): { readonly host: string; readonly sure: boolean } | null => {
     const [own = '127.0.0.1'] = ips;
     if (isIP(host) === 0) return { host: own, sure: false };
@@ -96,15 +96,18 @@ export function questionOf(
 }
 
 /** Why the check does not pass; null: it does. `output`: what the script printed (lib/shell/ask-copy.ts). */
-export function flawIn({ spec }: Pick<Question, 'spec'>, output: string): string | null {
+export function isolatedCheckFailure({ spec }: Pick<IsolatedCheck, 'spec'>, output: string): string | null {
   const [state = '', encoded = ''] = output.split('\n');
   if (state !== 'open') return plainText(state.replace(/^closed /, ''), 120) || 'no answer';
   const answer = Buffer.from(encoded, 'base64');
-  if (spec.kind === 'http') return httpFlaw(spec, answer.toString('latin1'));
-  return spec.kind === 'dns' ? dnsFlaw(answer) : null;
+  if (spec.kind === 'http') return httpResponseFailure(spec, answer.toString('latin1'));
+  return spec.kind === 'dns' ? dnsResponseFailure(answer) : null;
 }
 
-export function httpFlaw(spec: Extract<ProbeSpec, { kind: 'http' }>, answer: string): string | null {
+export function httpResponseFailure(
+  spec: Extract<ProbeSpec, { kind: 'http' }>,
+  answer: string,
+): string | null {
   const [, code] = /^HTTP\/\d(?:\.\d)? (\d{3})/.exec(answer) ?? [];
   if (code === undefined) return answer === '' ? 'no answer' : 'the answer is not HTTP';
   if (!spec.status.some(([low, high]) => Number(code) >= low && Number(code) <= high))
@@ -115,20 +118,20 @@ export function httpFlaw(spec: Extract<ProbeSpec, { kind: 'http' }>, answer: str
     : `body does not contain "${plainText(spec.body, 60)}"`;
 }
 
-const TYPES = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, MX: 15, TXT: 16, AAAA: 28 } as const;
+const DNS_RECORD_TYPES = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, MX: 15, TXT: 16, AAAA: 28 } as const;
 
 /** A DNS query by RFC 1035, 4.1: a header with one question that wants recursion, then the question. */
-function dnsQuery(name: string, type: keyof typeof TYPES): Buffer {
+function dnsQuery(name: string, type: keyof typeof DNS_RECORD_TYPES): Buffer {
   const labels = name.split('.').filter((label) => label !== '');
   return Buffer.concat([
     Buffer.from([0x50, 0x57, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0]),
     ...labels.map((label) => Buffer.concat([Buffer.from([Buffer.byteLength(label)]), Buffer.from(label)])),
-    Buffer.from([0, 0, TYPES[type], 0, 1]),
+    Buffer.from([0, 0, DNS_RECORD_TYPES[type], 0, 1]),
   ]);
 }
 
 /** Reads the header of a DNS answer: the result is in the last four bits of its first half, followed by the number of records. */
-function dnsFlaw(answer: Buffer): string | null {
+function dnsResponseFailure(answer: Buffer): string | null {
   if (answer.length < 12) return 'no answer';
   const result = answer.readUInt8(3) % 16;
   if (result !== 0) return result === 3 ? 'NXDOMAIN' : `DNS error ${result}`;

@@ -2,20 +2,20 @@
  * Decides how far a container can be tested while its original runs: which parts the copy must not have, since it would reach
  * real data or hardware, and which it does without. Pure.
  */
-import type { Container, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
-import { isUsb } from '../../model/mappings.ts';
-import { isSnapshot } from '../../model/volid.ts';
+import { isUsbKey } from '../../model/mappings.ts';
+import { isPbsSnapshot } from '../../model/volid.ts';
 import { listed } from '../../text.ts';
 import { formatSize } from '../../units.ts';
-import { containerIn } from '../copies/clusters-and-vmids.ts';
-import { containerIssues } from '../target/container-issues.ts';
-import { reserveOf, type Content } from '../target/disk-space.ts';
+import { guestForCluster } from '../copies/clusters-and-vmids.ts';
+import { guestIssues } from '../target/container-issues.ts';
+import { freeSpaceReserve, type RestoreContent } from '../target/disk-space.ts';
 import { hazardsOf } from '../target/hazards.ts';
-import type { RestoreIssue, RestoreRights } from '../target/issue.ts';
-import { storageFor } from '../target/mounts.ts';
+import type { RestoreIssue, RestorePrivileges } from '../target/issue.ts';
+import { storageForDisk } from '../target/mounts.ts';
 import type { PlacementInput } from '../target/placement.ts';
-import { contentOf, takesOf } from '../target/takes.ts';
+import { restoreContentOf, resourceDemandOf } from '../target/takes.ts';
 import { diskKey } from '../target/reservations.ts';
 
 export interface TestCopy {
@@ -23,36 +23,44 @@ export interface TestCopy {
    * The container's entry for the copy: it is restored by the API, whatever a failover uses, and without things that only its
    * node has.
    */
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   /** Why the container is not tested; empty: it can be. */
   readonly bars: readonly Pick<RestoreIssue, 'what' | 'fix'>[];
   /** Parts that the copy lacks, or has empty. */
   readonly without: readonly string[];
 }
 
-export function testCopyOf(container: Container, config: ArchivedConfig, rights: RestoreRights): TestCopy {
+export function testCopyOf(
+  guest: ProtectedGuest,
+  config: ArchivedConfig,
+  rights: RestorePrivileges,
+): TestCopy {
   const { devices, mounts, raw } = config;
   const given = [...mounts, ...devices].map(({ key }) => key);
   const acceptLoss = [...given, 'lxc.mount.entry'];
-  const tested: Container = {
-    ...container,
-    failover: { ...container.failover, restoreVia: 'api', acceptLoss },
+  const tested: ProtectedGuest = {
+    ...guest,
+    failover: { ...guest.failover, restoreVia: 'api', acceptLoss },
   };
   const bars = [
-    ...hazardsOf({ ...config, devices: devices.filter((one) => !isUsb(one)) }, rights, 'a test copy'),
-    ...containerIssues(tested, config, { maySysModify: null, mayNameDisks: null }).filter(
+    ...hazardsOf(
+      { ...config, devices: devices.filter((device) => !isUsbKey(device)) },
+      rights,
+      'a test copy',
+    ),
+    ...guestIssues(tested, config, { maySysModify: null, mayNameDisks: null }).filter(
       ({ severity }) => severity === 'blocks',
     ),
   ];
   const lines = [...new Set(raw.map(({ key }) => key))];
   return {
-    container: tested,
+    guest: tested,
     bars,
     without: [
       ...mounts
         .filter(({ kind, backup }) => kind !== 'volume' || !backup)
         .map(({ key, path, kind }) => `${kind === 'volume' ? 'the data of ' : ''}${key} (${path})`),
-      ...devices.filter(isUsb).map(({ key }) => key),
+      ...devices.filter(isUsbKey).map(({ key }) => key),
       ...(lines.length === 0 ? [] : [`its raw lines ${lines.join(', ')}`]),
     ],
   };
@@ -62,25 +70,25 @@ export function testCopyOf(container: Container, config: ArchivedConfig, rights:
  * Why a node has no room for a copy that nobody needs yet, or null. A failover may hope that disks never fill up, but a test or
  * a standby must not fill a storage that others need. `copies`: how many there will be at the same time.
  */
-export function roomProblem(input: PlacementInput, target: Target, copies = 1): string | null {
-  const { container, config, observation, reserved } = input;
+export function capacityProblem(input: PlacementInput, target: Target, copies = 1): string | null {
+  const { guest, config, observation, reserved } = input;
   const { cluster, node } = target;
-  const { failover } = containerIn(container, cluster);
+  const { failover } = guestForCluster(guest, cluster);
   const unsized = (config?.mounts ?? []).filter(
     ({ kind, backup, bytes }) => kind === 'volume' && backup && !bytes,
   );
-  for (const [name, sized] of Object.entries(takesOf(input, target).disks)) {
+  for (const [name, sized] of Object.entries(resourceDemandOf(input, target).disks)) {
     const storage = observation.clusters[cluster]?.storages.find(
       (s) => s.node === node && s.storage === name,
     );
     if (storage === undefined || storage.total === null || storage.used === null)
       return `how much room ${name} has is not known`;
-    const here = unsized.filter(({ key }) => storageFor(failover, key) === name);
-    const data = dataWithoutSize(here, contentOf(input));
+    const here = unsized.filter(({ key }) => storageForDisk(failover, key) === name);
+    const data = unsizedVolumeBytes(here, restoreContentOf(input));
     if (data === null)
       return `${listed(here.map(({ key }) => key))} has no size limit, and its use is not known (\`pct resize\` sets a limit)`;
     const free = storage.total - storage.used - (reserved.get(diskKey(cluster, storage)) ?? 0);
-    const most = copies * (sized + data) + (here.length > 0 ? reserveOf(storage) : 0);
+    const most = copies * (sized + data) + (here.length > 0 ? freeSpaceReserve(storage) : 0);
     if (free < most)
       return `${name} has ${formatSize(Math.max(free, 0))} free, and ${copies === 1 ? "the copy's disks" : `the disks of ${copies} copies in turn`} may take ${formatSize(most)}`;
   }
@@ -88,9 +96,9 @@ export function roomProblem(input: PlacementInput, target: Target, copies = 1): 
 }
 
 /** The data on volumes without a size, which takes the place of that size; null: unknown. A compressed archive doesn't tell. */
-function dataWithoutSize(volumes: readonly Mount[], { backup, rootUsed }: Content): number | null {
+function unsizedVolumeBytes(volumes: readonly Mount[], { backup, rootUsed }: RestoreContent): number | null {
   if (volumes.length === 0) return 0;
-  if (backup !== null && isSnapshot(backup.volid)) return backup.size;
+  if (backup !== null && isPbsSnapshot(backup.volid)) return backup.size;
   const isMeasured = rootUsed !== null && volumes.every(({ key }) => key === 'rootfs');
   return isMeasured ? Math.max(rootUsed, backup?.size ?? 0) : null;
 }

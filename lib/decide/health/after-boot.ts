@@ -1,20 +1,20 @@
 /** The start that PVE's autostart would make, where the inventory leaves it to ProxWarden (autostart: proxwarden). Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { detailOf } from '../../model/lookup.ts';
-import type { Container } from '../../model/inventory.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { GuestState } from '../../model/state.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 
 /**
  * Why the current copy should be started now, as a sentence: its node has booted and answers, the copy is stopped
  * there, and nobody has started or stopped it since the boot. Null: it should not. (The verdict notices whether a
  * person had stopped it before.)
  */
-export function afterBoot(
-  { mode, failover }: Container,
-  current: Incarnation | null,
-  record: Pick<ContainerState, 'lastHealthyAt'>,
+export function startAfterBootReason(
+  { mode, failover }: ProtectedGuest,
+  current: Copy | null,
+  record: Pick<GuestState, 'lastHealthyAt'>,
   observation: Observation,
 ): string | null {
   if (mode !== 'protect' || failover.autostart !== 'proxwarden' || current === null) return null;
@@ -27,6 +27,6 @@ export function afterBoot(
   const bootedAt = view.at - node.uptimeSeconds * 1000;
   const used = Math.max(detail.lastTask?.endedAt ?? 0, record.lastHealthyAt ?? 0);
   return used < bootedAt && detail.starting === undefined
-    ? `${current.node} has booted, and ${ctOrVm(current)} is started there (autostart: proxwarden)`
+    ? `${current.node} has booted, and ${guestLabel(current)} is started there (autostart: proxwarden)`
     : null;
 }

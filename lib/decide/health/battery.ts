@@ -8,21 +8,21 @@ import { formatAgo } from '../../units.ts';
 const BATTERY_MS = 3_600_000;
 
 /** When UPSs last said that they are on battery (epoch ms), by the canary that asks them. */
-export type Batteries = Readonly<Record<string, number>>;
+export type OnBatteryTimes = Readonly<Record<string, number>>;
 
 /** Whether the UPS's server has answered but has lost contact with the UPS. */
-function isLost({ ok, said }: ProbeResult): boolean {
+function isUpsUnreachable({ ok, said }: ProbeResult): boolean {
   return ok && said === 'other';
 }
 
 /** Returns the canaries' results, completed with the remembered state of lost UPSs. */
-export function withMemory(
+export function withLastUpsState(
   canaries: readonly ProbeResult[],
-  kept: Batteries | undefined,
+  kept: OnBatteryTimes | undefined,
   now: number,
 ): ProbeResult[] {
   return canaries.map((result) => {
-    const at = isLost(result) ? kept?.[result.probe] : undefined;
+    const at = isUpsUnreachable(result) ? kept?.[result.probe] : undefined;
     if (at === undefined || now - at >= BATTERY_MS || at > now) return result;
     return {
       ...result,
@@ -33,16 +33,16 @@ export function withMemory(
 }
 
 /** The UPSs to remember as on battery after a look at `now`. */
-export function batteriesAfter(
+export function updateOnBatteryTimes(
   canaries: readonly ProbeResult[],
-  kept: Batteries | undefined,
+  kept: OnBatteryTimes | undefined,
   now: number,
 ): Record<string, number> {
   return Object.fromEntries(
     canaries.flatMap((result): [string, number][] => {
       const { probe, ok, onBattery } = result;
       // Silence does not say that the power is back either.
-      const before = isLost(result) || !ok ? kept?.[probe] : undefined;
+      const before = isUpsUnreachable(result) || !ok ? kept?.[probe] : undefined;
       if (before !== undefined) return now - before < BATTERY_MS ? [[probe, before]] : [];
       return onBattery === true ? [[probe, now]] : [];
     }),

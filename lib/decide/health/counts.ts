@@ -1,16 +1,16 @@
 /** Counts consecutive failures and successes from verdicts. Pure. */
-import type { Container } from '../../model/inventory.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { GuestState } from '../../model/state.ts';
 import type { Streak } from '../../model/streak.ts';
-import { rememberedStop, stoppedKey } from './stopped-by-hand.ts';
-import { freshCounts } from '../brakes.ts';
-import { graceLeftMs, isSteady, streakWith } from './grace.ts';
-import { startLeftMs } from './starts.ts';
-import { countLastsMs } from './pace.ts';
+import { recordedManualStop, stoppedCopyKey } from './stopped-by-hand.ts';
+import { resetCounts } from '../brakes.ts';
+import { graceLeftMs, isStable, nextStreak } from './grace.ts';
+import { startGraceLeftMs } from './starts.ts';
+import { countLifetimeMs } from './pace.ts';
 import type { Verdict } from '../../model/decision.ts';
-import { SKEW_MS } from '../../model/clock-skew.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
 
-interface Around {
+interface CountContext {
   /** The container is in maintenance, so its failures don't count. */
   readonly held?: boolean;
   /** How the container fails. Default: it runs. */
@@ -24,34 +24,35 @@ interface Around {
  * or find the container stopped by hand move nothing. The count starts anew after a clock that went back, or after a
  * gap longer than three intervals and than three runs usually take (pace.ts).
  */
-export function fold(
-  previous: ContainerState,
+export function updateCounts(
+  previous: GuestState,
   verdict: Verdict,
-  container: Container,
+  guest: ProtectedGuest,
   now: number,
-  { held = false, failing = 'failing', runs = [] }: Around = {},
-): ContainerState {
-  const lastsMs = countLastsMs(container, runs);
-  const follows = (at: number | null): boolean => at !== null && now - at >= -SKEW_MS && now - at <= lastsMs;
+  { held = false, failing = 'failing', runs = [] }: CountContext = {},
+): GuestState {
+  const lastsMs = countLifetimeMs(guest, runs);
+  const follows = (at: number | null): boolean =>
+    at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= lastsMs;
   // If the runs were further apart, the service may have answered in between.
   const known = follows(runs.at(-1) ?? previous.countedAt) ? previous.firstFailureAt : null;
-  const firstFailureAt = held || isWell(verdict) ? null : (known ?? now);
-  const shown = { ...previous, verdict, firstFailureAt, ...stopOf(previous, verdict, now) };
+  const firstFailureAt = held || isHealthyOrStopped(verdict) ? null : (known ?? now);
+  const shown = { ...previous, verdict, firstFailureAt, ...manualStopOf(previous, verdict, now) };
   if (verdict.kind === 'inconclusive' || verdict.kind === 'stopped-by-hand') return shown;
-  if (held && verdict.kind === 'unhealthy') return freshCounts(shown);
-  const goesOn = follows(previous.countedAt);
-  if (goesOn && now - (previous.countedAt ?? now) < container.intervalMs / 2) return shown;
-  const base = goesOn ? shown : freshCounts(shown);
+  if (held && verdict.kind === 'unhealthy') return resetCounts(shown);
+  const isConsecutive = follows(previous.countedAt);
+  if (isConsecutive && now - (previous.countedAt ?? now) < guest.intervalMs / 2) return shown;
+  const base = isConsecutive ? shown : resetCounts(shown);
   const kind = verdict.kind === 'healthy' ? 'healthy' : failing;
-  const streak = streakWith(base, kind, now);
+  const streak = nextStreak(base, kind, now);
   return kind === 'healthy'
-    ? countSuccess(base, container, answeredBefore(previous, streak), now)
-    : countFailure(base, container, streak, now);
+    ? countSuccess(base, guest, recoveryStreak(previous, streak), now)
+    : countFailure(base, guest, streak, now);
 }
 
 /** When the outage ended. The first answer ends it, and a copy may have given that as soon as it was started. */
-function answeredBefore(
-  { downSince, verdict, successes, lastHealthyAt }: ContainerState,
+function recoveryStreak(
+  { downSince, verdict, successes, lastHealthyAt }: GuestState,
   streak: Streak,
 ): Streak {
   if (downSince === null || lastHealthyAt === null || lastHealthyAt < downSince) return streak;
@@ -59,18 +60,13 @@ function answeredBefore(
 }
 
 /** Whether the container answers, or a person wants it to be down. */
-function isWell(verdict: Verdict): boolean {
+function isHealthyOrStopped(verdict: Verdict): boolean {
   return verdict.kind === 'healthy' || (verdict.kind === 'stopped-by-hand' && verdict.until === undefined);
 }
 
-function countSuccess(
-  base: ContainerState,
-  container: Container,
-  streak: Streak,
-  now: number,
-): ContainerState {
-  const successes = Math.min(base.successes + 1, container.recoveryThreshold);
-  const recovered = successes >= container.recoveryThreshold && isSteady(container, streak, now);
+function countSuccess(base: GuestState, guest: ProtectedGuest, streak: Streak, now: number): GuestState {
+  const successes = Math.min(base.successes + 1, guest.recoveryThreshold);
+  const recovered = successes >= guest.recoveryThreshold && isStable(guest, streak, now);
   return {
     ...base,
     successes,
@@ -87,19 +83,14 @@ function countSuccess(
   };
 }
 
-function countFailure(
-  base: ContainerState,
-  container: Container,
-  streak: Streak,
-  now: number,
-): ContainerState {
+function countFailure(base: GuestState, guest: ProtectedGuest, streak: Streak, now: number): GuestState {
   const failures = base.failures + 1;
   const leftMs = Math.max(
-    graceLeftMs(container, streak, now),
-    streak.kind === 'failing' ? startLeftMs(container, base, now) : 0,
+    graceLeftMs(guest, streak, now),
+    streak.kind === 'failing' ? startGraceLeftMs(guest, base, now) : 0,
   );
-  const isOut = failures >= container.failureThreshold && leftMs === 0;
-  const down = base.down || isOut;
+  const isDown = failures >= guest.failureThreshold && leftMs === 0;
+  const down = base.down || isDown;
   return {
     ...base,
     failures,
@@ -111,22 +102,22 @@ function countFailure(
   };
 }
 
-type Stop = Pick<ContainerState, 'stoppedByHand' | 'stoppedCopy' | 'stoppedSince' | 'stoppedToldAt'>;
+type ManualStop = Pick<GuestState, 'stoppedByHand' | 'stoppedCopy' | 'stoppedSince' | 'stoppedToldAt'>;
 
 /**
  * The stop by hand to remember. It is kept while the container can't be seen: a node that dies takes its task log
  * along, but not the person's wish.
  */
-function stopOf(previous: ContainerState, verdict: Verdict, now: number): Stop {
+function manualStopOf(previous: GuestState, verdict: Verdict, now: number): ManualStop {
   const { stoppedByHand, stoppedCopy, stoppedSince, stoppedToldAt, current } = previous;
   if (verdict.kind === 'inconclusive') return { stoppedByHand, stoppedCopy, stoppedSince, stoppedToldAt };
   // A container that stopped with its node was not stopped by hand. Its failures count later.
   if (verdict.kind !== 'stopped-by-hand' || verdict.until !== undefined)
     return { stoppedByHand: null, stoppedCopy: null, stoppedSince: null, stoppedToldAt: null };
-  const before = rememberedStop(previous, current);
+  const before = recordedManualStop(previous, current);
   return {
     stoppedByHand: before ?? verdict.reason,
-    stoppedCopy: current === null ? null : stoppedKey(current),
+    stoppedCopy: current === null ? null : stoppedCopyKey(current),
     stoppedSince: before === null ? now : (stoppedSince ?? now),
     // People are told of the new verdict at once, so the next reminder counts from now.
     stoppedToldAt: before === null ? now : Math.min(stoppedToldAt ?? now, now),
@@ -136,7 +127,10 @@ function stopOf(previous: ContainerState, verdict: Verdict, now: number): Stop {
 const DAY_MS = 86_400_000;
 
 /** Whether to remind people that the container is stopped by hand. A clock that was set back begins the day anew. */
-export function reminderDue({ stoppedByHand, stoppedToldAt, verdict }: ContainerState, now: number): boolean {
+export function isStopReminderDue(
+  { stoppedByHand, stoppedToldAt, verdict }: GuestState,
+  now: number,
+): boolean {
   if (stoppedByHand === null || stoppedToldAt === null || verdict?.kind !== 'stopped-by-hand') return false;
   return now - stoppedToldAt >= DAY_MS;
 }

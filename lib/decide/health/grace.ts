@@ -3,22 +3,22 @@
  * a run a minute: with runs every ten seconds, three failures are only the restart of a service, or a switch that
  * reboots. Pure; times are epoch milliseconds.
  */
-import type { Incarnation } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { detailOf, guestsAt } from '../../model/lookup.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { GuestState } from '../../model/state.ts';
 import type { Streak } from '../../model/streak.ts';
 import { knownOffline } from './verdict.ts';
 
-type Patient = Pick<Container, 'intervalMs' | 'serviceGraceMs' | 'nodeGraceMs' | 'rebootGraceMs'>;
+type GraceSettings = Pick<ProtectedGuest, 'intervalMs' | 'serviceGraceMs' | 'nodeGraceMs' | 'rebootGraceMs'>;
 
 /** A cluster notices a node's death after some eight seconds, and the look at that moment takes ten. */
-const MISSED_MS = 20_000;
+const DETECTION_LAG_MS = 20_000;
 
 /** The streak that a counted run belongs to. A new one begins when the run before was of another kind. */
-export function streakWith(
-  { streak, failures, successes }: ContainerState,
+export function nextStreak(
+  { streak, failures, successes }: GuestState,
   kind: Streak['kind'],
   now: number,
 ): Streak {
@@ -26,12 +26,12 @@ export function streakWith(
   if (streak === undefined || counted === 0) return { kind, since: now };
   if (streak.kind === kind) return streak;
   // The service that failed last died together with its node.
-  const since = kind === 'silent' ? Math.max(streak.since, now - MISSED_MS) : now;
+  const since = kind === 'silent' ? Math.max(streak.since, now - DETECTION_LAG_MS) : now;
   return { kind, since, begunAt: streak.begunAt ?? streak.since };
 }
 
 /** How a copy that does not answer fails: silent node, stopped, or failing. */
-export function failingHow(observation: Observation, current: Incarnation | null): Streak['kind'] {
+export function failureKind(observation: Observation, current: Copy | null): Streak['kind'] {
   if (current === null) return 'failing';
   if (knownOffline(observation, current.cluster, current.node)) return 'silent';
   const detail = detailOf(observation.clusters[current.cluster], current);
@@ -43,7 +43,7 @@ export function failingHow(observation: Observation, current: Incarnation | null
  * the cluster's list, which is some seconds late, still calls it stopped. Its checks failed before that start, so
  * they say nothing about it.
  */
-export function hasJustStarted(observation: Observation, current: Incarnation | null): boolean {
+export function hasJustStarted(observation: Observation, current: Copy | null): boolean {
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (view === undefined || current === null || detailOf(view, current)?.status !== 'running') return false;
   return guestsAt(view, current.vmid).some((g) => g.node === current.node && g.status === 'stopped');
@@ -55,7 +55,7 @@ export function hasJustStarted(observation: Observation, current: Incarnation | 
  * does not come back.
  */
 export function graceLeftMs(
-  { intervalMs, serviceGraceMs, nodeGraceMs, rebootGraceMs }: Patient,
+  { intervalMs, serviceGraceMs, nodeGraceMs, rebootGraceMs }: GraceSettings,
   streak: Streak | undefined,
   now: number,
 ): number {
@@ -70,6 +70,10 @@ export function graceLeftMs(
 }
 
 /** Whether the container has been well for long enough to count as recovered: half as long as it has to fail. */
-export function isSteady({ intervalMs, serviceGraceMs }: Patient, { since }: Streak, now: number): boolean {
+export function isStable(
+  { intervalMs, serviceGraceMs }: GraceSettings,
+  { since }: Streak,
+  now: number,
+): boolean {
   return now - since >= (serviceGraceMs - intervalMs) / 2;
 }

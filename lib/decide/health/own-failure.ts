@@ -3,13 +3,13 @@
  * a wrong answer has come through that network. Pure.
  */
 import { addTo } from '../../lists.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { ProbeResult } from '../../model/observation.ts';
-import { hostOf } from '../../model/probe.ts';
+import { probeHost } from '../../model/probe.ts';
 
 /** A container that fails. */
-export interface Failing {
-  readonly container: Pick<Container, 'name' | 'checks'>;
+export interface FailingGuest {
+  readonly guest: Pick<ProtectedGuest, 'name' | 'checks'>;
   readonly probes: readonly ProbeResult[];
   /** The known addresses of the container's current copy. */
   readonly ips: readonly string[];
@@ -19,23 +19,23 @@ export interface Failing {
  * Names of containers that send a bad answer from an address of their own. If several containers get such answers
  * from one address (a proxy, a portal), the answers count only for the container that has the address.
  */
-export function failingByThemselves(failing: readonly Failing[]): ReadonlySet<string> {
-  const users = new Map<string, Failing[]>();
-  for (const one of failing) for (const address of answeredFrom(one)) addTo(users, address, one);
+export function independentlyFailing(failing: readonly FailingGuest[]): ReadonlySet<string> {
+  const users = new Map<string, FailingGuest[]>();
+  for (const guest of failing) for (const address of respondingAddresses(guest)) addTo(users, address, guest);
   const own = [...users].flatMap(([address, those]) => {
     const owners = those.length === 1 ? those : those.filter(({ ips }) => ips.includes(address));
     return owners.length === 1 ? owners : [];
   });
-  return new Set(own.map(({ container }) => container.name));
+  return new Set(own.map(({ guest }) => guest.name));
 }
 
 /** The addresses that answered the failing checks: with a refusal, a wrong page, or a connection on which nothing follows. */
-function answeredFrom({ container: { checks }, probes }: Failing): ReadonlySet<string> {
+function respondingAddresses({ guest: { checks }, probes }: FailingGuest): ReadonlySet<string> {
   const addresses = probes
     .filter(({ ok, answered }) => !ok && answered)
     .map(({ probe, address }) => {
       const spec = checks.find(({ label }) => label === probe);
-      return address ?? (spec === undefined ? '' : hostOf(spec));
+      return address ?? (spec === undefined ? '' : probeHost(spec));
     });
   return new Set(addresses.filter((address) => address !== ''));
 }

@@ -2,46 +2,52 @@
  * Measures how often runs really come, and for how long a count survives without one. An inventory's `interval` is a
  * wish: cron runs once a minute at most, and GitHub's schedule is late. Pure; times are epoch milliseconds.
  */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { formatDuration } from '../../units.ts';
 
 /** After more than this many intervals without a counted run, failures no longer count as consecutive. */
 const GAP_INTERVALS = 3;
 /** Cron runs every minute at most, so no `interval` makes a count shorter-lived than that. */
-const LEAST_PACE_MS = 60_000;
+const MIN_POLL_GAP_MS = 60_000;
 /** Between rarer runs anything may happen: a service may have been well, and failed again. */
-const MOST_PACE_MS = 600_000;
+const MAX_POLL_GAP_MS = 600_000;
 /** The number of runs that are remembered: enough to see a rhythm when several timers take part. */
-const KEPT = 9;
+const HISTORY_LENGTH = 9;
 
-type Watched = Pick<Container, 'intervalMs' | 'failureThreshold'>;
+type PollSettings = Pick<ProtectedGuest, 'intervalMs' | 'failureThreshold'>;
 
 /** The times of the latest runs, this one included. A clock that was set back begins anew. */
-export function noteRun(runs: readonly number[], now: number): number[] {
-  return [...runs.filter((at) => at <= now), now].slice(-KEPT);
+export function appendRunTime(runs: readonly number[], now: number): number[] {
+  return [...runs.filter((at) => at <= now), now].slice(-HISTORY_LENGTH);
 }
 
 /**
  * For how long, in milliseconds, a count survives without another: three intervals, or three of the distances at which
  * runs come if those are longer. One long pause is no rhythm (a laptop that slept), so the second longest decides.
  */
-export function countLastsMs({ intervalMs }: Pick<Container, 'intervalMs'>, runs: readonly number[]): number {
-  return GAP_INTERVALS * Math.max(intervalMs, LEAST_PACE_MS, Math.min(paceMs(runs) ?? 0, MOST_PACE_MS));
+export function countLifetimeMs(
+  { intervalMs }: Pick<ProtectedGuest, 'intervalMs'>,
+  runs: readonly number[],
+): number {
+  return (
+    GAP_INTERVALS *
+    Math.max(intervalMs, MIN_POLL_GAP_MS, Math.min(measuredIntervalMs(runs) ?? 0, MAX_POLL_GAP_MS))
+  );
 }
 
 /** The time (ms) between runs, without a single longer pause; null: there were not enough runs. */
-export function paceMs(runs: readonly number[]): number | null {
+export function measuredIntervalMs(runs: readonly number[]): number | null {
   return gaps(runs).toSorted((a, b) => b - a)[1] ?? null;
 }
 
 /** How much later a death is noticed than `interval` promises, if runs come every `everyMs`; null: it isn't. */
-export function slowerThanWished(
+export function slowPollingWarning(
   {
     name,
     intervalMs,
     failureThreshold,
     nodeGraceMs,
-  }: Pick<Container, 'name' | 'intervalMs' | 'failureThreshold' | 'nodeGraceMs'>,
+  }: Pick<ProtectedGuest, 'name' | 'intervalMs' | 'failureThreshold' | 'nodeGraceMs'>,
   everyMs: number | null,
 ): string | null {
   // Runs are a few seconds early or late.
@@ -53,11 +59,11 @@ export function slowerThanWished(
 }
 
 /** Why no count of that container can reach its threshold, and what to do; null: it can. */
-export function tooRare(container: Watched, runs: readonly number[]): string | null {
+export function rarePollingProblem(guest: PollSettings, runs: readonly number[]): string | null {
   const last = gaps(runs).slice(-2);
-  const lasts = countLastsMs(container, runs);
-  if (container.failureThreshold < 2 || last.length < 2 || last.some((gap) => gap <= lasts)) return null;
-  return `check-and-failover runs every ${formatDuration(Math.min(...last))}, and failures further apart than ${formatDuration(lasts)} are not counted together: ${container.failureThreshold} in a row are never reached, and nothing is failed over; let it run every minute (\`proxwarden install\`)`;
+  const lifetimeMs = countLifetimeMs(guest, runs);
+  if (guest.failureThreshold < 2 || last.length < 2 || last.some((gap) => gap <= lifetimeMs)) return null;
+  return `check-and-failover runs every ${formatDuration(Math.min(...last))}, and failures further apart than ${formatDuration(lifetimeMs)} are not counted together: ${guest.failureThreshold} in a row are never reached, and nothing is failed over; let it run every minute (\`proxwarden install\`)`;
 }
 
 function gaps(runs: readonly number[]): number[] {

@@ -2,7 +2,7 @@
 import type { Observation } from '../../model/observation.ts';
 
 /** Whether a canary or a node answers this machine. If so, its own network is not the reason why it can't see the rest. */
-export function hearsSomebody({ canaries, clusters }: Observation): boolean {
+export function hasConnectivity({ canaries, clusters }: Observation): boolean {
   return (
     canaries.some(({ answered }) => answered) ||
     Object.values(clusters).some(({ endpoints }) => endpoints.some(({ ok }) => ok))

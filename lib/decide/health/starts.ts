@@ -1,70 +1,73 @@
 /** A container that has just been started gets the time that its service usually needs. Pure; times are epoch milliseconds. */
-import type { Incarnation } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { detailOf } from '../../model/lookup.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import type { Starts } from '../../model/starts.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { StartHistory } from '../../model/starts.ts';
+import type { GuestState } from '../../model/state.ts';
 
 /** How many starts are remembered. */
-const KEPT = 5;
+const HISTORY_LENGTH = 5;
 /** No start gets more than this. */
-const MOST_MS = 15 * 60_000;
+const MAX_START_MS = 15 * 60_000;
 /** A margin, since starts differ in length, and runs see an answer late. */
 const MARGIN = 1.5;
 /** The clock of a node may be a little off. */
 const SLACK_MS = 15_000;
 /** The longest time from the beginning of our restart, or from a copy's becoming the current one, to the start itself. */
-const OURS_MS = 120_000;
+const OWN_START_WINDOW_MS = 120_000;
 
 /** Since when the current copy runs; undefined: not known. */
-export function startedAt(view: ClusterView | undefined, current: Incarnation | null): number | undefined {
+export function runningSince(view: ClusterView | undefined, current: Copy | null): number | undefined {
   return current === null ? undefined : detailOf(view, current)?.startedAt;
 }
 
-type Record = Pick<ContainerState, 'starts' | 'firstFailureAt' | 'lastHealthyAt' | 'restartedAt' | 'current'>;
+type StartRecord = Pick<
+  GuestState,
+  'starts' | 'firstFailureAt' | 'lastHealthyAt' | 'restartedAt' | 'current'
+>;
 
 /** Returns the container's starts after one more look. `started`: when it was last started; undefined: not known. */
-export function startsAfter(
-  record: Record,
+export function updateStartHistory(
+  record: StartRecord,
   { answers, started, now }: { answers: boolean; started: number | undefined; now: number },
-): Starts | undefined {
+): StartHistory | undefined {
   const { starts, firstFailureAt, lastHealthyAt } = record;
   const { first, last, took = [] } = starts ?? {};
   if (answers) {
     if (last === undefined) return first === undefined ? starts : { took };
     // The clock was set, so this time means nothing.
     const ms = now - last;
-    return { took: ms >= 0 && ms <= 2 * MOST_MS ? [...took, ms].slice(-KEPT) : took };
+    return { took: ms >= 0 && ms <= 2 * MAX_START_MS ? [...took, ms].slice(-HISTORY_LENGTH) : took };
   }
   if (started === undefined || started < (lastHealthyAt ?? 0) - SLACK_MS) return starts;
   // After ProxWarden's own starts `verify` waits for the answer; without an earlier start a copy gets no more time.
-  const counts = first !== undefined || took.length > 0 || !isOurs(record, started);
+  const counts = first !== undefined || took.length > 0 || !isStartedByProxWarden(record, started);
   // A service that failed before its start may go on failing for another reason, so this start doesn't show how long
   // it needs.
-  const isClean = started - (firstFailureAt ?? now) < OURS_MS;
+  const isClean = started - (firstFailureAt ?? now) < OWN_START_WINDOW_MS;
   return { took, ...(isClean ? { last: started } : {}), ...(counts ? { first: first ?? started } : {}) };
 }
 
-function isOurs({ restartedAt, current }: Record, started: number): boolean {
+function isStartedByProxWarden({ restartedAt, current }: StartRecord, started: number): boolean {
   const begun = [restartedAt, current?.operation == null ? null : current.since];
-  return begun.some((at) => at !== null && Math.abs(started - at) < OURS_MS);
+  return begun.some((at) => at !== null && Math.abs(started - at) < OWN_START_WINDOW_MS);
 }
 
 /** How long the service may need after a start, by its last good ones; null: none has been seen. */
-export function usualStartMs({ starts }: Pick<ContainerState, 'starts'>): number | null {
+export function usualStartMs({ starts }: Pick<GuestState, 'starts'>): number | null {
   const took = (starts?.took ?? []).toSorted((a, b) => a - b);
   const median = took[Math.floor(took.length / 2)];
-  return median === undefined ? null : Math.min(median * MARGIN, MOST_MS);
+  return median === undefined ? null : Math.min(median * MARGIN, MAX_START_MS);
 }
 
 /**
  * For how much longer (ms) a container that was started since it last answered may need. Only the first start of an
  * outage counts.
  */
-export function startLeftMs(
-  { rebootGraceMs }: Pick<Container, 'rebootGraceMs'>,
-  record: Pick<ContainerState, 'starts'>,
+export function startGraceLeftMs(
+  { rebootGraceMs }: Pick<ProtectedGuest, 'rebootGraceMs'>,
+  record: Pick<GuestState, 'starts'>,
   now: number,
 ): number {
   const first = record.starts?.first;

@@ -1,53 +1,59 @@
 /** Gives the verdict of one run on one container. Pure. Rule 3: one observer's trouble is never enough. */
-import type { Container, Inventory } from '../../model/inventory.ts';
-import { isOnlySeenToRun, ONLY_RUNS } from '../../model/only-runs.ts';
-import type { Surroundings } from '../../model/outside.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/only-runs.ts';
+import type { NetworkContext } from '../../model/outside.ts';
+import type { GuestState } from '../../model/state.ts';
 import { formatDuration } from '../../units.ts';
-import { disagreement } from '../nodes/disagreement.ts';
+import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { detailOf, detailOfCopy, guestsAt } from '../../model/lookup.ts';
-import { guestThatAnswers } from '../nodes/signs-of-life.ts';
-import { standstill } from './standstill.ts';
-import { rememberedStop, stoppedByHand } from './stopped-by-hand.ts';
+import { respondingGuestOn } from '../nodes/signs-of-life.ts';
+import { stallReason } from './standstill.ts';
+import { recordedManualStop, manualStopReason } from './stopped-by-hand.ts';
 import type { Observation, ProbeResult } from '../../model/observation.ts';
-import type { Incarnation, Verdict } from '../../model/decision.ts';
-import { graceUntil, type StopInput } from '../nodes/shutdown.ts';
-import { canariesSeen, isAskedOutside, lostCanaries, seenWith, type Share } from '../canaries.ts';
-import { isSilentAlone, isSilentNode } from '../nodes/silent-cluster.ts';
-import { failingByThemselves } from './own-failure.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
+import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
+import {
+  canaryRatio,
+  isCheckedViaInternet,
+  canaryShortfall,
+  visibleClusterFilter,
+  type Ratio,
+} from '../canaries.ts';
+import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/silent-cluster.ts';
+import { independentlyFailing } from './own-failure.ts';
 import { outdatedCopy } from '../../model/outdated.ts';
 import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
 /** The state of the runner's own network in this run, as far as it concerns one cluster. */
-export interface RunHealth {
+export interface HostNetworkHealth {
   /** The canaries that answer, if those are fewer than half: the runner's own network is in doubt. Null: enough answer. */
-  readonly lost: Share | null;
+  readonly lost: Ratio | null;
   /** The same for checks through the internet. */
-  readonly lostOutside: Share | null;
+  readonly lostOutside: Ratio | null;
   /** At least one canary counts. */
   readonly hasCanaries: boolean;
   /** Most containers on nodes that are not known to be offline fail together, and nothing shows that it is their own fault. */
   readonly massFailure: boolean;
   /** Containers whose failure is their own, however many fail (own-failure.ts). */
   readonly byThemselves: ReadonlySet<string>;
-  readonly onLiveNodes: Share;
+  readonly onLiveNodes: Ratio;
   /** Something that still answers although the API of the stand-alone node is silent. */
   readonly answers?: string | null;
 }
 
 /** Whether the container's probes say that the service answers, by `require: all|any`. */
-export function probesPass(container: Pick<Container, 'require'>, probes: readonly ProbeResult[]): boolean {
+export function probesPass(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
   if (probes.length === 0) return false;
-  return container.require === 'all' ? probes.every((p) => p.ok) : probes.some((p) => p.ok);
+  return guest.require === 'all' ? probes.every((p) => p.ok) : probes.some((p) => p.ok);
 }
 
 /** Whether the container's probes say that the service doesn't answer. A probe that could not ask says neither. */
-function probesFail(container: Pick<Container, 'require'>, probes: readonly ProbeResult[]): boolean {
-  const said = probes.filter((p) => p.unknown !== true);
-  if (said.length === probes.length) return !probesPass(container, probes);
-  return container.require === 'all' && said.some((p) => !p.ok);
+function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
+  const message = probes.filter((p) => p.unknown !== true);
+  if (message.length === probes.length) return !probesPass(guest, probes);
+  return guest.require === 'all' && message.some((p) => !p.ok);
 }
 
 /**
@@ -56,12 +62,12 @@ function probesFail(container: Pick<Container, 'require'>, probes: readonly Prob
  */
 export function knownOffline(observation: Observation, cluster: string, node: string): boolean {
   const view = observation.clusters[cluster];
-  if (isSilentNode(view) || view?.leftAlone?.other === node) return true;
+  if (isUnreachableStandalone(view) || view?.leftAlone?.other === node) return true;
   if (view === undefined || !view.quorate || view.standalone) return false;
   return view.nodes.find((n) => n.name === node)?.online === false;
 }
 
-type Remembered = Surroundings & { readonly containers: Run['records'] };
+type HealthState = NetworkContext & { readonly containers: PollContext['records'] };
 
 /**
  * Judges the runner's network for one cluster. `current`: each container's current copy; `state`: the last results of
@@ -70,27 +76,27 @@ type Remembered = Surroundings & { readonly containers: Run['records'] };
  * this one fails, so canaries and containers are counted twice, over all seen clusters and over this one alone, and
  * either is enough.
  */
-export function runHealth(
+export function hostNetworkHealth(
   inventory: Inventory,
   observation: Observation,
-  current: ReadonlyMap<string, Incarnation | null>,
+  current: ReadonlyMap<string, Copy | null>,
   cluster: string,
-  state: Remembered = { containers: {} },
-): RunHealth {
-  const seen = seenWith(observation, cluster);
-  const run: Run = { observation, current, records: state.containers };
-  const byThemselves = ownFailures(inventory, run);
+  state: HealthState = { containers: {} },
+): HostNetworkHealth {
+  const seen = visibleClusterFilter(observation, cluster);
+  const run: PollContext = { observation, current, records: state.containers };
+  const independent = independentFailures(inventory, run);
   const failing = [seen, (name: string) => name === cluster].map((counts) =>
-    failingOnLiveNodes(inventory, { ...run, byThemselves }, counts),
+    failingOnOnlineNodes(inventory, { ...run, byThemselves: independent }, counts),
   );
   const mass = failing.find(({ count, total }) => count >= 2 && count * 2 > total);
   const none = { count: 0, total: 0 };
   return {
-    lost: lostCanaries(inventory, observation, cluster, { state }),
-    lostOutside: lostCanaries(inventory, observation, cluster, { state, fromOutside: true }),
-    hasCanaries: canariesSeen(inventory, observation, cluster, { state }).total > 0,
+    lost: canaryShortfall(inventory, observation, cluster, { state }),
+    lostOutside: canaryShortfall(inventory, observation, cluster, { state, fromOutside: true }),
+    hasCanaries: canaryRatio(inventory, observation, cluster, { state }).total > 0,
     massFailure: mass !== undefined,
-    byThemselves,
+    byThemselves: independent,
     onLiveNodes: mass ?? failing[0] ?? none,
     answers: signOfLife(inventory, observation, cluster),
   };
@@ -98,88 +104,91 @@ export function runHealth(
 
 function signOfLife(inventory: Inventory, observation: Observation, cluster: string): string | null {
   const view = observation.clusters[cluster];
-  if (view === undefined || !isSilentNode(view)) return null;
+  if (view === undefined || !isUnreachableStandalone(view)) return null;
   for (const { name, ip, pingAnswers } of view.nodes) {
     if (pingAnswers === true) return `${ip ?? 'its address'} answers a ping`;
-    const guest = guestThatAnswers({ inventory, observation }, view, name);
+    const guest = respondingGuestOn({ inventory, observation }, view, name);
     if (guest !== null) return `${guest.container} on it answers (${guest.probe})`;
   }
   return null;
 }
 
-interface Run {
+interface PollContext {
   readonly observation: Observation;
-  readonly current: ReadonlyMap<string, Incarnation | null>;
-  readonly records: Readonly<Record<string, Pick<ContainerState, 'firstFailureAt' | 'identity'>>>;
+  readonly current: ReadonlyMap<string, Copy | null>;
+  readonly records: Readonly<Record<string, Pick<GuestState, 'firstFailureAt' | 'identity'>>>;
 }
 
-function ownFailures({ containers }: Pick<Inventory, 'containers'>, { observation, current, records }: Run) {
-  return failingByThemselves(
-    Object.values(containers).flatMap((container) => {
-      const probes = observation.probes[container.name];
-      if (probes === undefined || probesPass(container, probes)) return [];
-      const at = current.get(container.name) ?? null;
+function independentFailures(
+  { guests }: Pick<Inventory, 'guests'>,
+  { observation, current, records }: PollContext,
+) {
+  return independentlyFailing(
+    Object.values(guests).flatMap((guest) => {
+      const probes = observation.probes[guest.name];
+      if (probes === undefined || probesPass(guest, probes)) return [];
+      const at = current.get(guest.name) ?? null;
       const detail = at === null ? undefined : detailOf(observation.clusters[at.cluster], at);
-      return [{ container, probes, ips: detail?.ips ?? records[container.name]?.identity?.ips ?? [] }];
+      return [{ guest, probes, ips: detail?.ips ?? records[guest.name]?.identity?.ips ?? [] }];
     }),
   );
 }
 
-function failingOnLiveNodes(
+function failingOnOnlineNodes(
   inventory: Inventory,
-  { observation, current, records, byThemselves }: Run & Pick<RunHealth, 'byThemselves'>,
+  { observation, current, records, byThemselves }: PollContext & Pick<HostNetworkHealth, 'byThemselves'>,
   counts: (cluster: string) => boolean,
-): Share {
+): Ratio {
   let total = 0;
   let count = 0;
-  for (const container of Object.values(inventory.containers)) {
-    if (container.mode === 'off') continue;
-    const at = current.get(container.name) ?? null;
-    if (!counts(at?.cluster ?? container.cluster)) continue;
+  for (const guest of Object.values(inventory.guests)) {
+    if (guest.mode === 'off') continue;
+    const at = current.get(guest.name) ?? null;
+    if (!counts(at?.cluster ?? guest.cluster)) continue;
     if (at !== null && knownOffline(observation, at.cluster, at.node)) continue;
-    if (at !== null && isSilentAlone(observation.clusters[at.cluster], at.node)) continue;
+    if (at !== null && isOnlyUnresponsiveNode(observation.clusters[at.cluster], at.node)) continue;
     // The cluster explains why a stopped container is silent, so that says nothing about the runner's network.
     if (at !== null && isStopped(observation, at)) continue;
     // A virtual machine without room on its disk says nothing about it either.
     if (at !== null && detailOfCopy(observation, at)?.standstill === 'no-room') continue;
     total += 1;
     // If this run asks only some containers, the state has the last results of the others.
-    const probes = observation.probes[container.name];
-    const failedAt = records[container.name]?.firstFailureAt ?? null;
+    const probes = observation.probes[guest.name];
+    const failedAt = records[guest.name]?.firstFailureAt ?? null;
     // An earlier failure was that of an older copy.
     const isKnownToFail = failedAt !== null && failedAt >= (at?.since ?? 0);
-    const fails = probes === undefined ? isKnownToFail : !probesPass(container, probes);
-    if (fails && !byThemselves.has(container.name)) count += 1;
+    const fails = probes === undefined ? isKnownToFail : !probesPass(guest, probes);
+    if (fails && !byThemselves.has(guest.name)) count += 1;
   }
   return { count, total };
 }
 
-function isStopped(observation: Observation, at: Incarnation): boolean {
+function isStopped(observation: Observation, at: Copy): boolean {
   const view = observation.clusters[at.cluster];
   return view !== undefined && guestsAt(view, at.vmid).find((g) => g.node === at.node)?.status === 'stopped';
 }
 
 /** The state's part of the input. */
-export interface Known {
-  readonly record: ContainerState | undefined;
-  readonly kept: StopInput['kept'];
+export interface VerdictState {
+  readonly record: GuestState | undefined;
+  readonly kept: NodeStopInput['kept'];
 }
 
 /** Why the container is down on purpose: somebody stopped it or its node. Null: nobody did. */
-function onPurpose(
-  container: Container,
+function intentionalStopVerdict(
+  guest: ProtectedGuest,
   observation: Observation,
-  current: Incarnation,
-  { record, kept }: Known,
+  current: Copy,
+  { record, kept }: VerdictState,
 ): Verdict | null {
   const { cluster, node } = current;
   const view = observation.clusters[cluster];
   if (view === undefined) return null;
-  const remembered = rememberedStop(record, current);
+  const recordedStop = recordedManualStop(record, current);
   const lastHealthyAt = record?.lastHealthyAt ?? null;
-  const stopped = stoppedByHand(observation, current, remembered, { kept, lastHealthyAt });
-  const until = graceUntil({
-    container,
+  const stopped = manualStopReason(observation, current, recordedStop, { kept, lastHealthyAt });
+  const until = rebootGraceUntil({
+    guest,
     kept,
     view,
     node,
@@ -187,41 +196,41 @@ function onPurpose(
     lastHealthyAt,
     now: observation.at,
   });
-  if (stopped !== null && (remembered !== null || until === null))
+  if (stopped !== null && (recordedStop !== null || until === null))
     return { kind: 'stopped-by-hand', reason: stopped };
   if (until === null) return null;
-  const grace = formatDuration(container.rebootGraceMs);
+  const grace = formatDuration(guest.rebootGraceMs);
   const reason = `${node} was shut down or rebooted on purpose: not counted for ${grace} (rebootGrace)`;
   return { kind: 'stopped-by-hand', reason, until };
 }
 
 /** The verdict on one container. `runOf` is asked only if it fails: in a large fleet that look at all containers takes long. */
 export function verdictOf(
-  container: Container,
+  guest: ProtectedGuest,
   observation: Observation,
-  current: Incarnation | null,
-  runOf: () => RunHealth,
-  known: Known,
+  current: Copy | null,
+  runOf: () => HostNetworkHealth,
+  known: VerdictState,
 ): Verdict {
-  const probes = observation.probes[container.name];
+  const probes = observation.probes[guest.name];
   if (probes === undefined) return { kind: 'inconclusive', reason: 'it was not probed in this run' };
   // Whatever passes the checks then is an older copy, or one that no config names.
   if (current !== null && outdatedCopy(observation, current) !== undefined)
     return { kind: 'unhealthy', reason: `the cluster's configs lack its current copy, ${copyName(current)}` };
-  if (probesPass(container, probes)) return { kind: 'healthy', reason: passReason(container, probes) };
+  if (probesPass(guest, probes)) return { kind: 'healthy', reason: passReason(guest, probes) };
   const run = runOf();
-  const still = standstill(observation, current);
-  const failed = `${still === null ? '' : `${still}; `}${failReason(container, probes)}`;
-  const cluster = current?.cluster ?? container.cluster;
+  const still = stallReason(observation, current);
+  const failed = `${still === null ? '' : `${still}; `}${failReason(guest, probes)}`;
+  const cluster = current?.cluster ?? guest.cluster;
   const view = observation.clusters[cluster];
   // The last of two nodes can't start anything before it has quorum.
   const offline = current !== null && knownOffline(observation, cluster, current.node);
   const seen = view?.via != null && (view.quorate || offline);
-  if (view === undefined || !(seen || isSilentNode(view)))
+  if (view === undefined || !(seen || isUnreachableStandalone(view)))
     return doubted(failed, `no node with quorum answers in cluster ${cluster}`);
-  const disagree = disagreement(view, current?.node);
+  const disagree = endpointDisagreement(view, current?.node);
   if (disagree !== null) return doubted(failed, disagree);
-  const lost = isAskedOutside(container, probes) ? run.lostOutside : run.lost;
+  const lost = isCheckedViaInternet(guest, probes) ? run.lostOutside : run.lost;
   if (lost !== null)
     return doubted(
       failed,
@@ -230,28 +239,28 @@ export function verdictOf(
   if (current === null)
     return {
       kind: 'inconclusive',
-      reason: `${failed}, and vmid ${container.vmid} is not in cluster ${container.cluster}`,
+      reason: `${failed}, and vmid ${guest.vmid} is not in cluster ${guest.cluster}`,
     };
-  if (isSilentNode(view)) {
-    const doubt = doubtOfSilence(failed, run);
+  if (isUnreachableStandalone(view)) {
+    const doubt = whySilenceIsInconclusive(failed, run);
     if (doubt !== null) return doubt;
   }
-  const byHand = onPurpose(container, observation, current, known);
-  if (byHand !== null) return byHand;
+  const manual = intentionalStopVerdict(guest, observation, current, known);
+  if (manual !== null) return manual;
   if (!offline) {
     if (isStopped(observation, current))
       return { kind: 'unhealthy', reason: `it is stopped on ${current.node} (${failed})` };
-    if (!probesFail(container, probes))
+    if (!probesFail(guest, probes))
       return { kind: 'inconclusive', reason: `${failed}: that says nothing of the service` };
     const isFull = detailOfCopy(observation, current)?.standstill === 'no-room';
-    if (run.massFailure && !isFull && !run.byThemselves.has(container.name))
+    if (run.massFailure && !isFull && !run.byThemselves.has(guest.name))
       return doubted(
         failed,
         `so do ${run.onLiveNodes.count} of ${run.onLiveNodes.total} services on live nodes: more likely the runner's trouble`,
       );
     return { kind: 'unhealthy', reason: failed };
   }
-  if (isSilentNode(view))
+  if (isUnreachableStandalone(view))
     return { kind: 'unhealthy', reason: `stand-alone node ${current.node} is silent; ${failed}` };
   const reason = `node ${current.node} is offline; ${failed}`;
   return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
@@ -262,7 +271,10 @@ function doubted(failed: string, doubt: string): Verdict {
 }
 
 /** No other node can say that a stand-alone one is down, so something else has to show that the runner's own network works. */
-function doubtOfSilence(failed: string, { hasCanaries, answers }: RunHealth): Verdict | null {
+function whySilenceIsInconclusive(
+  failed: string,
+  { hasCanaries, answers }: HostNetworkHealth,
+): Verdict | null {
   if (answers != null) return doubted(`${failed}, and the API of its node is silent`, answers);
   return hasCanaries
     ? null
@@ -272,17 +284,17 @@ function doubtOfSilence(failed: string, { hasCanaries, answers }: RunHealth): Ve
       );
 }
 
-function passReason(container: Container, probes: readonly ProbeResult[]): string {
-  if (isOnlySeenToRun(container)) return ONLY_RUNS;
+function passReason(guest: ProtectedGuest, probes: readonly ProbeResult[]): string {
+  if (hasOnlyStatusCheck(guest)) return STATUS_ONLY_TEXT;
   const slowest = Math.max(...probes.map((p) => p.latencyMs ?? 0));
   const bad = probes.filter((p) => !p.ok).length;
   return `${probes.length - bad} of ${probes.length} probes pass${latencySuffix(Math.round(slowest))}`;
 }
 
-function failReason(container: Container, probes: readonly ProbeResult[]): string {
+function failReason(guest: ProtectedGuest, probes: readonly ProbeResult[]): string {
   const bad = probes.filter((p) => !p.ok);
   const first = bad.find((p) => p.unknown !== true) ?? bad[0];
-  if (first === undefined) return container.checks.length === 0 ? 'it has no checks' : 'no probe was run';
+  if (first === undefined) return guest.checks.length === 0 ? 'it has no checks' : 'no probe was run';
   const more = bad.length > 1 ? ` (and ${bad.length - 1} more)` : '';
   return `${first.probe}: ${first.reason}${more}`;
 }

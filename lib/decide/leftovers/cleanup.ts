@@ -2,30 +2,30 @@
  * Decides which superseded copies a person may delete, and says why the others stay (rule 2). Pure. Nothing is
  * deleted unless the current copy has lived for seven days, answers, and has a usable backup of its own.
  */
-import { ctOrVm, isAbout, pctOrQm } from '../../model/guest-kind.ts';
+import { guestLabel, isHaSidOf, guestCommand } from '../../model/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { formatDuration, formatSpan, formatUntil } from '../../units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { fail, pass } from '../gate.ts';
 import type { Mount } from '../../model/guest-config.ts';
-import { samePlace } from '../copies/clusters-and-vmids.ts';
-import { tookOverFrom, type Incarnations } from '../copies/incarnations.ts';
+import { isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { tookOverFrom, type Copies } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
-import { isAtHome, isRetired } from '../../model/lineage.ts';
+import { lineageMatchesGuest, isRetired } from '../../model/lineage.ts';
 import type { ClusterView, GuestDetail } from '../../model/observation.ts';
-import type { Gate, Incarnation, Verdict } from '../../model/decision.ts';
+import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { proofOf } from '../proof/proof.ts';
-import { otherMacs } from '../backups/identity.ts';
+import { macMismatch } from '../backups/identity.ts';
 import { allCopies } from '../copies/incarnations.ts';
 
 /** How long the current copy must have lived. */
 export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;
 
 export interface LeftoverInput extends Situation {
-  readonly container: Container;
-  readonly incarnations: Incarnations;
+  readonly guest: ProtectedGuest;
+  readonly copies: Copies;
   /** MACs of the container; empty: not known. */
   readonly macs: readonly string[];
 }
@@ -39,7 +39,7 @@ export interface CleanupInput extends LeftoverInput {
 }
 
 export interface CleanupEntry {
-  readonly old: Incarnation;
+  readonly old: Copy;
   /** The copy's own volumes; empty: its config can't be read. */
   readonly disks: readonly Mount[];
   /** Why the copy stays; null: it may be deleted. */
@@ -54,39 +54,40 @@ export interface CleanupPlan {
 
 export function cleanupPlan(input: CleanupInput): CleanupPlan {
   return {
-    gates: gatesOf(input),
-    entries: input.incarnations.superseded.map((old) => {
+    gates: cleanupGates(input),
+    entries: input.copies.superseded.map((old) => {
       const detail = detailOfCopy(input.observation, old);
       return {
         old,
         disks: [...(detail?.config.mounts ?? []), ...(detail?.config.unused ?? [])].filter(
           (m) => m.kind === 'volume',
         ),
-        stays: haEntryOf(input.observation.clusters[old.cluster], old.vmid) ?? whyItStays(input, old),
+        stays:
+          haEntryObstacle(input.observation.clusters[old.cluster], old.vmid) ?? whyNotRemovable(input, old),
       };
     }),
   };
 }
 
 /** The entries that may be deleted: none while a gate fails. */
-export function removable({ gates, entries }: CleanupPlan): readonly CleanupEntry[] {
+export function removableEntries({ gates, entries }: CleanupPlan): readonly CleanupEntry[] {
   return gates.every((g) => g.ok) ? entries.filter((e) => e.stays === null) : [];
 }
 
-function gatesOf(input: CleanupInput): Gate[] {
-  const { container, incarnations, verdict, observation, backup, now, afterMs = CLEANUP_AFTER_MS } = input;
-  const { name } = container;
-  const { current, pending, problems } = incarnations;
+function cleanupGates(input: CleanupInput): Gate[] {
+  const { guest, copies, verdict, observation, backup, now, afterMs = CLEANUP_AFTER_MS } = input;
+  const { name } = guest;
+  const { current, pending, problems } = copies;
   if (current === null || current.epoch === 0)
     return [fail('current', `${name} has not been failed over`, 'there is nothing to clean up')];
   const itsName = copyName(current);
-  const trouble = [...problems, ...pending.map((p) => `${copyName(p)} is an unfinished copy`)];
+  const obstacles = [...problems, ...pending.map((p) => `${copyName(p)} is an unfinished copy`)];
   const age = now - current.since;
   const readable = detailOfCopy(observation, current) !== undefined;
   return [
-    trouble.length === 0
+    obstacles.length === 0
       ? pass('lineage', `${itsName} is the current copy, as the inventory and the notes of all copies say`)
-      : fail('lineage', trouble.join('; '), 'correct the inventory, or the notes of that copy'),
+      : fail('lineage', obstacles.join('; '), 'correct the inventory, or the notes of that copy'),
     age >= afterMs
       ? pass('age', `${itsName} has been the current copy for ${formatSpan(age)}`)
       : fail(
@@ -105,7 +106,7 @@ function gatesOf(input: CleanupInput): Gate[] {
       ? pass('backup', `${backup.chosen.volid}, ${formatSpan(now - backup.chosen.at)} old`)
       : fail(
           'backup',
-          `there is no usable backup of ${itsName} on ${container.backup.storage}: ${backup.rejected.map((r) => `${r.what}: ${r.why}`).join('; ') || 'none at all'}`,
+          `there is no usable backup of ${itsName} on ${guest.backup.storage}: ${backup.rejected.map((r) => `${r.what}: ${r.why}`).join('; ') || 'none at all'}`,
           `\`proxwarden backup ${name}\``,
         ),
   ];
@@ -115,72 +116,77 @@ function gatesOf(input: CleanupInput): Gate[] {
  * The guest's HA entry, if there is one: Proxmox VE refuses to delete such a guest. `harmless`: an entry in this
  * state doesn't count.
  */
-export function haEntryOf(view: ClusterView | undefined, vmid: number, harmless?: string): string | null {
-  const entry = view?.ha.find((e) => isAbout(e.sid, vmid) && e.state !== harmless);
+export function haEntryObstacle(
+  view: ClusterView | undefined,
+  vmid: number,
+  harmless?: string,
+): string | null {
+  const entry = view?.ha.find((e) => isHaSidOf(e.sid, vmid) && e.state !== harmless);
   return entry === undefined
     ? null
     : `there is an HA entry ${entry.sid} (${entry.state}): \`proxwarden reconcile\` removes ours, \`ha-manager remove ${entry.sid}\` another's`;
 }
 
 /** Why a superseded copy may be neither deleted nor replaced; null: as its node says now, nobody needs it. */
-export function whyItStays(input: LeftoverInput, old: Incarnation): string | null {
-  const { incarnations, observation, inventory, state, now } = input;
+export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null {
+  const { copies, observation, inventory, state, now } = input;
   const detail = detailOfCopy(observation, old);
   const view = observation.clusters[old.cluster];
   if (view === undefined || !view.quorate) return `no node with quorum answers in cluster ${old.cluster}`;
   const node = view.nodes.find((n) => n.name === old.node);
   // Without quorum its node would remove the disks and keep the config (PROXMOX.md, “What can cost you data”).
   if (node?.apiAnswers !== true || !(node.online || view.standalone)) return `${old.node} does not answer`;
-  if (detail === undefined) return `${ctOrVm(old)} can't be read on ${old.node}`;
-  if (old.epoch >= (incarnations.current?.epoch ?? 0)) return 'it is of the same epoch as the current copy';
-  const proof = proofOf({ incarnation: old, observation, probes: [], inventory, state, now });
+  if (detail === undefined) return `${guestLabel(old)} can't be read on ${old.node}`;
+  if (old.epoch >= (copies.current?.epoch ?? 0)) return 'it is of the same epoch as the current copy';
+  const proof = proofOf({ copy: old, observation, probes: [], inventory, state, now });
   if (proof.level !== 2) return `it is not proven to be stopped: ${proof.rests.join('; ')}`;
   if (detail.lock !== null) return `it is locked (${detail.lock})`;
   if (detail.protection)
-    return `it is protected: \`${pctOrQm(old, 'set', '--protection 0')}\` on ${old.node}`;
+    return `it is protected: \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
   if (detail.template) return 'it is a template';
-  return notIts(input, view, old, detail) ?? sharedDisk(input, old);
+  return whyOwnershipUnproven(input, view, old, detail) ?? sharedDiskProblem(input, old);
 }
 
 /**
  * Why the guest is not proven to be an old copy of this container. Copies have their own line. An original is named
  * in a copy's line or, when that copy has been deleted, is marked as taken over from and has the container's MACs.
  */
-function notIts(
-  { container, macs, observation }: LeftoverInput,
+function whyOwnershipUnproven(
+  { guest, macs, observation }: LeftoverInput,
   view: ClusterView,
-  old: Incarnation,
+  old: Copy,
   detail: GuestDetail,
 ): string | null {
   const at = { cluster: view.cluster, node: old.node, vmid: old.vmid };
-  if (view.lineages.some((l) => l.line.container === container.name && isAtHome(l.line, at))) return null;
-  if (old.epoch > 0) return `its notes lack the line that says that it is a copy of ${container.name}`;
+  if (view.lineages.some((l) => l.line.container === guest.name && lineageMatchesGuest(l.line, at)))
+    return null;
+  if (old.epoch > 0) return `its notes lack the line that says that it is a copy of ${guest.name}`;
   const named = Object.values(observation.clusters).some(({ cluster, lineages }) =>
     lineages.some(
       ({ node, vmid, line }) =>
-        line.container === container.name &&
+        line.container === guest.name &&
         tookOverFrom(line, old) &&
-        isAtHome(line, { cluster, node, vmid }),
+        lineageMatchesGuest(line, { cluster, node, vmid }),
     ),
   );
   if (!named && !isRetired(detail))
     return `no copy's line says that it took over from ${copyName(old)}: delete it by hand if it is the original`;
   if (macs.length === 0)
-    return `ProxWarden can't tell whether it is that of ${container.name}: no MAC address is known`;
-  return otherMacs(detail.macs, macs);
+    return `ProxWarden can't tell whether it is that of ${guest.name}: no MAC address is known`;
+  return macMismatch(detail.macs, macs);
 }
 
-const OWNER = /(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/;
+const VOLUME_OWNER = /(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/;
 
 /**
  * Why a delete would hit another copy: it removes all volumes with the old copy's vmid in their names, and a person
  * may have given one of them to that copy.
  */
-function sharedDisk({ incarnations, observation }: LeftoverInput, old: Incarnation): string | null {
-  for (const other of allCopies(incarnations)) {
-    if (samePlace(other, old)) continue;
+function sharedDiskProblem({ copies, observation }: LeftoverInput, old: Copy): string | null {
+  for (const other of allCopies(copies)) {
+    if (isSameLocation(other, old)) continue;
     const used = (detailOfCopy(observation, other)?.config.mounts ?? []).find(
-      (m) => OWNER.exec(m.source)?.[1] === String(old.vmid),
+      (m) => VOLUME_OWNER.exec(m.source)?.[1] === String(old.vmid),
     );
     if (used !== undefined) return `${copyName(other)} uses its disk ${used.source} (${used.key})`;
   }

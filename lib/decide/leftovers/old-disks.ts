@@ -1,6 +1,6 @@
 /** Lists disks that originals and earlier copies have left. Nothing here deletes them. Pure. */
-import type { Container } from '../../model/inventory.ts';
-import type { Incarnations } from '../copies/incarnations.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { Copies } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { Volume } from '../../model/storage.ts';
@@ -17,46 +17,46 @@ export interface OldDisk {
 
 /** The container's volumes that belong neither to the current copy nor to one that is being made. */
 export function oldDisks(
-  container: Container,
+  guest: ProtectedGuest,
   view: ClusterView,
-  incarnations: Incarnations,
+  copies: Copies,
   volumes: readonly Volume[],
 ): OldDisk[] {
-  const all = allCopies(incarnations).filter((i) => i.cluster === view.cluster);
-  const isOfVm = incarnations.current?.type === 'qemu';
+  const all = allCopies(copies).filter((i) => i.cluster === view.cluster);
+  const isOfVm = copies.current?.type === 'qemu';
   return volumes.flatMap((volume): OldDisk[] => {
     const storage = view.storages.find((s) => s.storage === volume.storage && s.node === volume.node);
-    const guest = view.guests.find(
+    const ref = view.guests.find(
       (g) => g.vmid === volume.vmid && (g.node === volume.node || storage?.shared === true),
     );
-    const detail = view.details.find((d) => d.vmid === guest?.vmid && d.node === guest.node);
+    const detail = view.details.find((d) => d.vmid === ref?.vmid && d.node === ref.node);
     // A config that can't be read may name the volume.
-    if (guest !== undefined && detail === undefined) return [];
+    if (ref !== undefined && detail === undefined) return [];
     const { mounts = [], unused = [] } = detail?.config ?? {};
     const named = [...mounts, ...unused].some(({ source }) => source === volume.volid);
-    const owner = all.find((i) => i.vmid === guest?.vmid && i.node === guest.node);
+    const owner = all.find((i) => i.vmid === ref?.vmid && i.node === ref.node);
     // The volume belongs to somebody else, or to a copy that is or will be in service.
-    if (named && (owner === undefined || !incarnations.superseded.includes(owner))) return [];
+    if (named && (owner === undefined || !copies.superseded.includes(owner))) return [];
     return [
       {
-        container: container.name,
+        container: guest.name,
         volume,
         whose:
           named && owner !== undefined
-            ? `of the retired ${copyName(owner, container.cluster)}`
+            ? `of the retired ${copyName(owner, guest.cluster)}`
             : 'which no config names',
         look: isOfVm
           ? `fdisk -l "$(pvesm path ${volume.volid})"`
           : named
             ? `pct mount ${volume.vmid}`
-            : lookInto(volume.volid, storage?.type ?? 'unknown'),
+            : inspectCommand(volume.volid, storage?.type ?? 'unknown'),
       },
     ];
   });
 }
 
 /** The command for each kind of storage (pvesm knows where a volume is; unmeasured for all but directories). */
-function lookInto(volid: string, type: string): string {
+function inspectCommand(volid: string, type: string): string {
   const path = `"$(pvesm path ${volid})"`;
   switch (type) {
     case 'lvm':

@@ -7,24 +7,26 @@
 import { BACKUP_SNAPSHOT } from '../../model/backup-lock.ts';
 import { isTask } from '../../model/guest-kind.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { isAtHome, type Lineage } from '../../model/lineage.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/lineage.ts';
 import type { GuestDetail, Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { madeAnew } from '../backups/fresh.ts';
-import { samePlace } from '../copies/clusters-and-vmids.ts';
-import { tookOverFrom, type Incarnations } from '../copies/incarnations.ts';
-import { dataOfEntry, isDisk } from '../target/node-data.ts';
+import type { Copy } from '../../model/decision.ts';
+import { isTransientPath } from '../backups/fresh.ts';
+import { isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { tookOverFrom, type Copies } from '../copies/incarnations.ts';
+import { mountEntryDataSource, isDiskDevice } from '../target/node-data.ts';
 
 /** Names the data of a container that no backup holds; none: a backup holds everything. `leftOut`: the node's `exclude-path`. */
-export function notInBackup(
+export function dataNotInBackup(
   { mounts, unused = [], raw, devices }: Pick<ArchivedConfig, 'mounts' | 'unused' | 'raw' | 'devices'>,
   leftOut: readonly string[],
 ): string[] {
   return [
     ...[...mounts, ...unused].filter((m) => !m.backup).map(({ key }) => key),
-    ...raw.filter(({ key, value }) => isMount(key) && dataOfEntry(value) !== null).map(({ key }) => key),
-    ...devices.filter(({ path }) => isDisk(path)).map(({ key }) => key),
-    ...leftOut.filter((path) => !madeAnew(path)),
+    ...raw
+      .filter(({ key, value }) => isMount(key) && mountEntryDataSource(value) !== null)
+      .map(({ key }) => key),
+    ...devices.filter(({ path }) => isDiskDevice(path)).map(({ key }) => key),
+    ...leftOut.filter((path) => !isTransientPath(path)),
   ];
 }
 
@@ -36,10 +38,10 @@ function isMount(key: string): boolean {
   return (key.startsWith('lxc.mount') && key !== 'lxc.mount.auto') || key.startsWith('lxc.rootfs');
 }
 
-export interface SpareInput {
+export interface RedundancyInput {
   readonly container: string;
-  readonly old: Incarnation;
-  readonly incarnations: Pick<Incarnations, 'current'>;
+  readonly old: Copy;
+  readonly copies: Pick<Copies, 'current'>;
   readonly observation: Observation;
   readonly detail: Pick<GuestDetail, 'config'>;
   /** The tasks of the copy's vmid, as its node lists them now. */
@@ -48,15 +50,15 @@ export interface SpareInput {
 }
 
 /** Why a copy may hold data that is nowhere else; null: it holds none. */
-export function whyNotSpare(input: SpareInput): string | null {
+export function whyNotRedundant(input: RedundancyInput): string | null {
   const { old, detail, tasks } = input;
   // An interrupted backup leaves its temporary snapshot behind.
   const snapshots = input.snapshots.filter((name) => name !== BACKUP_SNAPSHOT || old.type === 'qemu');
   // The copy was restored for a way home that failed, and never started, so it holds no more than its archive.
   const unused = old.phase === 'restored';
-  const next = unused ? null : handedOver(input, old);
+  const next = unused ? null : fullSuccessorOf(input, old);
   if (next === null && !unused) return 'it may hold what was written after its last backup';
-  const missing = notInBackup(detail.config, []);
+  const missing = dataNotInBackup(detail.config, []);
   if (missing.length > 0) return `no backup holds its ${missing.join(', ')}`;
   if (snapshots.length > 0) return `it has snapshots (${snapshots.join(', ')})`;
   // A node forgets old tasks. If the task of the backup (or restore) is missing from its list, later ones may be,
@@ -76,12 +78,12 @@ export function whyNotSpare(input: SpareInput): string | null {
  * The line of the copy that took over all data, if the current copy descends from it; else null. Each later copy was
  * restored from a backup, which by then held the data of the one before.
  */
-function handedOver(input: SpareInput, old: Incarnation): Lineage | null {
+function fullSuccessorOf(input: RedundancyInput, old: Copy): Lineage | null {
   const next = successorOf(input, old);
   if (next?.whole !== 'yes') return null;
-  const { current } = input.incarnations;
+  const { current } = input.copies;
   for (let line: Lineage | null = next; line !== null;) {
-    if (current !== null && line.epoch === current.epoch && samePlace(line, current)) return next;
+    if (current !== null && line.epoch === current.epoch && isSameLocation(line, current)) return next;
     line = successorOf(input, line);
   }
   return null;
@@ -89,13 +91,13 @@ function handedOver(input: SpareInput, old: Incarnation): Lineage | null {
 
 /** The line of the one copy that has been live after this one; null: there is none, or there are several. */
 function successorOf(
-  { container, observation: { clusters, backups } }: SpareInput,
-  old: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
+  { container, observation: { clusters, backups } }: RedundancyInput,
+  old: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
 ): Lineage | null {
   const isNext = (line: Lineage): boolean => line.container === container && tookOverFrom(line, old);
   const [next, second] = Object.values(clusters).flatMap(({ cluster, lineages }) =>
     lineages.flatMap(({ node, vmid, line }) =>
-      isAtHome(line, { cluster, node, vmid }) && isNext(line) ? [line] : [],
+      lineageMatchesGuest(line, { cluster, node, vmid }) && isNext(line) ? [line] : [],
     ),
   );
   // A copy that made room for one that came home is known only from its backups.

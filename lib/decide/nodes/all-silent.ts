@@ -9,18 +9,18 @@ import type { ClusterView, Observation } from '../../model/observation.ts';
 import type { State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
 import { formatAgo } from '../../units.ts';
-import { lostCanaries } from '../canaries.ts';
-import { givePower, switchedOff } from './switched-off.ts';
+import { canaryShortfall } from '../canaries.ts';
+import { powerOnAdvice, poweredOffTime } from './switched-off.ts';
 
-export interface Known {
+export interface ClusterDownInput {
   readonly inventory: Pick<Inventory, 'clusters'>;
   readonly observation: Observation;
   readonly state: Pick<State, 'fenced' | 'lastSeenOnline' | 'containers' | 'outside' | 'namesOutside'>;
 }
 
 /** Null: something in the cluster answers, or the silence may be this machine's own. */
-export function allSilent(
-  { inventory, observation, state }: Known,
+export function clusterDownAlert(
+  { inventory, observation, state }: ClusterDownInput,
   view: ClusterView,
 ): { readonly text: string; readonly next: string } | null {
   const { cluster, remembered, nodes } = view;
@@ -28,12 +28,12 @@ export function allSilent(
   const { canaries } = observation;
   if (
     !canaries.some(({ answered }) => answered) ||
-    lostCanaries(inventory, observation, cluster, { state }) !== null
+    canaryShortfall(inventory, observation, cluster, { state }) !== null
   )
     return null;
   const off = nodes.flatMap(({ name }) => {
     const place = `${cluster}/${name}`;
-    const at = switchedOff(state, place, state.lastSeenOnline[place] ?? 0);
+    const at = poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0);
     return at === null ? [] : [{ name, at }];
   });
   const others = nodes.flatMap(({ name }) => (off.some((one) => one.name === name) ? [] : [name]));
@@ -43,11 +43,13 @@ export function allSilent(
   const [first] = off;
   const text = `none of its nodes answers (${listed(nodes.map(({ name }) => name))}), but the canaries do${switched.join('')}`;
   if (first === undefined) {
-    const tells = nodes.some(({ name }) => fencesOf(inventory, { cluster, node: name }).some(switchesPower));
-    const how = tells ? ': `proxwarden fence status`' : '';
+    const canReadPower = nodes.some(({ name }) =>
+      fencesOf(inventory, { cluster, node: name }).some(switchesPower),
+    );
+    const how = canReadPower ? ': `proxwarden fence status`' : '';
     return { text, next: `see which of them have power${how}; then see to their switch` };
   }
-  const power = givePower(inventory, { cluster, node: first.name }, first.name);
+  const power = powerOnAdvice(inventory, { cluster, node: first.name }, first.name);
   const see = `see to the power and the switch of ${listed(others)}`;
   // The node that was switched off has the oldest configs, so it boots last.
   return { text, next: others.length === 0 ? power : `${see}; after the boot has finished, ${power}` };

@@ -5,8 +5,8 @@
 import type { ClusterView } from '../../model/observation.ts';
 import type { State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
-import { missedBy } from '../copies/outdated.ts';
-import { havingPower } from './silent-since.ts';
+import { nodesThatMissedFailover } from '../copies/outdated.ts';
+import { poweredNodes } from './silent-since.ts';
 
 export interface BootOrder {
   readonly text: string;
@@ -23,11 +23,13 @@ export function bootOrder(
   if (via !== null) return null;
   const nodes = (state.clusters[cluster]?.nodes ?? []).map(({ name }) => name);
   const missed = Object.entries(state.containers).flatMap(([guest, record]) =>
-    record.current?.cluster === cluster ? missedBy(record, state).map((node) => ({ guest, node })) : [],
+    record.current?.cluster === cluster
+      ? nodesThatMissedFailover(record, state).map((node) => ({ guest, node }))
+      : [],
   );
   const outdated = nodes.filter((node) => missed.some((one) => one.node === node));
   const others = nodes.filter((node) => !outdated.includes(node));
-  const up = havingPower(state, view);
+  const up = poweredNodes(state, view);
   const isUp = (node: string): boolean => up.includes(`${cluster}/${node}`);
   const waiting = outdated.filter(isUp);
   if (outdated.length === 0 || others.length === 0 || (waiting.length === 0 && others.some(isUp)))

@@ -3,65 +3,65 @@
  * Most of them come back by themselves. So before `rebootGrace` is over, ProxWarden neither powers the node off nor
  * uses last night's backup. Pure.
  */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import { SKEW_MS } from '../../model/clock-skew.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
 import { detailOf } from '../../model/lookup.ts';
 import type { ClusterView, NodeView } from '../../model/observation.ts';
-import type { Gate, Incarnation } from '../../model/decision.ts';
-import { offAmong } from '../../model/fence.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
+import { findOffReading } from '../../model/fence.ts';
 import { formatAgo, formatDuration } from '../../units.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
-import { notYet } from '../gate.ts';
-import type { Case } from '../case.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { turnOff } from './say-off.ts';
+import { waitGate } from '../gate.ts';
+import type { GuestCase } from '../case.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { powerOffAdvice } from './say-off.ts';
 
 /** A node may be configured to wait this long before it starts its containers (`startall-onboot-delay`). No task shows that. */
 const ONBOOT_DELAY_MAX_MS = 300_000;
 
 type BootInput = Pick<
-  Case,
-  'container' | 'incarnations' | 'inventory' | 'observation' | 'record' | 'state' | 'now'
+  GuestCase,
+  'guest' | 'copies' | 'inventory' | 'observation' | 'record' | 'state' | 'now'
 >;
 
 /** The gate for a copy that, like its node, may still be booting; null: that is no reason to wait. */
 export function bootGate(input: BootInput): Gate | null {
-  const { container, incarnations, observation, now } = input;
-  const { current } = incarnations;
+  const { guest, copies, observation, now } = input;
+  const { current } = copies;
   const view = current === null ? undefined : observation.clusters[current.cluster];
   if (current === null || view === undefined) return null;
-  const found = apiAnswers(view, current.node)
-    ? serviceOnItsWay(input, view, current)
-    : nodeOnItsWay(input, view, current);
+  const found = apiResponds(view, current.node)
+    ? bootingService(input, view, current)
+    : bootingNode(input, view, current);
   const since = found === null ? Infinity : now - found.since;
   // A clock that was set back must not make the wait longer.
-  if (found === null || since < 0 || since >= container.rebootGraceMs) return null;
+  if (found === null || since < 0 || since >= guest.rebootGraceMs) return null;
   // Nobody else can say that a stand-alone node is dead, so a failover by hand would be refused.
   const flip =
-    view.standalone && !apiAnswers(view, current.node)
-      ? `wait, or ${turnOff(input.inventory, `${current.cluster}/${current.node}`)}`
-      : `wait, or run \`proxwarden failover ${container.name}\``;
-  return notYet(
+    view.standalone && !apiResponds(view, current.node)
+      ? `wait, or ${powerOffAdvice(input.inventory, `${current.cluster}/${current.node}`)}`
+      : `wait, or run \`proxwarden failover ${guest.name}\``;
+  return waitGate(
     'boot',
-    `${found.what}: it gets ${formatDuration(container.rebootGraceMs)} (rebootGrace)`,
+    `${found.what}: it gets ${formatDuration(guest.rebootGraceMs)} (rebootGrace)`,
     flip,
   );
 }
 
-interface OnItsWay {
+interface Booting {
   readonly what: string;
   /** Epoch ms. */
   readonly since: number;
 }
 
 /** A node that was last seen before enough others for a quorum came up: it went down together with them. */
-function nodeOnItsWay(
-  { container, observation, record, state, now }: BootInput,
+function bootingNode(
+  { guest, observation, record, state, now }: BootInput,
   view: ClusterView,
-  { cluster, node }: Incarnation,
-): OnItsWay | null {
+  { cluster, node }: Copy,
+): Booting | null {
   // A stand-alone node counts together with all those that its containers may go to.
-  const nodes = (view.standalone ? viewsOf(container, observation, record) : [view]).flatMap((v) =>
+  const nodes = (view.standalone ? viewsOf(guest, observation, record) : [view]).flatMap((v) =>
     v.nodes.map((one) => ({ ...one, bootedAt: bootedAt(v, one) })),
   );
   const boots = nodes.flatMap((one) => (one.online ? [one.bootedAt] : []));
@@ -69,7 +69,9 @@ function nodeOnItsWay(
   const since = boots.toSorted((a, b) => a - b)[enough];
   const seenAt = state.lastSeenOnline[`${cluster}/${node}`] ?? -Infinity;
   // A node without power does not boot; one that its watchdog has reset does.
-  const off = offAmong(view.fences.filter((read) => read.node === node && read.driver !== 'ha-watchdog'));
+  const off = findOffReading(
+    view.fences.filter((read) => read.node === node && read.driver !== 'ha-watchdog'),
+  );
   return since === undefined || seenAt >= since || off !== null
     ? null
     : { what: `the rest has booted ${formatAgo(since, now)}, and ${node} may still be booting`, since };
@@ -79,22 +81,18 @@ function nodeOnItsWay(
  * The node has booted, and the container has not been well since: it runs but still starts, or its turn to be started
  * is still to come.
  */
-function serviceOnItsWay(
-  { record, now }: BootInput,
-  view: ClusterView,
-  current: Incarnation,
-): OnItsWay | null {
+function bootingService({ record, now }: BootInput, view: ClusterView, current: Copy): Booting | null {
   const node = view.nodes.find(({ name }) => name === current.node);
   const since = node === undefined ? -Infinity : bootedAt(view, node);
   if ((record.lastHealthyAt ?? -Infinity) >= since) return null;
   const booted = `${current.node} has booted ${formatAgo(since, now)}`;
   const detail = detailOf(view, current);
   if (detail?.status === 'running')
-    return { what: `${booted}, and what runs in ${ctOrVm(current)} may still be starting`, since };
+    return { what: `${booted}, and what runs in ${guestLabel(current)} may still be starting`, since };
   if (detail?.status !== 'stopped') return null;
   const startalls = (view.powerTasks ?? []).filter(
     ({ node: on, type, startedAt }) =>
-      on === current.node && type === 'startall' && startedAt >= since - SKEW_MS,
+      on === current.node && type === 'startall' && startedAt >= since - MAX_CLOCK_SKEW_MS,
   );
   if (startalls.some(({ endedAt }) => endedAt === null))
     return { what: `${booted}, and it is still starting its guests`, since };

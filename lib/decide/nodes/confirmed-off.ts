@@ -1,12 +1,12 @@
 /** Checks a person's word that a node is off: how long it holds, and which outage it was about. Pure. */
 import type { FenceConfig } from '../../model/fence.ts';
 import type { State } from '../../model/state.ts';
-import { toldTogether } from './wrong-plug.ts';
+import { nodesToConfirmTogether } from './wrong-plug.ts';
 
 /** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */
-const SEEN_LATE_MS = 10_000;
+const MEMBERSHIP_LAG_MS = 10_000;
 
-export interface WordState {
+export interface ConfirmationStatus {
   readonly by: string;
   readonly at: number;
   /** How long the word still holds, ms; 0: it is void. */
@@ -16,7 +16,7 @@ export interface WordState {
 }
 
 /** The value of the word about `place` (`cluster/node`) now; null: nobody has given one, or the inventory accepts none. */
-export function wordOn(
+export function confirmationStatus(
   place: string,
   fences: readonly FenceConfig[],
   {
@@ -25,18 +25,22 @@ export function wordOn(
     takesDown,
   }: Pick<State, 'fenceConfirmed' | 'lastSeenOnline' | 'takesDown'>,
   now: number,
-): WordState | null {
-  const word = fenceConfirmed[place];
+): ConfirmationStatus | null {
+  const confirmation = fenceConfirmed[place];
   const manual = fences.find((fence) => fence.driver === 'manual');
-  if (word === undefined || manual?.driver !== 'manual') return null;
-  const age = now - word.at;
-  const verdict = (leftMs: number, why: string): WordState => ({ ...word, leftMs, void: why });
+  if (confirmation === undefined || manual?.driver !== 'manual') return null;
+  const age = now - confirmation.at;
+  const verdict = (leftMs: number, why: string): ConfirmationStatus => ({
+    ...confirmation,
+    leftMs,
+    void: why,
+  });
   // The word was about an earlier outage: a node that has been seen since may be running now, cut off or not.
-  if ((lastSeenOnline[place] ?? 0) > word.at + SEEN_LATE_MS)
+  if ((lastSeenOnline[place] ?? 0) > confirmation.at + MEMBERSHIP_LAG_MS)
     return verdict(0, 'the node has been seen since');
-  if (age <= -SEEN_LATE_MS) return verdict(0, 'it is from the future: the clock was set back');
+  if (age <= -MEMBERSHIP_LAG_MS) return verdict(0, 'it is from the future: the clock was set back');
   if (age >= manual.validMs) return verdict(0, 'its time is over');
-  const others = toldTogether({ takesDown }, place);
+  const others = nodesToConfirmTogether({ takesDown }, place);
   if (others.length > 0) return verdict(0, `it counts once ${others.join(' and ')} is said to be off, too`);
   return verdict(manual.validMs - age, '');
 }

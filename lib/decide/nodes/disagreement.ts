@@ -6,13 +6,13 @@ import type { ClusterView } from '../../model/observation.ts';
  * change under way, or a cluster whose votes somebody has tampered with; nothing may rest on them. With `node`, this
  * also reports a quorate view that calls that node offline while its own API answers: only its corosync link is cut.
  */
-export function disagreement(view: ClusterView, node?: string): string | null {
+export function endpointDisagreement(view: ClusterView, node?: string): string | null {
   if (view.standalone) return null;
   const quorate = view.endpoints.filter((e) => e.ok && e.quorate);
   const [first, ...others] = quorate;
   const differing = others.find((e) => !sameNames(e.online, first?.online ?? []));
   if (first !== undefined && differing !== undefined)
-    return `the views of cluster ${view.cluster} disagree: ${sees(first)}, ${sees(differing)}`;
+    return `the views of cluster ${view.cluster} disagree: ${membershipText(first)}, ${membershipText(differing)}`;
   const seen = view.nodes.find((n) => n.name === node);
   if (node === undefined || !view.quorate || seen?.online !== false) return null;
   return seen.apiAnswers === true || view.endpoints.some((e) => e.ok && e.node === node)
@@ -24,6 +24,6 @@ function sameNames(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((name) => b.includes(name));
 }
 
-function sees({ endpoint, online }: ClusterView['endpoints'][number]): string {
+function membershipText({ endpoint, online }: ClusterView['endpoints'][number]): string {
   return `${endpoint} sees ${online.toSorted().join(', ')}`;
 }

@@ -2,11 +2,11 @@
  * The inert guard: an HA entry that keeps a dead node's container from starting when the node returns (PROXMOX.md,
  * 9). This names it, says how to make it on this Proxmox VE, and tells whether it is there and counts. Pure.
  */
-import { haSid, isAbout } from '../../model/guest-kind.ts';
+import { haSid, isHaSidOf } from '../../model/guest-kind.ts';
 import type { ClusterView } from '../../model/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/ha.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { isNodeAt } from '../../model/node.ts';
+import type { Copy } from '../../model/decision.ts';
+import { isEndpointOfNode } from '../../model/node.ts';
 
 /** Name of the restricted HA group that holds only the dead node: 8.x. */
 export function guardGroup(node: string): string {
@@ -14,54 +14,54 @@ export function guardGroup(node: string): string {
 }
 
 /** Name of the strict node-affinity rule of one guarded container: 9.x. */
-export function guardRule({ node, vmid }: Pick<Incarnation, 'node' | 'vmid' | 'type'>): string {
+export function guardRule({ node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): string {
   return `pw-guard-${node}-${vmid}`;
 }
 
 /** Name of the group or rule that binds a guarded container to its node. */
-export function guardName(version: string, original: Pick<Incarnation, 'node' | 'vmid' | 'type'>): string {
-  return hasRules(version) ? guardRule(original) : guardGroup(original.node);
+export function guardName(version: string, original: Pick<Copy, 'node' | 'vmid' | 'type'>): string {
+  return supportsHaRules(version) ? guardRule(original) : guardGroup(original.node);
 }
 
 /** The beginning of our entries' comments. */
-const MARK = 'ProxWarden guard';
+const COMMENT_PREFIX = 'ProxWarden guard';
 
 export function guardComment(operation: string): string {
-  return `${MARK}, ${operation}: keeps the original down while its copy is in use`;
+  return `${COMMENT_PREFIX}, ${operation}: keeps the original down while its copy is in use`;
 }
 
 /**
  * Whether an entry is ours, by its comment. On 9.x nothing else identifies an entry that is half-made, or that
  * belonged to a group before an upgrade.
  */
-export function isMarked({ comment }: Pick<HaEntry, 'comment'>): boolean {
-  return comment.startsWith(MARK);
+export function hasGuardComment({ comment }: Pick<HaEntry, 'comment'>): boolean {
+  return comment.startsWith(COMMENT_PREFIX);
 }
 
 /** Whether this entry tells the HA manager to keep its guest running. */
-export function isToRun(entry: Pick<HaEntry, 'state'> | null | undefined): boolean {
+export function isHaStartRequested(entry: Pick<HaEntry, 'state'> | null | undefined): boolean {
   return entry?.state === 'started' || entry?.state === 'enabled';
 }
 
 /** Major versions that work like 8.4 and 9.1, which have been measured. */
-const MEASURED = [8, 9];
+const TESTED_MAJOR_VERSIONS = [8, 9];
 
-export function guardMeasured(version: string | null): boolean {
-  return version !== null && MEASURED.includes(Number.parseInt(version, 10));
+export function isGuardTestedOn(version: string | null): boolean {
+  return version !== null && TESTED_MAJOR_VERSIONS.includes(Number.parseInt(version, 10));
 }
 
 /** From 9.0 on there are rules; groups only until they have been migrated. */
-export function hasRules(version: string): boolean {
+export function supportsHaRules(version: string): boolean {
   return Number.parseInt(version, 10) >= 9;
 }
 
 /** Whether all nodes follow the guard's binding: groups on 8.x, rules on 9.x. A cluster with both versions doesn't. */
-export function guardHolds(view: Pick<ClusterView, 'version' | 'nodes'>): boolean {
+export function isGuardEnforced(view: Pick<ClusterView, 'version' | 'nodes'>): boolean {
   const versions = versionsOf(view);
   return (
     versions.length > 0 &&
-    versions.every(guardMeasured) &&
-    new Set(versions.map((one) => hasRules(one))).size === 1
+    versions.every(isGuardTestedOn) &&
+    new Set(versions.map((version) => supportsHaRules(version))).size === 1
   );
 }
 
@@ -71,7 +71,7 @@ function versionsOf({ version, nodes }: Pick<ClusterView, 'version' | 'nodes'>):
 }
 
 /** The parts of a guard of ours, also of one that is half-made or half-removed. */
-export interface OurGuard {
+export interface GuardParts {
   readonly entry: HaEntry | null;
   readonly rule: HaRule | null;
   /** The node's group, if no other container needs it. */
@@ -79,24 +79,25 @@ export interface OurGuard {
 }
 
 /** Finds the parts of our guard; null: there are none. Entries of other people are left out. */
-export function ourGuard(
+export function findGuard(
   { ha, haRules, haGroups }: Pick<ClusterView, 'ha' | 'haRules' | 'haGroups'>,
-  original: Pick<Incarnation, 'node' | 'vmid' | 'type'>,
-): OurGuard | null {
+  original: Pick<Copy, 'node' | 'vmid' | 'type'>,
+): GuardParts | null {
   const name = guardGroup(original.node);
   const rule =
-    haRules.find((one) => one.rule === guardRule(original)) ??
+    haRules.find((haRule) => haRule.rule === guardRule(original)) ??
     haRules.find(
-      (one) => one.rule === migratedRule(name) && one.resources.some((sid) => isAbout(sid, original.vmid)),
+      (haRule) =>
+        haRule.rule === migratedRule(name) && haRule.resources.some((sid) => isHaSidOf(sid, original.vmid)),
     ) ??
     null;
-  const found = ha.find((one) => isAbout(one.sid, original.vmid));
+  const found = ha.find((one) => isHaSidOf(one.sid, original.vmid));
   const ours =
     found !== undefined &&
-    (found.group === name || (found.group === null && (rule !== null || isMarked(found))));
+    (found.group === name || (found.group === null && (rule !== null || hasGuardComment(found))));
   const entry = ours ? found : null;
   const needed = ha.some((one) => one.group === name && one !== entry);
-  const group = needed ? undefined : haGroups.find((one) => one.group === name);
+  const group = needed ? undefined : haGroups.find((haGroup) => haGroup.group === name);
   if (entry === null && rule === null && group === undefined) return null;
   return { entry, rule, group: group ?? null };
 }
@@ -110,23 +111,20 @@ function migratedRule(group: string): string {
  * Whether the rule binds the container to its node and to no other: one of ours does, and so does the rule that a
  * migration makes of our group.
  */
-export function isStrictRule(
-  rule: HaRule,
-  { node, vmid }: Pick<Incarnation, 'node' | 'vmid' | 'type'>,
-): boolean {
+export function isStrictRule(rule: HaRule, { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): boolean {
   return (
     rule.type === 'node-affinity' &&
     rule.strict &&
     !rule.disabled &&
     rule.nodes.join() === node &&
-    rule.resources.some((sid) => isAbout(sid, vmid))
+    rule.resources.some((sid) => isHaSidOf(sid, vmid))
   );
 }
 
 /** The guard is there and inert: its entry is disabled, and bound to its node alone by a restricted group or a strict rule. */
-export function guardInPlace(view: ClusterView, node: string, vmid: number): boolean {
-  if (!guardHolds(view) || view.haIgnoresEntries === true) return false;
-  const entry = view.ha.find((e) => isAbout(e.sid, vmid));
+export function isGuardInPlace(view: ClusterView, node: string, vmid: number): boolean {
+  if (!isGuardEnforced(view) || view.haIgnoresEntries === true) return false;
+  const entry = view.ha.find((e) => isHaSidOf(e.sid, vmid));
   if (entry?.state !== 'disabled') return false;
   if (entry.group === null) return view.haRules.some((rule) => isStrictRule(rule, { node, vmid }));
   const group = view.haGroups.find((g) => g.group === entry.group);
@@ -140,10 +138,10 @@ export interface GuardObstacle {
 }
 
 /** Why no guard can hold an original whose node is dead; null: one can be set, and then it counts. */
-export function guardObstacle(view: ClusterView, original: Incarnation): GuardObstacle | null {
+export function guardObstacle(view: ClusterView, original: Copy): GuardObstacle | null {
   if (view.standalone) return { why: 'a stand-alone node has no HA manager elsewhere', fix: null };
   if (view.via === null) return { why: `cluster ${view.cluster} can't be reached`, fix: moreEndpoints(view) };
-  if (!guardHolds(view)) return unmeasured(versionsOf(view));
+  if (!isGuardEnforced(view)) return untestedVersionObstacle(versionsOf(view));
   if (view.haProblem !== undefined)
     return { why: view.haProblem, fix: 'the token needs Sys.Audit on /, and a node that answers' };
   if (view.haIgnoresEntries === true)
@@ -153,7 +151,7 @@ export function guardObstacle(view: ClusterView, original: Incarnation): GuardOb
     };
   const sid = haSid(original);
   const entry = view.ha.find((e) => e.sid === sid);
-  if (entry !== undefined && !isHalfMade(entry))
+  if (entry !== undefined && !isIncomplete(entry))
     return {
       why: `there is an HA entry ${sid} (${entry.state}) that isn't ours`,
       fix: `remove it on a node: \`ha-manager remove ${sid}\``,
@@ -167,13 +165,13 @@ export function guardObstacle(view: ClusterView, original: Incarnation): GuardOb
 
 /** Other nodes of the cluster that could be endpoints as well; null: all of them are silent. */
 function moreEndpoints({ nodes, endpoints }: ClusterView): string | null {
-  const others = nodes.filter((node) => !endpoints.some(({ endpoint }) => isNodeAt(node, endpoint)));
+  const others = nodes.filter((node) => !endpoints.some(({ endpoint }) => isEndpointOfNode(node, endpoint)));
   return others.length === 0
     ? null
     : `add to api.endpoints: ${others.map(({ name, ip }) => (ip == null ? name : `https://${ip}:8006`)).join(', ')}`;
 }
 
-function unmeasured(versions: readonly string[]): GuardObstacle {
+function untestedVersionObstacle(versions: readonly string[]): GuardObstacle {
   const [only, second] = versions;
   const where =
     only === undefined
@@ -185,6 +183,6 @@ function unmeasured(versions: readonly string[]): GuardObstacle {
 }
 
 /** The entry is ours, but a run was killed while it made the guard, or somebody has removed the rule. */
-function isHalfMade(entry: HaEntry): boolean {
-  return isMarked(entry) && entry.group === null && ['ignored', 'disabled'].includes(entry.state);
+function isIncomplete(entry: HaEntry): boolean {
+  return hasGuardComment(entry) && entry.group === null && ['ignored', 'disabled'].includes(entry.state);
 }

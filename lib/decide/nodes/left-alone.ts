@@ -7,22 +7,22 @@
 import { fenceName, switchesPower } from '../../model/fence.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
-import { SKEW_MS } from '../../model/clock-skew.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
 import { SAME_BOOT_MS } from '../../model/left-alone.ts';
 import type { State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
 import { formatAgo } from '../../units.ts';
-import { canariesSeen, lostCanaries } from '../canaries.ts';
-import { gapMs } from './silent-since.ts';
-import { lookFirst } from './say-off.ts';
-import { untried } from './takes-down.ts';
+import { canaryRatio, canaryShortfall } from '../canaries.ts';
+import { maxPollGapMs } from './silent-since.ts';
+import { inspectNodeAdvice } from './say-off.ts';
+import { unverifiedFences } from './takes-down.ts';
 import { fencesOf } from '../../model/node.ts';
 
 /** At most this many guests are named. */
 const LIST_MAX = 30;
 
 /** Facts about the node that is left, as it says itself. */
-export interface Survivor {
+export interface SurvivorFacts {
   readonly cluster: string;
   readonly node: string;
   /** The silent node. */
@@ -38,13 +38,13 @@ export interface Survivor {
 }
 
 /** The machine that ProxWarden runs on. */
-export interface Machine {
+export interface HostIdentity {
   readonly addresses: readonly string[];
   readonly macs: readonly string[];
 }
 
-interface Known {
-  readonly inventory: Pick<Inventory, 'containers'>;
+interface SurvivorContext {
+  readonly inventory: Pick<Inventory, 'guests'>;
   readonly state: Pick<State, 'clusters'>;
   readonly now: number;
 }
@@ -53,10 +53,10 @@ interface Known {
  * Why ProxWarden never lowers this node's votes, whatever becomes of the other one; null: it may. `old`: the node's
  * configs may be old.
  */
-export function whyNotLowered(
-  left: Survivor,
-  known: Known & {
-    readonly machine: Machine;
+export function whyNeverLowerVotes(
+  left: SurvivorFacts,
+  known: SurvivorContext & {
+    readonly machine: HostIdentity;
     /** Of the two nodes. */ readonly addresses: readonly string[];
   },
 ): { readonly why: string; readonly old: boolean } | null {
@@ -79,25 +79,25 @@ export function whyNotLowered(
       why: `this machine is ${own === undefined ? 'one of the two' : `${own.name} on ${node}`}: only a third one may decide which of them is dead`,
       old: false,
     };
-  const why = whyOld(left, known);
+  const why = whyConfigsOutdated(left, known);
   return why === null ? null : { why, old: true };
 }
 
 /** Tells people which guests a node with old configs would start. `starts` null: the node could not be asked. */
-export function oldConfigs(node: string, starts: readonly string[] | null): string {
+export function outdatedConfigsText(node: string, starts: readonly string[] | null): string {
   const what = starts === null ? 'whatever has onboot=1' : listed(starts, LIST_MAX) || 'nothing';
   return `so its configs may be old. \`pvecm expected 1\` on ${node} would start there, wherever it lives by now: ${what}`;
 }
 
 /** Tells the same about a node that had quorum alone when it went down. */
-export function newestConfigs(node: string, other: string, starts: readonly string[]): string {
+export function newestConfigsText(node: string, other: string, starts: readonly string[]): string {
   return `which was not there before either, so its configs are the newest: see that ${other} is off, then \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, LIST_MAX) || 'nothing'}`;
 }
 
 /** Why the node's configs may differ from those of the cluster; null: they are the same. */
-function whyOld(
-  { cluster, node, bootedAt }: Survivor,
-  { inventory, state: { clusters }, now }: Known,
+function whyConfigsOutdated(
+  { cluster, node, bootedAt }: SurvivorFacts,
+  { inventory, state: { clusters }, now }: SurvivorContext,
 ): string | null {
   const last = clusters[cluster]?.quorum;
   if (last === undefined) return 'nobody has seen it with quorum';
@@ -107,7 +107,7 @@ function whyOld(
   if (Math.abs(bootedAt - booted) > SAME_BOOT_MS) return 'it has booted since it last had quorum';
   // While no runs came, the other node may have gone on alone.
   const age = now - last.at;
-  return age > gapMs(inventory, cluster) || age < -SKEW_MS
+  return age > maxPollGapMs(inventory, cluster) || age < -MAX_CLOCK_SKEW_MS
     ? `nobody has watched it since ${formatAgo(last.at, now)}`
     : null;
 }
@@ -116,7 +116,7 @@ function whyOld(
  * Why nobody powers the other node off, or lowers the votes, as things are now, and what would change that; null:
  * both may be done.
  */
-export function whyNotAlone(
+export function whyNotContinueAlone(
   view: ClusterView,
   {
     inventory,
@@ -131,12 +131,12 @@ export function whyNotAlone(
   const { leftAlone } = view;
   if (leftAlone === undefined) return null;
   const { other } = leftAlone;
-  if (canariesSeen(inventory, observation, view.cluster, { state }).total === 0)
+  if (canaryRatio(inventory, observation, view.cluster, { state }).total === 0)
     return {
       why: `no canary vouches for this machine's own network, and nobody else says that ${other} is dead`,
       flip: 'name canaries: the gateway, the NAS',
     };
-  const lost = lostCanaries(inventory, observation, view.cluster, { state });
+  const lost = canaryShortfall(inventory, observation, view.cluster, { state });
   if (lost !== null)
     return {
       why: `only ${lost.count} of ${lost.total} canaries answer: what is silent for this machine may be well`,
@@ -146,7 +146,7 @@ export function whyNotAlone(
   if (view.fences.some((f) => f.node === other && f.driver === 'manual' && f.power === 'off')) return null;
   const fences = fencesOf(inventory, { cluster: view.cluster, node: other });
   const isOn = view.fences.some((f) => f.node === other && f.power === 'on') && fences.some(switchesPower);
-  const [fence] = untried(state, place, fences);
+  const [fence] = unverifiedFences(state, place, fences);
   if (fence === undefined && fences.some(switchesPower)) return null;
   return {
     why:
@@ -154,12 +154,12 @@ export function whyNotAlone(
         ? `${other} has no fence that could prove it off`
         : `the ${fenceName(fence)} fence of ${other} has never been seen to take it down, so its “off” may be that of something else`,
     // The other node's power is on, so a loose cable is likelier than a death.
-    flip: `${isOn ? lookFirst(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `type \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}see that ${other} is off, then type \`proxwarden fence confirm ${place}\``,
+    flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `type \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}see that ${other} is off, then type \`proxwarden fence confirm ${place}\``,
   };
 }
 
 /** Returns the observation without the guests of a node that has no quorum yet: nothing can be cleaned up there. */
-export function withoutAlone(observation: Observation): Observation {
+export function withoutSurvivorGuests(observation: Observation): Observation {
   // The same object lets the stages of a run share one assessment.
   if (Object.values(observation.clusters).every(({ leftAlone }) => leftAlone === undefined))
     return observation;

@@ -2,16 +2,16 @@
 import type { Inventory } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
 import { formatDuration } from '../../units.ts';
-import { disagreement } from './disagreement.ts';
-import { whyNotAlone } from './left-alone.ts';
-import { guestThatAnswers } from './signs-of-life.ts';
-import { alarmIn, doubtOf } from './wrong-plug.ts';
+import { endpointDisagreement } from './disagreement.ts';
+import { whyNotContinueAlone } from './left-alone.ts';
+import { respondingGuestOn } from './signs-of-life.ts';
+import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import { switchesPower } from '../../model/fence.ts';
 import { fencesOf } from '../../model/node.ts';
 
 /** Why a node may not be powered off automatically, or null when it may. */
-export function fenceable(
+export function whyNotFence(
   {
     inventory,
     observation,
@@ -33,35 +33,37 @@ export function fenceable(
     return `no node with quorum calls ${name} offline, so it is not powered off`;
   if (view.runnerOnOne === true)
     return `this machine is the other one of two nodes, and without a QDevice neither may power off the other, so ${name} is not powered off`;
-  const not = alone ? whyNotAlone(view, { inventory, observation, state }) : null;
+  const not = alone ? whyNotContinueAlone(view, { inventory, observation, state }) : null;
   if (not !== null) return `${not.why}, so ${name} is not powered off`;
   if (node.apiAnswers !== false || view.endpoints.some((e) => e.ok && e.node === name))
     return `the API of ${name} answers, so it is not powered off`;
-  const split = disagreement(view);
+  const split = endpointDisagreement(view);
   if (split !== null) return `${split}, so ${name} is not powered off`;
   if (node.pingAnswers === true)
     return `${name} answers a ping (${node.ip ?? 'its own address'}), so it is not powered off`;
-  const alive = guestThatAnswers({ inventory, observation }, view, name);
-  if (alive !== null)
-    return `${alive.container} on ${name} answers (${alive.probe}), so ${name} is not powered off`;
+  const responding = respondingGuestOn({ inventory, observation }, view, name);
+  if (responding !== null)
+    return `${responding.container} on ${name} answers (${responding.probe}), so ${name} is not powered off`;
   // The proof says why.
-  if (doubtOf(state, view, name) !== null) return `${name} is not powered off by itself`;
-  const alarm = alarmIn(state, view);
+  if (fenceDoubt(state, view, name) !== null) return `${name} is not powered off by itself`;
+  const alarm = wrongPlugAlarm(state, view);
   return alarm === null ? null : `${alarm}, so ${name} is not powered off`;
 }
 
 /** A device may be restarting. If it still does nothing after this many tries, it needs a person more than another order. */
-export const FREE_TRIES = 3;
+export const TRIES_BEFORE_BACKOFF = 3;
 const BACKOFF_FIRST_MS = 120_000;
 const BACKOFF_MAX_MS = 900_000;
 
 /** How long (ms) a device is left alone after this many failures in a row. */
-export function pauseAfter(failed: number): number {
-  return failed < FREE_TRIES ? 0 : Math.min(BACKOFF_FIRST_MS * 2 ** (failed - FREE_TRIES), BACKOFF_MAX_MS);
+export function fenceBackoffMs(failed: number): number {
+  return failed < TRIES_BEFORE_BACKOFF
+    ? 0
+    : Math.min(BACKOFF_FIRST_MS * 2 ** (failed - TRIES_BEFORE_BACKOFF), BACKOFF_MAX_MS);
 }
 
 /** Why an automatic fence of `place` (`cluster/node`) that failed lately is not repeated yet; null: it may be. */
-export function fenceBackoff(
+export function fenceBackoffReason(
   { fenced, lastSeenOnline }: Pick<State, 'fenced' | 'lastSeenOnline'>,
   place: string,
   now: number,
@@ -69,8 +71,9 @@ export function fenceBackoff(
   const last = fenced[place];
   const failed = last?.failed ?? 0;
   // The node has been seen since, so this is another outage.
-  if (last === undefined || failed < FREE_TRIES || (lastSeenOnline[place] ?? 0) > last.at) return null;
-  const pauseMs = pauseAfter(failed);
+  if (last === undefined || failed < TRIES_BEFORE_BACKOFF || (lastSeenOnline[place] ?? 0) > last.at)
+    return null;
+  const pauseMs = fenceBackoffMs(failed);
   const waitMs = last.at + pauseMs - now;
   // A clock that was set back must not make the pause longer.
   if (waitMs <= 0 || waitMs > pauseMs) return null;

@@ -4,7 +4,7 @@
  * Pure.
  */
 import { isTask } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { NodeStop, State } from '../../model/state.ts';
 import type { ClusterView, GuestDetail, PowerTask } from '../../model/observation.ts';
 
@@ -16,17 +16,17 @@ const GONE_WITHIN_MS = 180_000;
 /** A `stopall` this close to a fence belongs to the fence, which may shut the node down. */
 const FENCE_MS = 120_000;
 
-type Kept = Pick<State, 'nodeStops' | 'lastSeenOnline' | 'fenced'>;
+type ShutdownState = Pick<State, 'nodeStops' | 'lastSeenOnline' | 'fenced'>;
 
 /** The newest `stopall` of a node and the node's fate since, from the state and this view at `now`. */
-function nodeStop(kept: Kept, view: ClusterView, node: string, now: number): NodeStop | null {
+function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: number): NodeStop | null {
   const place = `${view.cluster}/${node}`;
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node);
   const newest = tasks
     .filter((t) => t.type === 'stopall')
     .toSorted(byStart)
     .at(-1);
-  const known = kept.nodeStops[place] ?? null;
+  const known = state.nodeStops[place] ?? null;
   const stop =
     newest === undefined || (known !== null && known.startedAt > newest.startedAt)
       ? known
@@ -41,19 +41,19 @@ function nodeStop(kept: Kept, view: ClusterView, node: string, now: number): Nod
           };
   if (stop === null) return null;
   const seen = view.nodes.find((n) => n.name === node);
-  const alive = seen?.apiAnswers === true;
-  const down = seen?.online === false && !alive && wentWith(stop, kept.lastSeenOnline[place]);
+  const isOnline = seen?.apiAnswers === true;
+  const down = seen?.online === false && !isOnline && wentDownWithStop(stop, state.lastSeenOnline[place]);
   const downAt = stop.downAt ?? (down ? now : null);
   const started = tasks.some((t) => t.type === 'startall' && t.startedAt > stop.startedAt);
-  const backAt = stop.backAt ?? (started || (downAt !== null && alive) ? now : null);
+  const backAt = stop.backAt ?? (started || (downAt !== null && isOnline) ? now : null);
   return { ...stop, downAt, backAt };
 }
 
 /** Notes in the state when the view's nodes were stopped. */
-export function noteStops(kept: Kept, view: ClusterView, now: number): void {
+export function recordNodeStops(state: ShutdownState, view: ClusterView, now: number): void {
   for (const { name } of view.nodes) {
-    const stop = nodeStop(kept, view, name, now);
-    if (stop !== null) kept.nodeStops[`${view.cluster}/${name}`] = stop;
+    const stop = nodeStop(state, view, name, now);
+    if (stop !== null) state.nodeStops[`${view.cluster}/${name}`] = stop;
   }
 }
 
@@ -63,13 +63,13 @@ function stoppedAt({ endedAt, seenAt }: NodeStop): number {
 }
 
 /** Whether a silent node went down with that stop: it was not seen long after it. */
-function wentWith(stop: NodeStop, lastSeen: number | undefined): boolean {
+function wentDownWithStop(stop: NodeStop, lastSeen: number | undefined): boolean {
   return lastSeen === undefined || lastSeen <= stoppedAt(stop) + GONE_WITHIN_MS;
 }
 
-export interface StopInput {
-  readonly container: Pick<Container, 'rebootGraceMs'>;
-  readonly kept: Kept;
+export interface NodeStopInput {
+  readonly guest: Pick<ProtectedGuest, 'rebootGraceMs'>;
+  readonly kept: ShutdownState;
   readonly view: ClusterView;
   readonly node: string;
   /** The details of the current copy, read from its node; undefined: not read. */
@@ -83,23 +83,23 @@ export interface StopInput {
  * or rebooted it; null: that is not the reason. Newer trouble counts: a node that has died since it came back, a
  * container that has been well since, or one that was started and stopped again.
  */
-export function graceUntil(input: StopInput): number | null {
-  const { container, kept, view, node, detail, lastHealthyAt, now } = input;
+export function rebootGraceUntil(input: NodeStopInput): number | null {
+  const { guest, kept, view, node, detail, lastHealthyAt, now } = input;
   const stop = nodeStop(kept, view, node, now);
   if (stop === null) return null;
   const place = `${view.cluster}/${node}`;
   if (isOfFence(kept, place, stop)) return null;
   const at = stoppedAt(stop);
-  const until = at + container.rebootGraceMs;
+  const until = at + guest.rebootGraceMs;
   // A clock that was set back must not make the grace longer.
   if (now < at || now >= until) return null;
   if (lastHealthyAt !== null && lastHealthyAt > at) return null;
   const seen = view.nodes.find((n) => n.name === node);
-  const holds =
+  const applies =
     seen?.apiAnswers === true
-      ? explainsLiving(stop, detail, now)
-      : stop.backAt === null && wentWith(stop, kept.lastSeenOnline[place]);
-  return holds ? until : null;
+      ? isStillRebooting(stop, detail, now)
+      : stop.backAt === null && wentDownWithStop(stop, kept.lastSeenOnline[place]);
+  return applies ? until : null;
 }
 
 function isOfFence({ fenced }: Pick<State, 'fenced'>, place: string, { startedAt }: NodeStop): boolean {
@@ -108,28 +108,28 @@ function isOfFence({ fenced }: Pick<State, 'fenced'>, place: string, { startedAt
 }
 
 /** Whether a person had shut down or rebooted a node (`cluster/node`) that has been silent since then. */
-export function wentByHand(
-  kept: Pick<State, 'nodeStops' | 'fenced'>,
+export function wasShutDownManually(
+  state: Pick<State, 'nodeStops' | 'fenced'>,
   place: string,
   silentSince: number,
 ): boolean {
-  const stop = kept.nodeStops[place];
+  const stop = state.nodeStops[place];
   return (
     stop?.downAt != null &&
     Math.abs(stop.downAt - silentSince) <= GONE_WITHIN_MS &&
-    !isOfFence(kept, place, stop)
+    !isOfFence(state, place, stop)
   );
 }
 
 /** Whether a living node is still going down, or is back and still starting its containers. */
-function explainsLiving(stop: NodeStop, detail: GuestDetail | undefined, now: number): boolean {
+function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: number): boolean {
   const at = stoppedAt(stop);
-  const back = stop.backAt !== null;
-  if (detail?.status !== 'stopped') return back || stop.endedAt === null;
+  const hasReturned = stop.backAt !== null;
+  if (detail?.status !== 'stopped') return hasReturned || stop.endedAt === null;
   const { lastTask } = detail;
-  const startedSince = lastTask !== null && !isStop(lastTask) && lastTask.endedAt > at;
+  const startedSince = lastTask !== null && !isStopTask(lastTask) && lastTask.endedAt > at;
   if (startedSince) return false;
-  return back || (lastTask !== null && within(lastTask, stop) && now - at <= GONE_WITHIN_MS);
+  return hasReturned || (lastTask !== null && isDuringStop(lastTask, stop) && now - at <= GONE_WITHIN_MS);
 }
 
 /**
@@ -138,17 +138,17 @@ function explainsLiving(stop: NodeStop, detail: GuestDetail | undefined, now: nu
  */
 export function stoppedWithNode(
   task: NonNullable<GuestDetail['lastTask']>,
-  { kept, view, node, now }: Pick<StopInput, 'kept' | 'view' | 'node' | 'now'>,
+  { kept, view, node, now }: Pick<NodeStopInput, 'kept' | 'view' | 'node' | 'now'>,
 ): boolean {
   const last = nodeStop(kept, view, node, now);
-  if (last !== null && within(task, last)) return last.downAt !== null || last.backAt !== null;
+  if (last !== null && isDuringStop(task, last)) return last.downAt !== null || last.backAt !== null;
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node).toSorted(byStart);
-  const index = tasks.findIndex((t) => t.type === 'stopall' && within(task, t));
+  const index = tasks.findIndex((t) => t.type === 'stopall' && isDuringStop(task, t));
   const next = tasks.slice(index + 1).find((t) => t.type === 'stopall' || t.type === 'startall');
   return index !== -1 && next?.type === 'startall';
 }
 
-function within(
+function isDuringStop(
   task: NonNullable<GuestDetail['lastTask']>,
   stop: Pick<PowerTask, 'startedAt' | 'endedAt'>,
 ): boolean {
@@ -157,7 +157,7 @@ function within(
 }
 
 /** Whether such a task ends with the container stopped. */
-export function isStop({ type }: { readonly type: string }): boolean {
+export function isStopTask({ type }: { readonly type: string }): boolean {
   return isTask({ type }, 'stop', 'shutdown', 'suspend');
 }
 
@@ -166,12 +166,15 @@ function byStart(a: PowerTask, b: PowerTask): number {
 }
 
 /** The cluster lists 25 tasks of a node (recording 09). With this many containers the `stopall` may be missing. */
-const CROWDED = 20;
+const TASK_LIST_OVERFLOW = 20;
 
 /** The newest start or stop of a container in the cluster's list, which outlives its node; null: none, or unsure. */
 export function lastListedTask(view: ClusterView, node: string, vmid: number): GuestDetail['lastTask'] {
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node);
-  if (tasks.filter((t) => t.vmid !== null).length >= CROWDED && !tasks.some((t) => t.type === 'stopall'))
+  if (
+    tasks.filter((t) => t.vmid !== null).length >= TASK_LIST_OVERFLOW &&
+    !tasks.some((t) => t.type === 'stopall')
+  )
     return null;
   const ended = tasks.flatMap((t) =>
     t.vmid === vmid && t.endedAt !== null ? [{ ...t, endedAt: t.endedAt }] : [],

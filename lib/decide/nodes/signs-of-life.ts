@@ -1,40 +1,39 @@
 /** Finds signs of life on a node that is believed dead: a container there whose service answers. Pure. */
-import type { Container, Inventory } from '../../model/inventory.ts';
-import { claimsOf } from '../copies/trusted-lines.ts';
-import { leastEpochOf } from '../copies/next-copy.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
+import { lineageClaims } from '../copies/trusted-lines.ts';
+import { lowestEpochOf } from '../copies/next-copy.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/standby.ts';
-import { roleIn } from '../../model/role.ts';
+import { roleInView } from '../../model/role.ts';
 
 /** A container on `node` that answers, with its probe; null: all of them are silent, or answer from elsewhere. */
-export function guestThatAnswers(
-  { inventory, observation }: { inventory: Pick<Inventory, 'containers'>; observation: Observation },
+export function respondingGuestOn(
+  { inventory, observation }: { inventory: Pick<Inventory, 'guests'>; observation: Observation },
   view: ClusterView,
   node: string,
 ): { readonly container: string; readonly probe: string } | null {
   // A copy that was being restored when the node fell silent has never run, so its container answers from elsewhere.
   const guests = view.guests.filter((g) => g.node === node && g.lock !== 'create');
-  for (const container of Object.values(inventory.containers)) {
-    if (!clustersOf(container, undefined).includes(view.cluster)) continue;
+  for (const guest of Object.values(inventory.guests)) {
+    if (!clustersOf(guest, undefined).includes(view.cluster)) continue;
     const epochs = guests
-      .map((guest) => {
-        const wasStandby =
-          standbyVmids(container.vmid).includes(guest.vmid) && roleIn(view, guest) === 'copy';
-        return leastEpochOf(container, view.cluster, guest.vmid) ?? (wasStandby ? 1 : null);
+      .map((ref) => {
+        const wasStandby = standbyVmids(guest.vmid).includes(ref.vmid) && roleInView(view, ref) === 'copy';
+        return lowestEpochOf(guest, view.cluster, ref.vmid) ?? (wasStandby ? 1 : null);
       })
       .filter((epoch) => epoch !== null);
     if (epochs.length === 0) continue;
-    const answering = (observation.probes[container.name] ?? []).find((p) => p.answered);
+    const responding = (observation.probes[guest.name] ?? []).find((p) => p.answered);
     // If a later copy is on another node, that copy answers.
-    const elsewhere = claimsOf(container, observation, undefined).believed.some(
+    const runsElsewhere = lineageClaims(guest, observation, undefined).believed.some(
       ({ cluster, node: at, line }) =>
         line.phase === 'live' &&
         (cluster !== view.cluster || at !== node) &&
         epochs.every((epoch) => epoch < line.epoch),
     );
-    if (answering !== undefined && !elsewhere && !runsAtHome(container, observation, view))
-      return { container: container.name, probe: answering.probe };
+    if (responding !== undefined && !runsElsewhere && !runsAtHome(guest, observation, view))
+      return { container: guest.name, probe: responding.probe };
   }
   return null;
 }
@@ -44,12 +43,12 @@ export function guestThatAnswers(
  * cluster need not be a copy at all.
  */
 function runsAtHome(
-  { cluster, vmid }: Pick<Container, 'cluster' | 'vmid'>,
+  { cluster, vmid }: Pick<ProtectedGuest, 'cluster' | 'vmid'>,
   observation: Observation,
   seen: ClusterView,
 ): boolean {
   const home = observation.clusters[cluster];
   if (cluster === seen.cluster || home === undefined) return false;
-  const alive = new Set(home.nodes.filter((n) => n.apiAnswers === true).map((n) => n.name));
-  return home.guests.some((g) => g.vmid === vmid && g.status === 'running' && alive.has(g.node));
+  const onlineNames = new Set(home.nodes.filter((n) => n.apiAnswers === true).map((n) => n.name));
+  return home.guests.some((g) => g.vmid === vmid && g.status === 'running' && onlineNames.has(g.node));
 }

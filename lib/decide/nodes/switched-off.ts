@@ -2,32 +2,32 @@
  * Remembers nodes that ProxWarden has switched off. It never switches one on by itself: a person first has to see why
  * the node died. Pure.
  */
-import { switchesOn } from '../../model/fence.ts';
+import { canPowerOn } from '../../model/fence.ts';
 import type { Inventory, Target } from '../../model/inventory.ts';
 import { fencesOf } from '../../model/node.ts';
 import type { State } from '../../model/state.ts';
 
 /** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */
-const SEEN_LATE_MS = 10_000;
+const MEMBERSHIP_LAG_MS = 10_000;
 
 /** The advice to give the node power again. `subject`: how the sentence refers to the node. */
-export function givePower(
+export function powerOnAdvice(
   { clusters }: Pick<Inventory, 'clusters'>,
   { cluster, node }: Target,
   subject = 'it',
 ): string {
   const name = Object.keys(clusters).length === 1 ? node : `${cluster}/${node}`;
-  return switchesOn(fencesOf({ clusters }, { cluster, node }))
+  return canPowerOn(fencesOf({ clusters }, { cluster, node }))
     ? `give ${subject} power with \`proxwarden fence on ${name} --yes ${node}\``
     : `give ${subject} power by hand`;
 }
 
 /** When ProxWarden switched the node off (epoch ms), if it has not answered since. */
-export function switchedOff(
+export function poweredOffTime(
   { fenced }: Pick<State, 'fenced'>,
   place: string,
   answeredAt: number,
 ): number | null {
   const offAt = fenced[place]?.offAt ?? null;
-  return offAt !== null && answeredAt <= offAt + SEEN_LATE_MS ? offAt : null;
+  return offAt !== null && answeredAt <= offAt + MEMBERSHIP_LAG_MS ? offAt : null;
 }

@@ -9,10 +9,10 @@
  */
 import type { State } from '../../model/state.ts';
 import { formatDuration } from '../../units.ts';
-import { guardHolds, hasRules } from './ha-guard.ts';
+import { isGuardEnforced, supportsHaRules } from './ha-guard.ts';
 import type { ClusterView, FenceStatus, Observation } from '../../model/observation.ts';
-import type { LrmWord } from '../../model/ha.ts';
-import { isToRun } from './ha-guard.ts';
+import type { LrmStatus } from '../../model/ha.ts';
+import { isHaStartRequested } from './ha-guard.ts';
 
 /**
  * Counted from the first look that showed the node offline. The reset comes after 66 s at most, and the manager
@@ -35,7 +35,11 @@ export interface WatchdogRead {
 }
 
 /** Adds this look to the remembered state of these nodes' watchdogs. */
-export function foldWatchdogs(known: State['watchdogs'], view: ClusterView, nodes: readonly string[]): void {
+export function updateWatchdogs(
+  known: State['watchdogs'],
+  view: ClusterView,
+  nodes: readonly string[],
+): void {
   // Both times are as old as the look.
   const { lrms, at: now } = view;
   if (lrms === null || view.standalone || !view.quorate) return;
@@ -43,19 +47,19 @@ export function foldWatchdogs(known: State['watchdogs'], view: ClusterView, node
     const node = view.nodes.find((n) => n.name === name);
     if (node === undefined) continue;
     const place = `${view.cluster}/${name}`;
-    const word = lrms.words.find((w) => w.node === name);
+    const lrmStatus = lrms.words.find((w) => w.node === name);
     const before = known[place];
     if (node.online) {
-      if (word !== undefined && saysArmed(word) && hasResource(view, name))
+      if (lrmStatus !== undefined && reportsArmed(lrmStatus) && hasResource(view, name))
         known[place] = { armedAt: now, offline: null };
       // A node that is online without an active LRM has closed its watchdog. If it has only lost its last resource,
       // it has not done so yet.
-      else if (word === undefined || !saysArmed(word)) delete known[place];
+      else if (lrmStatus === undefined || !reportsArmed(lrmStatus)) delete known[place];
       else if (before !== undefined) before.offline = null;
-    } else if (before !== undefined && lrms.masterAt !== null && word !== undefined) {
+    } else if (before !== undefined && lrms.masterAt !== null && lrmStatus !== undefined) {
       // The LRM has written something newer, so the node was back for a moment, and its time begins anew.
-      if (before.offline === null || before.offline.word !== word.timestamp)
-        before.offline = { since: now, masterAt: lrms.masterAt, word: word.timestamp };
+      if (before.offline === null || before.offline.word !== lrmStatus.timestamp)
+        before.offline = { since: now, masterAt: lrms.masterAt, word: lrmStatus.timestamp };
     }
   }
 }
@@ -67,24 +71,29 @@ export function readWatchdog(
   name: string,
 ): WatchdogRead {
   const { lrms, at: now } = view;
-  if (!isMeasured(view))
+  if (!isTestedVersion(view))
     return unknown(`it has not been measured on Proxmox VE ${view.version ?? '(unknown version)'}`);
   if (lrms === null) return unknown('the state of the HA manager could not be read');
-  const word = lrms.words.find((w) => w.node === name);
-  const said = word === undefined ? 'nothing' : word.mode === 'active' ? word.state : `${word.mode} mode`;
+  const lrmStatus = lrms.words.find((w) => w.node === name);
+  const message =
+    lrmStatus === undefined
+      ? 'nothing'
+      : lrmStatus.mode === 'active'
+        ? lrmStatus.state
+        : `${lrmStatus.mode} mode`;
   if (view.nodes.find((n) => n.name === name)?.online === true)
     return isArmed(view, name)
       ? { power: 'on', detail: 'its watchdog is armed' }
       : {
           power: 'on',
-          detail: `its watchdog is not armed: its HA service (LRM) says ${said}, or runs no guest that keeps it armed`,
+          detail: `its watchdog is not armed: its HA service (LRM) says ${message}, or runs no guest that keeps it armed`,
         };
   if (known === undefined) return unknown('its watchdog was not seen armed before it fell silent');
-  if (word === undefined || !saysArmed(word))
-    return unknown(`its watchdog was not armed: the last word of its HA service (LRM) is ${said}`);
+  if (lrmStatus === undefined || !reportsArmed(lrmStatus))
+    return unknown(`its watchdog was not armed: the last word of its HA service (LRM) is ${message}`);
   const { offline, armedAt } = known;
   // The state remembers this from the next run on; in this run the node was first seen offline.
-  const since = offline !== null && offline.word === word.timestamp ? offline : null;
+  const since = offline !== null && offline.word === lrmStatus.timestamp ? offline : null;
   const begun = since?.since ?? now;
   if (begun - armedAt > ARMED_MS || begun < armedAt)
     return unknown(
@@ -107,23 +116,25 @@ export function readWatchdog(
 
 /** Whether the LRM of a node that is online is active, and stays so: measured on 8.x only. */
 export function isArmed(view: ClusterView, node: string): boolean {
-  const word = view.lrms?.words.find((w) => w.node === node);
-  return isMeasured(view) && word !== undefined && saysArmed(word) && hasResource(view, node);
+  const lrmStatus = view.lrms?.words.find((w) => w.node === node);
+  return (
+    isTestedVersion(view) && lrmStatus !== undefined && reportsArmed(lrmStatus) && hasResource(view, node)
+  );
 }
 
 /** The nodes that are online and would reset themselves without quorum, whatever has armed them. */
-export function armedNow({ lrms, nodes }: Pick<ClusterView, 'lrms' | 'nodes'>): string[] {
-  const armed = (lrms?.words ?? []).filter(saysArmed).map(({ node }) => node);
+export function nodesWithArmedWatchdog({ lrms, nodes }: Pick<ClusterView, 'lrms' | 'nodes'>): string[] {
+  const armed = (lrms?.words ?? []).filter(reportsArmed).map(({ node }) => node);
   return nodes.flatMap(({ name, online }) => (online && armed.includes(name) ? [name] : []));
 }
 
 /** Whether the watchdog's behaviour has been measured: only on 8.x, and not in the middle of an upgrade. */
-function isMeasured(view: ClusterView): boolean {
-  return view.version !== null && guardHolds(view) && !hasRules(view.version);
+function isTestedVersion(view: ClusterView): boolean {
+  return view.version !== null && isGuardEnforced(view) && !supportsHaRules(view.version);
 }
 
 /** The read of a watchdog that still needs time; null: there is none. */
-export function watchdogDue(view: ClusterView, node: string): FenceStatus | null {
+export function pendingWatchdog(view: ClusterView, node: string): FenceStatus | null {
   return view.fences.find((f) => f.node === node && f.dueAt !== undefined) ?? null;
 }
 
@@ -149,7 +160,7 @@ function unknown(detail: string): WatchdogRead {
  * Whether the LRM says that its watchdog is armed. In the modes `shutdown`, `restart` and `maintenance` it closes it
  * in order.
  */
-export function saysArmed({ state, mode }: LrmWord): boolean {
+export function reportsArmed({ state, mode }: LrmStatus): boolean {
   return state === 'active' && mode === 'active';
 }
 
@@ -158,7 +169,7 @@ function hasResource(view: ClusterView, node: string): boolean {
   return view.ha.some((entry) => {
     const [, type, vmid] = /^(ct|vm):(\d+)$/.exec(entry.sid) ?? [];
     return (
-      isToRun(entry) &&
+      isHaStartRequested(entry) &&
       view.guests.some(
         (g) => g.node === node && g.vmid === Number(vmid) && g.type === (type === 'ct' ? 'lxc' : 'qemu'),
       )

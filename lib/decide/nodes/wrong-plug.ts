@@ -4,7 +4,7 @@
  * The same applies to a fence that reported “off” while its node responded. Pure.
  */
 import type { ClusterView } from '../../model/observation.ts';
-import { nodeAt } from '../../model/node.ts';
+import { parseNodeKey } from '../../model/node.ts';
 import type { State } from '../../model/state.ts';
 import { listed } from '../../text.ts';
 
@@ -12,23 +12,24 @@ const WITHIN_MS = 60_000;
 /** Stored beside a suspicion, where an older version takes it for the fingerprint of some other fence. */
 const MISREPORTED = 'misreported';
 
-type Fences = Pick<State, 'fenced' | 'lastSeenOnline' | 'takesDown'>;
-export type Kept = Fences & Pick<State, 'fenceConfirmed'>;
+type FenceHistory = Pick<State, 'fenced' | 'lastSeenOnline' | 'takesDown'>;
+export type WrongPlugState = FenceHistory & Pick<State, 'fenceConfirmed'>;
 
-export interface Doubt {
+export interface FenceDoubt {
   readonly why: string;
   /** The other nodes (`cluster/node`) that a person has to see off as well; empty: the node's fences wait for a rehearsal. */
   readonly others: readonly string[];
 }
 
 /** Why an “off” of that node's fences proves nothing; null: it counts. */
-export function doubtOf(state: Fences, view: ClusterView, node: string): Doubt | null {
+export function fenceDoubt(state: FenceHistory, view: ClusterView, node: string): FenceDoubt | null {
   const place = `${view.cluster}/${node}`;
   const known = suspicionOf(state, place);
   if (known !== null && known.others.length > 0)
     return { why: alarmText(state, [place, ...known.others], known.at), others: known.others };
-  const found = lostNow(state, view).find((all) => all.includes(place));
-  if (found !== undefined) return { why: textOf(found), others: found.filter((one) => one !== place) };
+  const found = newCollateralLosses(state, view).find((all) => all.includes(place));
+  if (found !== undefined)
+    return { why: collateralText(found), others: found.filter((one) => one !== place) };
   if (known === null) return null;
   const why = hasMisreported(state, place)
     ? `the fence of ${node} reported off while ${node} responded`
@@ -37,7 +38,7 @@ export function doubtOf(state: Fences, view: ClusterView, node: string): Doubt |
 }
 
 /** Distrusts the fences of a node that responded while one of them reported "off". */
-export function distrust(kept: Kept, place: string, at: number): void {
+export function distrustFences(kept: WrongPlugState, place: string, at: number): void {
   if (!waitsForRehearsal(kept, place)) kept.takesDown[place] = { [place]: at, [MISREPORTED]: at };
 }
 
@@ -46,18 +47,18 @@ export function hasMisreported(state: Pick<State, 'takesDown'>, place: string): 
 }
 
 /** Why no fence of that cluster is switched automatically; null: they may be. */
-export function alarmIn(state: Fences, view: ClusterView): string | null {
+export function wrongPlugAlarm(state: FenceHistory, view: ClusterView): string | null {
   for (const place of Object.keys(state.takesDown)) {
     const known = place.startsWith(`${view.cluster}/`) ? suspicionOf(state, place) : null;
     if (known !== null && known.others.length > 0)
       return alarmText(state, [place, ...known.others], known.at);
   }
-  const [found] = lostNow(state, view);
-  return found === undefined ? null : textOf(found);
+  const [found] = newCollateralLosses(state, view);
+  return found === undefined ? null : collateralText(found);
 }
 
 /** The other nodes (`cluster/node`) that a person has to confirm as off before a word on this node counts. */
-export function toldTogether(state: Pick<State, 'takesDown'>, place: string): readonly string[] {
+export function nodesToConfirmTogether(state: Pick<State, 'takesDown'>, place: string): readonly string[] {
   return suspicionOf(state, place)?.others ?? [];
 }
 
@@ -70,45 +71,45 @@ export function waitsForRehearsal(state: Pick<State, 'takesDown'>, place: string
  * Notes which nodes went down with a fence, and which are back: that ends the alarm, and the fences then wait for a
  * rehearsal. Returns messages for people.
  */
-export function noteWrongPlugs(kept: Kept, view: ClusterView): string[] {
+export function recordWrongPlugs(kept: WrongPlugState, view: ClusterView): string[] {
   if (view.via === null) return [];
-  const back = view.nodes.flatMap(({ name, online, apiAnswers }) =>
-    online && apiAnswers === true ? noteBack(kept, `${view.cluster}/${name}`) : [],
+  const recovered = view.nodes.flatMap(({ name, online, apiAnswers }) =>
+    online && apiAnswers === true ? recordNodeRecovered(kept, `${view.cluster}/${name}`) : [],
   );
-  for (const [fenced = '', ...lost] of lostWith(kept, view, isOffline)) {
+  for (const [fenced = '', ...lost] of collateralLosses(kept, view, isOffline)) {
     const at = kept.fenced[fenced]?.at ?? 0;
     const before = suspicionOf(kept, fenced);
     const all = [...new Set([fenced, ...(before?.at === at ? before.others : []), ...lost])];
-    for (const place of all) suspect(kept, place, at, all);
+    for (const place of all) markSuspect(kept, place, at, all);
   }
-  return back;
+  return recovered;
 }
 
 /**
  * Ends the alarm once a person has said that all of its nodes are off. If only one is confirmed, the other one may be
  * the dark one.
  */
-export function noteWord(kept: Kept, place: string): void {
+export function clearAlarmIfConfirmed(kept: WrongPlugState, place: string): void {
   const alarm = suspicionOf(kept, place);
   if (alarm === null || !alarm.others.every((other) => (kept.fenceConfirmed[other]?.at ?? 0) >= alarm.at))
     return;
-  for (const one of [place, ...alarm.others]) suspect(kept, one, alarm.at, []);
+  for (const one of [place, ...alarm.others]) markSuspect(kept, one, alarm.at, []);
 }
 
 /**
  * Ends a node's part of the alarm when the node is back. People who meanwhile gave their word about the others may
  * have meant this one.
  */
-function noteBack(kept: Kept, place: string): string[] {
+function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
   const alarm = suspicionOf(kept, place);
   if (alarm === null || alarm.others.length === 0) return [];
   for (const other of alarm.others) {
-    const left = suspicionOf(kept, other)?.others.filter((one) => one !== place) ?? [];
-    suspect(kept, other, alarm.at, left);
+    const left = suspicionOf(kept, other)?.others.filter((candidate) => candidate !== place) ?? [];
+    markSuspect(kept, other, alarm.at, left);
     delete kept.fenceConfirmed[other];
   }
-  suspect(kept, place, alarm.at, []);
-  const nodes = [place, ...alarm.others].map((one) => nodeAt(one).node);
+  markSuspect(kept, place, alarm.at, []);
+  const nodes = [place, ...alarm.others].map((one) => parseNodeKey(one).node);
   return [
     `${nodes[0] ?? ''} is back: the fences of ${listed(nodes)} count again once \`proxwarden rehearse\` has seen each of them take its own node down`,
   ];
@@ -126,7 +127,7 @@ interface Suspicion {
  * name.
  */
 function suspicionOf({ takesDown }: Pick<State, 'takesDown'>, place: string): Suspicion | null {
-  const marks = Object.entries(takesDown[place] ?? {}).filter(([key]) => isSuspicion(key));
+  const marks = Object.entries(takesDown[place] ?? {}).filter(([key]) => isSuspicionKey(key));
   const [first] = marks;
   return first === undefined
     ? null
@@ -134,12 +135,12 @@ function suspicionOf({ takesDown }: Pick<State, 'takesDown'>, place: string): Su
 }
 
 /** Whether the key is a node's name, and not a fingerprint of a fence. */
-export function isSuspicion(key: string): boolean {
+export function isSuspicionKey(key: string): boolean {
   return key.includes('/');
 }
 
 /** Forgets everything known about a node's fences, and suspects them. */
-function suspect({ takesDown }: Kept, place: string, at: number, all: readonly string[]): void {
+function markSuspect({ takesDown }: WrongPlugState, place: string, at: number, all: readonly string[]): void {
   const others = all.filter((one) => one !== place);
   takesDown[place] = Object.fromEntries((others.length === 0 ? [place] : others).map((one) => [one, at]));
 }
@@ -151,18 +152,18 @@ const isOffline = (node: Node): boolean => !node.online;
  * Whether a node is online but its API is silent. The cluster takes some eight seconds to notice a node's death
  * (PROXMOX.md, “A node dies”), and a start must not be quicker than that.
  */
-const isMute = (node: Node): boolean => node.online && node.apiAnswers === false;
+const isApiUnresponsive = (node: Node): boolean => node.online && node.apiAnswers === false;
 
-function lostNow(state: Fences, view: ClusterView): string[][] {
-  return [...lostWith(state, view, isOffline), ...lostWith(state, view, isMute)];
+function newCollateralLosses(state: FenceHistory, view: ClusterView): string[][] {
+  return [...collateralLosses(state, view, isOffline), ...collateralLosses(state, view, isApiUnresponsive)];
 }
 
 /**
  * A fenced node, and the nodes that went down within a minute of its fence, without those that are noted already
  * (`cluster/node`).
  */
-function lostWith(
-  state: Fences,
+function collateralLosses(
+  state: FenceHistory,
   { cluster, nodes, at: now }: ClusterView,
   isGone: (node: Node) => boolean,
 ): string[][] {
@@ -171,20 +172,21 @@ function lostWith(
     const lost = nodes.flatMap((node) => {
       const place = `${cluster}/${node.name}`;
       const lastAt = node.online ? now : (state.lastSeenOnline[place] ?? at);
-      const isNoted = (suspicionOf(state, place)?.at ?? -Infinity) >= at;
-      const isLost = othersOnline.includes(node.name) && isGone(node) && lastAt <= at + WITHIN_MS && !isNoted;
+      const isRecorded = (suspicionOf(state, place)?.at ?? -Infinity) >= at;
+      const isLost =
+        othersOnline.includes(node.name) && isGone(node) && lastAt <= at + WITHIN_MS && !isRecorded;
       return isLost ? [place] : [];
     });
     return lost.length === 0 ? [] : [[fenced, ...lost]];
   });
 }
 
-function alarmText({ fenced }: Fences, places: readonly string[], at: number): string {
+function alarmText({ fenced }: FenceHistory, places: readonly string[], at: number): string {
   const first = places.find((place) => fenced[place]?.at === at) ?? places[0] ?? '';
-  return textOf([first, ...places.filter((place) => place !== first)]);
+  return collateralText([first, ...places.filter((place) => place !== first)]);
 }
 
-function textOf(places: readonly string[]): string {
-  const [fenced = '', ...lost] = places.map((place) => nodeAt(place).node);
+function collateralText(places: readonly string[]): string {
+  const [fenced = '', ...lost] = places.map((place) => parseNodeKey(place).node);
   return `${listed(lost)} went down within a minute of the fence of ${fenced}: perhaps the wrong plug`;
 }

@@ -1,11 +1,11 @@
 /** Predicts what the start gate will say about a copy that `restore --start` has not restored yet. Pure. */
-import { apiAnswers } from '../../model/alive.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { isAbout, pctOrQm } from '../../model/guest-kind.ts';
+import { apiResponds } from '../../model/alive.ts';
+import type { Copy } from '../../model/decision.ts';
+import { isHaSidOf, guestCommand } from '../../model/guest-kind.ts';
 import { detailOfCopy } from '../../model/lookup.ts';
-import { targetName } from '../copies/clusters-and-vmids.ts';
-import { isMarked } from '../nodes/ha-guard.ts';
-import { objections, type StartInput } from './start.ts';
+import { targetLabel } from '../copies/clusters-and-vmids.ts';
+import { hasGuardComment } from '../nodes/ha-guard.ts';
+import { startObjections, type StartInput } from './start.ts';
 
 export interface StartRefusal {
   readonly reasons: readonly string[];
@@ -14,30 +14,32 @@ export interface StartRefusal {
 
 /** `backup`: the options with which `failover` takes the same backup. null: the copy could be started. */
 export function refusalBeforeRestore(
-  input: StartInput & { readonly from: Incarnation },
+  input: StartInput & { readonly from: Copy },
   backup: string,
 ): StartRefusal | null {
-  const against = objections(input).filter(({ isAboutCopy }) => isAboutCopy !== true);
+  const against = startObjections(input).filter(({ isAboutCopy }) => isAboutCopy !== true);
   if (against.length === 0) return null;
   const fix = fixOf(input, backup) ?? against.find(({ next }) => next !== undefined)?.next;
   return { reasons: against.map(({ text }) => text), fix };
 }
 
 function fixOf(
-  { container, copy, from, observation }: StartInput & { readonly from: Incarnation },
+  { guest, copy, from, observation }: StartInput & { readonly from: Copy },
   backup: string,
 ): string | undefined {
   const entries = [from, copy]
     .flatMap(
-      ({ cluster, vmid }) => observation.clusters[cluster]?.ha.filter(({ sid }) => isAbout(sid, vmid)) ?? [],
+      ({ cluster, vmid }) =>
+        observation.clusters[cluster]?.ha.filter(({ sid }) => isHaSidOf(sid, vmid)) ?? [],
     )
-    .filter((entry) => entry.state !== 'ignored' && !isMarked(entry));
+    .filter((entry) => entry.state !== 'ignored' && !hasGuardComment(entry));
   const commands = entries.map(({ sid }) => `ha-manager remove ${sid}`);
-  if (detailOfCopy(observation, from)?.onboot === true) commands.push(pctOrQm(from, 'set', '--onboot 0'));
-  const isOnline = apiAnswers(observation.clusters[from.cluster], from.node);
+  if (detailOfCopy(observation, from)?.onboot === true)
+    commands.push(guestCommand(from, 'set', '--onboot 0'));
+  const isOnline = apiResponds(observation.clusters[from.cluster], from.node);
   if (commands.length > 0)
     return `run \`${commands.join(' && ')}\` on ${isOnline ? from.node : copy.node}, then repeat this command`;
   return isOnline
     ? undefined
-    : `a failover also fences ${from.node} and keeps the old copy stopped: \`proxwarden failover ${container.name} --to ${targetName(copy, container.cluster)}${backup}\``;
+    : `a failover also fences ${from.node} and keeps the old copy stopped: \`proxwarden failover ${guest.name} --to ${targetLabel(copy, guest.cluster)}${backup}\``;
 }

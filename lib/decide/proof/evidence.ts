@@ -1,10 +1,10 @@
 /** Collects the evidence about one copy and its node: the columns of the truth table in proof.ts. Pure. */
-import { ctOrVm, haSid, isAbout } from '../../model/guest-kind.ts';
+import { guestLabel, haSid, isHaSidOf } from '../../model/guest-kind.ts';
 import type { GuestKind } from '../../model/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOf } from '../../model/lookup.ts';
-import { disagreement } from '../nodes/disagreement.ts';
-import { guestThatAnswers } from '../nodes/signs-of-life.ts';
+import { endpointDisagreement } from '../nodes/disagreement.ts';
+import { respondingGuestOn } from '../nodes/signs-of-life.ts';
 import type {
   ClusterView,
   FenceStatus,
@@ -12,19 +12,19 @@ import type {
   NodeView,
   ProbeResult,
 } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { copyInItsPlace } from '../copies/same-vmid.ts';
-import { contradiction, offAmong } from '../../model/fence.ts';
-import { silentFor } from '../nodes/silent-since.ts';
-import { isAskedOutside, lostCanaries, type Share } from '../canaries.ts';
+import type { Copy } from '../../model/decision.ts';
+import { copyThatTookVmid } from '../copies/same-vmid.ts';
+import { fenceContradiction, findOffReading } from '../../model/fence.ts';
+import { unreachableForMs } from '../nodes/silent-since.ts';
+import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
 import { fencesOf } from '../../model/node.ts';
 import { hasNoConfig } from '../copies/outdated.ts';
 
 /** A read that is older than this proves nothing at the moment of a start. */
-export const FRESH_MS = 10_000;
+export const MAX_READ_AGE_MS = 10_000;
 
 export interface ProofInput extends Situation {
-  readonly incarnation: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>;
+  readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
   /** Probes of the container's addresses, as fresh as the observation. */
   readonly probes: readonly ProbeResult[];
 }
@@ -82,45 +82,46 @@ export interface Evidence {
   /** A fence that says "on". */
   readonly on: FenceStatus | null;
   /** The share of canaries that answer, if that is too few. */
-  readonly canaries: Share | null;
+  readonly canaries: Ratio | null;
   /** How long the node has been silent, ms; null: nobody has watched that. */
   readonly silentMs: number | null;
 }
 
 /** Gathers the evidence on one copy. */
 export function evidenceOf(input: ProofInput): Evidence {
-  const { incarnation, observation, probes, inventory, state, now } = input;
-  const { cluster, node: name, vmid } = incarnation;
+  const { copy, observation, probes, inventory, state, now } = input;
+  const { cluster, node: name, vmid } = copy;
   const view = observation.clusters[cluster];
   const node = view?.nodes.find((n) => n.name === name);
-  const lacks = view === undefined ? [] : missingForStopped(view, node, incarnation, now);
-  const said = view?.fences.filter((f) => f.node === name) ?? [];
-  const switches = said.filter(
+  const lacks = view === undefined ? [] : gapsForStopped(view, node, copy, now);
+  const message = view?.fences.filter((f) => f.node === name) ?? [];
+  const switches = message.filter(
     (f) => f.driver !== 'manual' && f.driver !== 'ha-watchdog' && isFresh(f.at, now),
   );
   // The watchdog says nothing about the power, so a plug that is on does not contradict it.
-  const watchdog = said.find((f) => f.driver === 'ha-watchdog' && f.power === 'off' && isFresh(f.at, now));
+  const watchdog = message.find((f) => f.driver === 'ha-watchdog' && f.power === 'off' && isFresh(f.at, now));
   // The service's silence proves nothing if the internet line is down.
   const fromOutside =
     observation.canaries.some(({ ok }) => !ok) &&
-    isAskedOutside({ checks: Object.values(inventory.containers).flatMap((one) => one.checks) }, probes);
+    isCheckedViaInternet(
+      { checks: Object.values(inventory.guests).flatMap((guest) => guest.checks) },
+      probes,
+    );
   return {
     cluster,
     node: name,
     vmid,
-    type: incarnation.type,
+    type: copy.type,
     ageMs: view === undefined ? null : now - view.at,
-    disagreement: view === undefined ? null : disagreement(view, name),
+    disagreement: view === undefined ? null : endpointDisagreement(view, name),
     standalone: view?.standalone ?? false,
     remembered: view?.remembered !== undefined,
     quorate: view?.quorate ?? false,
-    alive: view !== undefined && believedAlive(view, node, name),
-    movedFor: view === undefined ? null : copyInItsPlace(view, incarnation),
+    alive: view !== undefined && appearsOnline(view, node, name),
+    movedFor: view === undefined ? null : copyThatTookVmid(view, copy),
     missing: lacks.map(({ text }) => text),
-    ...(view !== undefined && detailOf(view, incarnation)?.savedStopped === true
-      ? { savedStopped: true }
-      : {}),
-    denied: lacks.some(({ isSaid }) => isSaid),
+    ...(view !== undefined && detailOf(view, copy)?.savedStopped === true ? { savedStopped: true } : {}),
+    denied: lacks.some(({ isContradicted }) => isContradicted),
     listed: node !== undefined,
     apiAsked: node?.apiAnswers != null,
     others: view?.nodes.filter((n) => n.name !== name && n.online).length ?? 0,
@@ -128,34 +129,37 @@ export function evidenceOf(input: ProofInput): Evidence {
     address: node?.ip ?? null,
     answering: probes.find((p) => p.answered) ?? null,
     unasked: probes.every((p) => p.unknown === true) ? (probes[0] ?? null) : null,
-    neighbour: view === undefined ? null : guestThatAnswers({ inventory, observation }, view, name),
+    neighbour: view === undefined ? null : respondingGuestOn({ inventory, observation }, view, name),
     // A person's word has its own limit, which is checked where the word is read.
     off:
-      offAmong(switches) ?? watchdog ?? said.find((f) => f.driver === 'manual' && f.power === 'off') ?? null,
+      findOffReading(switches) ??
+      watchdog ??
+      message.find((f) => f.driver === 'manual' && f.power === 'off') ??
+      null,
     confirmable: fencesOf(inventory, { cluster, node: name }).some((f) => f.driver === 'manual'),
-    conflict: contradiction(switches),
+    conflict: fenceContradiction(switches),
     on: switches.find((f) => f.power === 'on') ?? null,
-    canaries: lostCanaries(inventory, observation, cluster, { state, fromOutside }),
-    silentMs: silentFor(state, inventory, incarnation, now),
+    canaries: canaryShortfall(inventory, observation, cluster, { state, fromOutside }),
+    silentMs: unreachableForMs(state, inventory, copy, now),
   };
 }
 
 /** Whether a read is fresh. A read from the future was made before the clock was set back, so nobody can say how old it is. */
 export function isFresh(at: number, now: number): boolean {
-  return Math.abs(now - at) <= FRESH_MS;
+  return Math.abs(now - at) <= MAX_READ_AGE_MS;
 }
 
 /**
  * A fresh read that says that a node is off, if no switch says that it is on. A person's word has its own limit,
  * which is checked where the word is read.
  */
-export function offRead(view: ClusterView, node: string, now: number): FenceStatus | null {
-  const said = view.fences.filter((f) => f.node === node && (f.driver === 'manual' || isFresh(f.at, now)));
-  return said.some((f) => f.power === 'on') ? null : (said.find((f) => f.power === 'off') ?? null);
+export function freshOffReading(view: ClusterView, node: string, now: number): FenceStatus | null {
+  const message = view.fences.filter((f) => f.node === node && (f.driver === 'manual' || isFresh(f.at, now)));
+  return message.some((f) => f.power === 'on') ? null : (message.find((f) => f.power === 'off') ?? null);
 }
 
 /** Whether a node counts as alive: its own API, its endpoint or corosync says so. */
-function believedAlive(view: ClusterView, node: NodeView | undefined, name: string): boolean {
+function appearsOnline(view: ClusterView, node: NodeView | undefined, name: string): boolean {
   if (view.endpoints.some((e) => e.ok && e.node === name)) return true;
   if (node?.apiAnswers === true) return true;
   return !view.standalone && node?.online === true;
@@ -165,37 +169,38 @@ function believedAlive(view: ClusterView, node: NodeView | undefined, name: stri
  * Something that is missing in a living node's answers. `isSaid`: the node has said the opposite; else it has said
  * nothing, or too long ago.
  */
-interface Lack {
+interface EvidenceGap {
   readonly text: string;
-  readonly isSaid: boolean;
+  readonly isContradicted: boolean;
 }
 
-const denied = (text: string): Lack => ({ text, isSaid: true });
-const unsaid = (text: string): Lack => ({ text, isSaid: false });
+const contradicted = (text: string): EvidenceGap => ({ text, isContradicted: true });
+const unconfirmed = (text: string): EvidenceGap => ({ text, isContradicted: false });
 
-function missingForStopped(
+function gapsForStopped(
   view: ClusterView,
   node: NodeView | undefined,
-  { node: name, vmid, type }: ProofInput['incarnation'],
+  { node: name, vmid, type }: ProofInput['copy'],
   now: number,
-): Lack[] {
+): EvidenceGap[] {
   const detail = detailOf(view, { node: name, vmid });
-  const moved = copyInItsPlace(view, { node: name, vmid }) !== null;
+  const moved = copyThatTookVmid(view, { node: name, vmid }) !== null;
   const missing =
     detail !== undefined
-      ? missingOf(detail, now)
+      ? gapsInDetail(detail, now)
       : moved || hasNoConfig(view, { node: name, vmid })
         ? []
-        : [unsaid(notRead(view, { cluster: view.cluster, node: name, vmid, type }))];
-  if (node?.netstat == null) missing.push(unsaid('its netstat could not be read'));
+        : [unconfirmed(unreadDetailText(view, { cluster: view.cluster, node: name, vmid, type }))];
+  if (node?.netstat == null) missing.push(unconfirmed('its netstat could not be read'));
   else if (node.netstat.includes(vmid) && detail?.savedStopped !== true)
-    missing.push(denied(`netstat there shows an interface of ${ctOrVm({ vmid, type })}`));
+    missing.push(contradicted(`netstat there shows an interface of ${guestLabel({ vmid, type })}`));
   // The HA manager's entry for that vmid is about the new copy.
   if (moved) return missing;
-  if (view.haProblem !== undefined) missing.push(unsaid(`what HA wants is not known (${view.haProblem})`));
-  const ha = view.ha.find((entry) => isAbout(entry.sid, vmid));
+  if (view.haProblem !== undefined)
+    missing.push(unconfirmed(`what HA wants is not known (${view.haProblem})`));
+  const ha = view.ha.find((entry) => isHaSidOf(entry.sid, vmid));
   if (ha !== undefined && ha.state !== 'disabled' && ha.state !== 'stopped' && ha.state !== 'ignored')
-    missing.push(denied(`the HA manager wants ${haSid({ vmid, type })} ${ha.state}`));
+    missing.push(contradicted(`the HA manager wants ${haSid({ vmid, type })} ${ha.state}`));
   return missing;
 }
 
@@ -203,23 +208,25 @@ function missingForStopped(
  * Describes a copy whose details were not read. A healthy container's own state is not asked for in every run, and
  * the list is enough to tell people.
  */
-function notRead(view: ClusterView, { node, vmid, type }: ProofInput['incarnation']): string {
+function unreadDetailText(view: ClusterView, { node, vmid, type }: ProofInput['copy']): string {
   const listed = view.guests.find((g) => g.node === node && g.vmid === vmid);
-  const word = listed === undefined ? '' : `; the cluster's list calls it ${listed.status}`;
-  return `the state of ${ctOrVm({ vmid, type })} was not read from its node${word}`;
+  const listNote = listed === undefined ? '' : `; the cluster's list calls it ${listed.status}`;
+  return `the state of ${guestLabel({ vmid, type })} was not read from its node${listNote}`;
 }
 
-function missingOf(detail: GuestDetail, now: number): Lack[] {
+function gapsInDetail(detail: GuestDetail, now: number): EvidenceGap[] {
   const { status } = detail;
-  const missing: Lack[] = [];
+  const missing: EvidenceGap[] = [];
   if (!isFresh(detail.readAt, now))
     missing.push(
-      unsaid(`the state of ${ctOrVm(detail)} was read ${Math.round((now - detail.readAt) / 1000)} s ago`),
+      unconfirmed(
+        `the state of ${guestLabel(detail)} was read ${Math.round((now - detail.readAt) / 1000)} s ago`,
+      ),
     );
-  if (status === null) missing.push(unsaid(`${ctOrVm(detail)} is of unknown state there`));
-  else if (status !== 'stopped') missing.push(denied(`${ctOrVm(detail)} is ${status} there`));
+  if (status === null) missing.push(unconfirmed(`${guestLabel(detail)} is of unknown state there`));
+  else if (status !== 'stopped') missing.push(contradicted(`${guestLabel(detail)} is ${status} there`));
   if (detail.starting !== undefined)
-    missing.push(denied(`a ${detail.starting} of ${ctOrVm(detail)} is under way there`));
-  if (detail.onboot) missing.push(denied(`${ctOrVm(detail)} has onboot=1`));
+    missing.push(contradicted(`a ${detail.starting} of ${guestLabel(detail)} is under way there`));
+  if (detail.onboot) missing.push(contradicted(`${guestLabel(detail)} has onboot=1`));
   return missing;
 }

@@ -2,24 +2,24 @@
  * Calculates how long two copies of a container could run together at most, for each kind of setup. The test of the
  * same name compares the figures with what the lab measures. Pure.
  */
-import type { Container } from '../../model/inventory.ts';
-import { returnObstacle } from './return.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { autostartBlockObstacle } from './return.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
+import type { Copy } from '../../model/decision.ts';
 
 /** Older reads prove nothing, so this is the time that a run needs to see that an original is back. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 /**
  * A hard stop takes 1.9 s (PROXMOX.md, “Quorum” of the lab's times); a guard that has to be removed first takes a
  * moment more.
  */
 const STOP_MS = 5_000;
 /** While all is well the clusters are read once a minute, however often the services are asked. */
-const LEAST_INTERVAL_MS = 60_000;
+const MIN_INTERVAL_MS = 60_000;
 
 /** How long a second copy runs until it is stopped: the next run sees it, and reconcile ends it. */
-export function reactionMs({ intervalMs }: Pick<Container, 'intervalMs'>): number {
-  return Math.max(intervalMs, LEAST_INTERVAL_MS) + LOOK_MS + STOP_MS;
+export function reactionMs({ intervalMs }: Pick<ProtectedGuest, 'intervalMs'>): number {
+  return Math.max(intervalMs, MIN_INTERVAL_MS) + POLL_MS + STOP_MS;
 }
 
 /**
@@ -37,18 +37,18 @@ export interface Exposure {
  * All such cases for a container. `onboot`: as its config says. Empty: it never happens, unless somebody starts a
  * superseded copy by hand (then for `reactionMs`, guard or not).
  */
-export function exposures(
-  container: Container,
-  current: Incarnation,
+export function splitBrainExposures(
+  guest: ProtectedGuest,
+  current: Copy,
   view: ClusterView,
   onboot: boolean | undefined,
 ): Exposure[] {
-  const { identity, proof, returnRisk, autostart } = container.failover;
-  const ms = reactionMs(container);
+  const { identity, proof, returnRisk, autostart } = guest.failover;
+  const ms = reactionMs(guest);
   const found: Exposure[] = [];
   // With same-vmid the original's config is moved away.
   const starts = identity === 'new-vmid' && autostart === 'pve' && onboot !== false;
-  if (returnRisk === 'accepted' && starts && returnObstacle(container, view, current) !== null)
+  if (returnRisk === 'accepted' && starts && autostartBlockObstacle(guest, view, current) !== null)
     found.push({ when: 'returns', ms });
   if (proof === 'offline-accepted' && !view.standalone) found.push({ when: 'cut-off', ms });
   return found;

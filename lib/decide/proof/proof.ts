@@ -1,20 +1,20 @@
 /** Proves how sure it is that one copy is not running, with a truth table over the evidence. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { formatDuration } from '../../units.ts';
-import { endOrphan } from '../copies/orphans.ts';
-import { withDoubt } from './doubt.ts';
-import { evidenceOf, FRESH_MS, type Evidence, type ProofInput } from './evidence.ts';
+import { stopOrphanCommand } from '../copies/orphans.ts';
+import { withFenceDoubt } from './doubt.ts';
+import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
 import type { Proof, ProofLevel } from '../../model/decision.ts';
-import { lookFirst } from '../nodes/say-off.ts';
-import { doubtOf } from '../nodes/wrong-plug.ts';
+import { inspectNodeAdvice } from '../nodes/say-off.ts';
+import { fenceDoubt } from '../nodes/wrong-plug.ts';
 
 /**
  * Corosync reports a node as gone after some eight seconds (PROXMOX.md, “A node dies”), and a switch that restarts
  * makes it report a healthy one. So its word alone counts only when this runner's own runs have seen the node silent
  * for this long.
  */
-export const SILENT_LONG_MS = 60_000;
+export const MIN_OFFLINE_MS = 60_000;
 
 interface Row {
   readonly row: string;
@@ -44,7 +44,7 @@ export const TRUTH_TABLE: readonly Row[] = [
   {
     row: 'the reads are not fresh',
     level: 0,
-    when: (e) => e.ageMs !== null && Math.abs(e.ageMs) > FRESH_MS,
+    when: (e) => e.ageMs !== null && Math.abs(e.ageMs) > MAX_READ_AGE_MS,
     rests: (e) => [`the reads are ${Math.round((e.ageMs ?? 0) / 1000)} s old`],
     raise: () => ['observe again'],
   },
@@ -60,7 +60,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 2,
     when: (e) => e.alive && e.movedFor !== null && e.missing.length === 0,
     rests: (e) => [
-      `the config of ${ctOrVm(e)} has been moved away from ${e.node} (${e.movedFor ?? ''} has its vmid now), and netstat there shows no interface of it`,
+      `the config of ${guestLabel(e)} has been moved away from ${e.node} (${e.movedFor ?? ''} has its vmid now), and netstat there shows no interface of it`,
     ],
     raise: () => [],
   },
@@ -70,8 +70,8 @@ export const TRUTH_TABLE: readonly Row[] = [
     when: (e) => e.alive && e.missing.length === 0,
     rests: (e) => [
       e.savedStopped === true
-        ? `${e.node} itself says: ${ctOrVm(e)} was stopped before its backup began, which still runs, has onboot=0, and HA doesn't want it started`
-        : `${e.node} itself says: ${ctOrVm(e)} is stopped, has no interface in netstat, onboot=0, and HA doesn't want it started`,
+        ? `${e.node} itself says: ${guestLabel(e)} was stopped before its backup began, which still runs, has onboot=0, and HA doesn't want it started`
+        : `${e.node} itself says: ${guestLabel(e)} is stopped, has no interface in netstat, onboot=0, and HA doesn't want it started`,
     ],
     raise: () => [],
   },
@@ -82,8 +82,8 @@ export const TRUTH_TABLE: readonly Row[] = [
     rests: (e) => [`node ${e.node} is alive`, ...e.missing],
     raise: (e) => [
       e.movedFor === null
-        ? `stop ${ctOrVm(e)} on ${e.node} and set onboot=0`
-        : `what runs there without a config ends by \`${endOrphan(e)}\` on ${e.node}`,
+        ? `stop ${guestLabel(e)} on ${e.node} and set onboot=0`
+        : `what runs there without a config ends by \`${stopOrphanCommand(e)}\` on ${e.node}`,
     ],
   },
   {
@@ -112,7 +112,7 @@ export const TRUTH_TABLE: readonly Row[] = [
       `node ${node} is believed dead, but ${neighbour?.container ?? ''} on it answers (${neighbour?.probe ?? ''})`,
     ],
     raise: (e) => [
-      `find out what answers at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is off, and ${confirm(e)}`,
+      `find out what answers at ${e.neighbour?.probe ?? ''}, or make sure that ${e.node} is off, and ${confirmStep(e)}`,
     ],
   },
   {
@@ -129,7 +129,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.conflict !== null,
     rests: ({ node, conflict }) => [`the fences of ${node} contradict each other: ${conflict ?? ''}`],
-    raise: (e) => [`look at ${e.node}: if it is off, ${confirm(e)}`],
+    raise: (e) => [`look at ${e.node}: if it is off, ${confirmStep(e)}`],
   },
   {
     row: 'silent, stand-alone',
@@ -196,14 +196,14 @@ export const TRUTH_TABLE: readonly Row[] = [
   {
     row: 'offline and silent, but not watched for long enough',
     level: 0,
-    when: (e) => e.silentMs === null || e.silentMs < SILENT_LONG_MS,
+    when: (e) => e.silentMs === null || e.silentMs < MIN_OFFLINE_MS,
     rests: ({ node, silentMs }) => [
       silentMs === null
         ? `node ${node} is offline, but for how long has not been watched`
         : `node ${node} is offline, but it has been silent for ${formatDuration(Math.floor(silentMs / 1000) * 1000)} only`,
     ],
     raise: 'confirm',
-    orElse: `look again: the cluster's word alone counts after ${formatDuration(SILENT_LONG_MS)} of runs`,
+    orElse: `look again: the cluster's word alone counts after ${formatDuration(MIN_OFFLINE_MS)} of runs`,
   },
   {
     row: 'offline and silent',
@@ -224,7 +224,7 @@ export const TRUTH_TABLE: readonly Row[] = [
 export function requiredLevel({
   proof,
   identity,
-}: Pick<Container['failover'], 'proof' | 'identity'>): ProofLevel {
+}: Pick<ProtectedGuest['failover'], 'proof' | 'identity'>): ProofLevel {
   switch (proof) {
     case 'fenced':
       return 3;
@@ -239,7 +239,7 @@ export function requiredLevel({
  * Whether a proof is as good as the inventory demands. P2 is always enough, also where P3 is demanded: only a living
  * node gives it, and its own word is the best there can be then.
  */
-export function isEnough(
+export function isProofSufficient(
   { level }: Pick<Proof, 'level'>,
   demanded: Parameters<typeof requiredLevel>[0],
 ): boolean {
@@ -247,7 +247,7 @@ export function isEnough(
 }
 
 /** The steps that would make a proof as good as the inventory demands. The first one always does; the others lead to P1 only. */
-export function waysUp(
+export function stepsToRaiseProof(
   { raise }: Pick<Proof, 'raise'>,
   demanded: Parameters<typeof requiredLevel>[0],
 ): string[] {
@@ -263,7 +263,7 @@ export function isContradicted(input: ProofInput): boolean {
   if (e.alive) return e.denied;
   const isNeighbour = e.neighbour !== null && e.off?.driver !== 'manual';
   const view = input.observation.clusters[e.cluster];
-  const isDoubted = e.off === null && view !== undefined && doubtOf(input.state, view, e.node) !== null;
+  const isDoubted = e.off === null && view !== undefined && fenceDoubt(input.state, view, e.node) !== null;
   return (
     e.answering !== null ||
     e.ping === true ||
@@ -281,16 +281,18 @@ export function proofOf(input: ProofInput): Proof {
   if (found === undefined) throw new Error('no row of the truth table fits');
   const { row, level, rests, raise, orElse } = found;
   const ways =
-    raise === 'confirm' ? [powerOff(evidence), ...(orElse === undefined ? [] : [orElse])] : raise(evidence);
-  return withDoubt({ row, level, rests: rests(evidence), raise: ways }, input, raise === 'confirm');
+    raise === 'confirm'
+      ? [powerOffStep(evidence), ...(orElse === undefined ? [] : [orElse])]
+      : raise(evidence);
+  return withFenceDoubt({ row, level, rests: rests(evidence), raise: ways }, input, raise === 'confirm');
 }
 
-function powerOff(e: Evidence): string {
-  return lookFirst(e.node, `make sure that ${e.node} is off, then ${confirm(e)}`);
+function powerOffStep(e: Evidence): string {
+  return inspectNodeAdvice(e.node, `make sure that ${e.node} is off, then ${confirmStep(e)}`);
 }
 
 /** The command with which a person says that a node is off. */
-function confirm({ cluster, node, confirmable }: Evidence): string {
+function confirmStep({ cluster, node, confirmable }: Evidence): string {
   const command = `type \`proxwarden fence confirm ${cluster}/${node}\``;
   return confirmable ? command : `add \`- manual\` to its fence in the inventory and ${command}`;
 }

@@ -1,32 +1,38 @@
 /** Decides whether, and how, an original can be kept from starting by itself later (rule 1, last gate). Pure. */
-import { ctOrVm, isAbout } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
-import { guardInPlace, guardObstacle, isMarked, isToRun, type GuardObstacle } from '../nodes/ha-guard.ts';
-import { copyInItsPlace } from '../copies/same-vmid.ts';
+import { guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import {
+  isGuardInPlace,
+  guardObstacle,
+  hasGuardComment,
+  isHaStartRequested,
+  type GuardObstacle,
+} from '../nodes/ha-guard.ts';
+import { copyThatTookVmid } from '../copies/same-vmid.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import type { FailoverAction, Gate, Incarnation } from '../../model/decision.ts';
+import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import type { State } from '../../model/state.ts';
 import { fail, pass } from '../gate.ts';
 import { hasNoConfig } from '../copies/outdated.ts';
 
 /** The part of the state about nodes that can't be asked any more. */
-export type Memory = Pick<State, 'containers' | 'lastSeenOnline'>;
+export type OfflineNodeState = Pick<State, 'containers' | 'lastSeenOnline'>;
 
 /**
  * The onboot counts if it was read in this many last runs, which come once a minute at most, before the node fell
  * silent. After that, it can only have been changed at the node itself.
  */
-const LATELY_INTERVALS = 3;
-const LEAST_INTERVAL_MS = 60_000;
+const RECENT_INTERVALS = 3;
+const MIN_INTERVAL_MS = 60_000;
 
 /**
  * Whether the original is known to have onboot=0 from the time when its node could be asked. This is for containers
  * whose onboot ProxWarden keeps off, since it starts them itself (autostart: proxwarden). A lost state knows nothing.
  */
 function onbootKnownOff(
-  { name, intervalMs, failover }: Container,
-  { cluster, node, vmid }: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>,
-  { containers, lastSeenOnline }: Memory,
+  { name, intervalMs, failover }: ProtectedGuest,
+  { cluster, node, vmid }: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
+  { containers, lastSeenOnline }: OfflineNodeState,
 ): boolean {
   if (failover.autostart !== 'proxwarden') return false;
   const readAt = containers[name]?.onbootOff[`${cluster}/${node}/${vmid}`];
@@ -34,7 +40,7 @@ function onbootKnownOff(
   return (
     readAt !== undefined &&
     seenAt !== undefined &&
-    seenAt - readAt <= LATELY_INTERVALS * Math.max(intervalMs, LEAST_INTERVAL_MS)
+    seenAt - readAt <= RECENT_INTERVALS * Math.max(intervalMs, MIN_INTERVAL_MS)
   );
 }
 
@@ -43,9 +49,9 @@ function onbootKnownOff(
  * `offline-accepted` the node may live on, and only a guard stops the guests that run there.
  */
 export function needsNoGuard(
-  { failover }: Pick<Container, 'failover'>,
+  { failover }: Pick<ProtectedGuest, 'failover'>,
   view: ClusterView,
-  { node, vmid }: Pick<Incarnation, 'node' | 'vmid' | 'type'>,
+  { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>,
 ): boolean {
   return (
     failover.proof === 'stopped' &&
@@ -53,17 +59,17 @@ export function needsNoGuard(
     !view.standalone &&
     view.haProblem === undefined &&
     view.offByShell?.includes(node) === true &&
-    !view.ha.some(({ sid }) => isAbout(sid, vmid))
+    !view.ha.some(({ sid }) => isHaSidOf(sid, vmid))
   );
 }
 
 /** Why nothing keeps an original down whose node is dead; null: a root shell or a guard does. */
-export function returnObstacle(
-  container: Pick<Container, 'failover'>,
+export function autostartBlockObstacle(
+  guest: Pick<ProtectedGuest, 'failover'>,
   view: ClusterView,
-  original: Incarnation,
+  original: Copy,
 ): GuardObstacle | null {
-  return needsNoGuard(container, view, original) ? null : guardObstacle(view, original);
+  return needsNoGuard(guest, view, original) ? null : guardObstacle(view, original);
 }
 
 /** How the original will be kept down, the gate that says so, and whether this is done already. */
@@ -74,43 +80,53 @@ interface Retirement {
 }
 
 /** Decides how to keep the original down. `sourceAlive`: its node answers. */
-export function retirement(
-  container: Container,
-  original: Incarnation,
+export function decideRetirement(
+  guest: ProtectedGuest,
+  original: Copy,
   view: ClusterView,
   sourceAlive: boolean,
-  memory: Memory,
+  memory: OfflineNodeState,
 ): Retirement {
-  const what = `${ctOrVm(original)} on ${original.node}`;
-  if (sourceAlive) return down('onboot-off', `${what} will be stopped and get onboot=0`, false);
+  const what = `${guestLabel(original)} on ${original.node}`;
+  if (sourceAlive) return passingRetirement('onboot-off', `${what} will be stopped and get onboot=0`, false);
   if (hasNoConfig(view, original))
-    return down('nothing-to-do', `${what} has no config in this cluster`, true);
-  const copy = copyInItsPlace(view, original);
+    return passingRetirement('nothing-to-do', `${what} has no config in this cluster`, true);
+  const copy = copyThatTookVmid(view, original);
   if (copy !== null)
-    return down('config-moved', `the config of ${what} has been moved aside for ${copy}`, true);
-  if (guardInPlace(view, original.node, original.vmid))
-    return down('ha-guard', `the HA guard of ${what} is in place`, true);
-  const obstacle = returnObstacle(container, view, original);
+    return passingRetirement('config-moved', `the config of ${what} has been moved aside for ${copy}`, true);
+  if (isGuardInPlace(view, original.node, original.vmid))
+    return passingRetirement('ha-guard', `the HA guard of ${what} is in place`, true);
+  const obstacle = autostartBlockObstacle(guest, view, original);
   // The HA manager starts its own entries whatever their onboot says.
-  const entry = view.ha.find(({ sid }) => isAbout(sid, original.vmid));
+  const entry = view.ha.find(({ sid }) => isHaSidOf(sid, original.vmid));
   const isOff = view.onbootOff?.some(({ node, vmid }) => node === original.node && vmid === original.vmid);
   if (
     isOff === true &&
-    (entry === undefined || entry.state === 'ignored' || (isMarked(entry) && !isToRun(entry)))
+    (entry === undefined ||
+      entry.state === 'ignored' ||
+      (hasGuardComment(entry) && !isHaStartRequested(entry)))
   )
-    return down('ha-guard', `${what} has onboot=0, so it stays down when its node returns`, true);
-  const off = onbootKnownOff(container, original, memory);
-  const accepted = container.failover.returnRisk === 'accepted';
+    return passingRetirement(
+      'ha-guard',
+      `${what} has onboot=0, so it stays down when its node returns`,
+      true,
+    );
+  const off = onbootKnownOff(guest, original, memory);
+  const accepted = guest.failover.returnRisk === 'accepted';
   if (obstacle === null)
-    return down('ha-guard', `${what} will be kept from starting when its node returns`, off || accepted);
+    return passingRetirement(
+      'ha-guard',
+      `${what} will be kept from starting when its node returns`,
+      off || accepted,
+    );
   if (off)
-    return down(
+    return passingRetirement(
       'onboot-known-off',
       `${what} had onboot=0 when its node last answered (autostart: proxwarden), so it stays down when that returns`,
       true,
     );
   if (accepted)
-    return down(
+    return passingRetirement(
       'risk-accepted',
       `${what} may start when its node returns (${obstacle.why}); the inventory accepts that: returnRisk: accepted`,
       true,
@@ -120,14 +136,14 @@ export function retirement(
     settled: false,
     gate: fail(
       'return',
-      `${what} would start by itself when its node returns, and it can't be prevented: ${obstacle.why}${container.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
+      `${what} would start by itself when its node returns, and it can't be prevented: ${obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
       // The risk is for cases where nothing else helps, and while the node has no power there is none.
       obstacle.fix ??
-        `unplug ${original.node}, so that it stays off, then set failover.returnRisk: accepted for ${container.name}`,
+        `unplug ${original.node}, so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,
     ),
   };
 }
 
-function down(retire: FailoverAction['retire'], evidence: string, settled: boolean): Retirement {
+function passingRetirement(retire: FailoverAction['retire'], evidence: string, settled: boolean): Retirement {
   return { retire, gate: pass('return', evidence), settled };
 }

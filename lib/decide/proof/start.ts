@@ -2,31 +2,31 @@
  * Applies rule 1 right before a start, to fresh reads: every other copy is proven not to run, none of the container's
  * addresses answers, and no original can start by itself later. Pure.
  */
-import { ctOrVm, isAbout } from '../../model/guest-kind.ts';
+import { guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOf } from '../../model/lookup.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { Observation, ProbeResult } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import { targetName, samePlace, viewsOf } from '../copies/clusters-and-vmids.ts';
-import { incarnationsOf, isAttempt, isUnstarted } from '../copies/incarnations.ts';
+import type { Copy } from '../../model/decision.ts';
+import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
+import { copiesOf, isAttempt, isUnstarted } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
 import { orphansOf } from '../copies/orphans.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { unseenProblems } from './hidden-clusters.ts';
-import { FRESH_MS, isFresh } from './evidence.ts';
-import { isContradicted, isEnough, proofOf, waysUp } from './proof.ts';
-import { doubtText } from './words.ts';
-import { retirement } from './return.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { unreachableClusterProblems } from './hidden-clusters.ts';
+import { MAX_READ_AGE_MS, isFresh } from './evidence.ts';
+import { isContradicted, isProofSufficient, proofOf, stepsToRaiseProof } from './proof.ts';
+import { insufficientProofText } from './words.ts';
+import { decideRetirement } from './return.ts';
 import { allCopies } from '../copies/incarnations.ts';
 import { outdatedAt } from '../../model/outdated.ts';
 
-export interface Start {
-  readonly container: Container;
+export interface PlannedStart {
+  readonly guest: ProtectedGuest;
   /** The copy that is to be started. */
-  readonly copy: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>;
+  readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>;
   /** The copy that it takes over from, as the journal knows it; null for a start in place. */
-  readonly from: Incarnation | null;
+  readonly from: Copy | null;
   /** The old copy's node was silent at the decision. If that node is back, the old copy may still win. */
   readonly fromSilent?: boolean;
   /**
@@ -40,13 +40,13 @@ export interface Start {
 }
 
 /** A start, and everything that is known right before it. */
-export interface StartInput extends Start, Situation {}
+export interface StartInput extends PlannedStart, Situation {}
 
 /** A reason against a start, as one clause. */
 export interface Objection {
   readonly text: string;
   /** Nothing contradicts the start: an answer was only missing or too old, so ProxWarden asks again. */
-  readonly unheard: boolean;
+  readonly lacksEvidence: boolean;
   /** The next step for a person. */
   readonly next?: string | undefined;
   /** Only an autostart block is missing, and an operation can set it. */
@@ -55,75 +55,81 @@ export interface Objection {
   readonly isAboutCopy?: boolean;
 }
 
-const heard = (text: string): Objection => ({ text, unheard: false });
-const unheard = (text: string): Objection => ({ text, unheard: true });
+const definiteObjection = (text: string): Objection => ({ text, lacksEvidence: false });
+const missingEvidence = (text: string): Objection => ({ text, lacksEvidence: true });
 
 /** Everything that forbids the start, one clause each; empty: it may be asked for. */
 export function startProblems(input: StartInput): string[] {
-  return objections(input).map(({ text }) => text);
+  return startObjections(input).map(({ text }) => text);
 }
 
 /** The same objections, each with its kind and next step. */
-export function objections(input: StartInput): Objection[] {
-  const { container, copy, from, observation, now, state } = input;
+export function startObjections(input: StartInput): Objection[] {
+  const { guest, copy, from, observation, now, state } = input;
   const view = observation.clusters[copy.cluster];
   if (view === undefined || view.via === null || !view.quorate)
-    return [unheard(`no node with quorum answers in cluster ${copy.cluster}`)];
+    return [missingEvidence(`no node with quorum answers in cluster ${copy.cluster}`)];
   // A runner that is restoring a copy looks again before its start, and finds ours.
   const makers = input.takenAt !== undefined;
-  const seen = incarnationsOf(container, observation, state.containers[container.name], { makers });
+  const seen = copiesOf(guest, observation, state.containers[guest.name], { makers });
   // Of the kept copies, only older ones have to be proven stopped. They never keep the original down.
   const kept = seen.kept.filter(({ epoch }) => epoch < copy.epoch);
   // If its node responds, an unstarted copy is checked like any other: somebody may have started it.
-  const isHarmless = (i: Incarnation): boolean =>
+  const isHarmless = (i: Copy): boolean =>
     from === null &&
-    isUnstarted(i, state.containers[container.name]) &&
-    !apiAnswers(observation.clusters[i.cluster], i.node);
-  const others = [...allCopies(seen), ...kept].filter((i) => !samePlace(i, copy) && !isHarmless(i));
+    isUnstarted(i, state.containers[guest.name]) &&
+    !apiResponds(observation.clusters[i.cluster], i.node);
+  const others = [...allCopies(seen), ...kept].filter((i) => !isSameLocation(i, copy) && !isHarmless(i));
   // The views that the proofs use: that of the copy, and those where another copy is or could be.
-  const views = viewsOf(container, observation, state.containers[container.name]);
+  const views = viewsOf(guest, observation, state.containers[guest.name]);
   // The original may be missing in the lists (its config was moved away), so the one that the journal names is
   // checked all the same.
-  if (from !== null && !others.some((i) => samePlace(i, from))) others.push(from);
+  if (from !== null && !others.some((i) => isSameLocation(i, from))) others.push(from);
   return [
     // The reads have to be fresh even if no other copy has to be proven stopped: another runner may have made one
     // since.
     ...[...new Set([view, ...views])].flatMap(({ at }) =>
-      isFresh(at, now) ? [] : [unheard(`the reads are ${Math.round((now - at) / 1000)} s old`)],
+      isFresh(at, now) ? [] : [missingEvidence(`the reads are ${Math.round((now - at) / 1000)} s old`)],
     ),
-    ...seen.problems.map((text) => (seen.unread.includes(text) ? unheard(text) : heard(text))),
-    ...hiddenClusters(input).map(unheard),
+    ...seen.problems.map((text) =>
+      seen.unread.includes(text) ? missingEvidence(text) : definiteObjection(text),
+    ),
+    ...hiddenClusterProblems(input).map(missingEvidence),
     ...copyObjections(input).map((objection) => ({ ...objection, isAboutCopy: true })),
     ...view.ha
-      .filter((e) => isAbout(e.sid, copy.vmid) && e.state !== 'ignored')
+      .filter((e) => isHaSidOf(e.sid, copy.vmid) && e.state !== 'ignored')
       .map((e) =>
-        heard(`there is an HA entry ${e.sid} (${e.state}), so a start would hand it over to the HA manager`),
+        definiteObjection(
+          `there is an HA entry ${e.sid} (${e.state}), so a start would hand it over to the HA manager`,
+        ),
       ),
     ...others
-      .filter((i) => i.epoch > copy.epoch && !isAttempt(i, state.containers[container.name]))
-      .map((i) => heard(`there is a later copy: ${copyName(i, container.cluster)}`)),
-    ...others.flatMap((other) => otherObjections(input, other)),
-    ...wins(input).map(heard),
+      .filter((i) => i.epoch > copy.epoch && !isAttempt(i, state.containers[guest.name]))
+      .map((i) => definiteObjection(`there is a later copy: ${copyName(i, guest.cluster)}`)),
+    ...others.flatMap((other) => otherCopyObjections(input, other)),
+    ...originalReturnedProblems(input).map(definiteObjection),
     ...(rivalWaitMs(input) > 0 ? [] : rivalsOf(input))
       .filter(({ phase }) => phase === 'live')
       .map((i) =>
-        heard(`another runner has asked ${copyName(i, container.cluster)} to start (${i.operation ?? '?'})`),
+        definiteObjection(
+          `another runner has asked ${copyName(i, guest.cluster)} to start (${i.operation ?? '?'})`,
+        ),
       ),
     ...views.flatMap((one) =>
-      orphansOf(container, one).map(({ node, vmid, type }) =>
-        heard(
-          `netstat of ${targetName({ cluster: one.cluster, node }, container.cluster)} shows ${ctOrVm({ vmid, type })}, which has no config there: it runs as an orphan`,
+      orphansOf(guest, one).map(({ node, vmid, type }) =>
+        definiteObjection(
+          `netstat of ${targetLabel({ cluster: one.cluster, node }, guest.cluster)} shows ${guestLabel({ vmid, type })}, which has no config there: it runs as an orphan`,
         ),
       ),
     ),
-    ...(input.ranHere === true ? [] : answering(input)).map((p) =>
-      heard(`something answers at its address: ${p.probe} (${p.reason})`),
+    ...(input.ranHere === true ? [] : respondingProbes(input)).map((p) =>
+      definiteObjection(`something answers at its address: ${p.probe} (${p.reason})`),
     ),
   ];
 }
 
 /** Another runner may start a copy this long after its last look. This includes some time for its clock and its call. */
-const RIVAL_MS = FRESH_MS + 2_000;
+const RIVAL_MS = MAX_READ_AGE_MS + 2_000;
 
 /**
  * How long (ms) the start of a standby has to wait for a runner that has restored a copy of the same original. That
@@ -137,26 +143,26 @@ export function rivalWaitMs(input: StartInput): number {
   return Math.min(Math.max(takenAt + RIVAL_MS - now, 0), RIVAL_MS);
 }
 
-function rivalsOf({ container, copy, from, takenAt, observation, state }: StartInput): Incarnation[] {
+function rivalsOf({ guest, copy, from, takenAt, observation, state }: StartInput): Copy[] {
   if (takenAt === undefined) return [];
-  const cached = state.containers[container.name];
-  return allCopies(incarnationsOf(container, observation, cached, { makers: true })).filter(
-    (one) => one.epoch > (from?.epoch ?? 0) && !samePlace(one, copy) && !isAttempt(one, cached),
+  const cached = state.containers[guest.name];
+  return allCopies(copiesOf(guest, observation, cached, { makers: true })).filter(
+    (one) => one.epoch > (from?.epoch ?? 0) && !isSameLocation(one, copy) && !isAttempt(one, cached),
   );
 }
 
 /** Clusters that can't be seen and may hold a later copy. */
-export function hiddenClusters({ container, from, observation, state, now }: StartInput): string[] {
-  const cached = state.containers[container.name];
-  return unseenProblems({ container, observation, cached, current: from, now });
+export function hiddenClusterProblems({ guest, from, observation, state, now }: StartInput): string[] {
+  const cached = state.containers[guest.name];
+  return unreachableClusterProblems({ guest, observation, cached, current: from, now });
 }
 
 /** The probes that got an answer at the container's addresses. */
-export function answering({
-  container,
+export function respondingProbes({
+  guest,
   observation,
-}: Pick<StartInput, 'container' | 'observation'>): readonly ProbeResult[] {
-  return (observation.probes[container.name] ?? []).filter((p) => p.answered);
+}: Pick<StartInput, 'guest' | 'observation'>): readonly ProbeResult[] {
+  return (observation.probes[guest.name] ?? []).filter((p) => p.answered);
 }
 
 /** Objections that are only about the copy and its node. If there are no others, another target may work. */
@@ -168,40 +174,40 @@ export function copyObjections({
   if (view === undefined || view.via === null) return [];
   const node = view.nodes.find((n) => n.name === copy.node);
   // A busy node is slow to answer; but if the cluster doesn't see the node either, it has died.
-  if (node?.online !== true) return [heard(`node ${copy.node} does not answer`)];
-  if (node.apiAnswers !== true) return [unheard(`node ${copy.node} does not answer`)];
+  if (node?.online !== true) return [definiteObjection(`node ${copy.node} does not answer`)];
+  if (node.apiAnswers !== true) return [missingEvidence(`node ${copy.node} does not answer`)];
   const detail = detailOf(view, copy);
-  if (detail === undefined) return [unheard(`${ctOrVm(copy)} can't be read on ${copy.node}`)];
-  if (detail.status === null) return [unheard(`${ctOrVm(copy)} is of unknown state`)];
-  if (detail.status !== 'stopped') return [heard(`${ctOrVm(copy)} is ${detail.status}`)];
-  return detail.lock === null ? [] : [heard(`${ctOrVm(copy)} is locked (${detail.lock})`)];
+  if (detail === undefined) return [missingEvidence(`${guestLabel(copy)} can't be read on ${copy.node}`)];
+  if (detail.status === null) return [missingEvidence(`${guestLabel(copy)} is of unknown state`)];
+  if (detail.status !== 'stopped') return [definiteObjection(`${guestLabel(copy)} is ${detail.status}`)];
+  return detail.lock === null ? [] : [definiteObjection(`${guestLabel(copy)} is locked (${detail.lock})`)];
 }
 
-function otherObjections(
-  { container, inventory, observation, state, now }: StartInput,
-  other: Incarnation,
+function otherCopyObjections(
+  { guest, inventory, observation, state, now }: StartInput,
+  other: Copy,
 ): Objection[] {
-  const key = copyName(other, container.cluster);
+  const key = copyName(other, guest.cluster);
   const view = observation.clusters[other.cluster];
   if (view === undefined)
-    return [unheard(`cluster ${other.cluster}, where ${key} is, has not been looked at`)];
-  const probes = observation.probes[container.name] ?? [];
-  const asked = { incarnation: other, observation, probes, inventory, state, now };
-  const proof = proofOf(asked);
+    return [missingEvidence(`cluster ${other.cluster}, where ${key} is, has not been looked at`)];
+  const probes = observation.probes[guest.name] ?? [];
+  const proofInput = { copy: other, observation, probes, inventory, state, now };
+  const proof = proofOf(proofInput);
   const found: Objection[] = [];
-  if (!isEnough(proof, container.failover))
+  if (!isProofSufficient(proof, guest.failover))
     found.push({
-      text: doubtText(proof, other, container),
-      unheard: !isContradicted(asked),
-      next: waysUp(proof, container.failover)[0],
+      text: insufficientProofText(proof, other, guest),
+      lacksEvidence: !isContradicted(proofInput),
+      next: stepsToRaiseProof(proof, guest.failover)[0],
     });
   // A copy that was never started has had onboot=0 since its restore, so it does not start when its node returns.
-  if (!apiAnswers(view, other.node) && other.phase !== 'restored') {
-    const { gate, settled } = retirement(container, other, view, false, state);
+  if (!apiResponds(view, other.node) && other.phase !== 'restored') {
+    const { gate, settled } = decideRetirement(guest, other, view, false, state);
     if (!settled)
       found.push({
         text: gate.ok ? `the guard that keeps ${key} from starting by itself is not in place` : gate.evidence,
-        unheard: view.haProblem !== undefined,
+        lacksEvidence: view.haProblem !== undefined,
         blockable: gate.ok,
       });
   }
@@ -212,13 +218,11 @@ function otherObjections(
  * Objections when the original is back. It wins until the copy's start has been asked for: its disks are newer than
  * any backup.
  */
-function wins({ container, from, fromSilent = false, observation }: StartInput): string[] {
+function originalReturnedProblems({ guest, from, fromSilent = false, observation }: StartInput): string[] {
   const view = from === null ? undefined : observation.clusters[from.cluster];
   if (outdatedAt(view, from)?.cause === 'lost') return [];
-  return from !== null && view !== undefined && fromSilent && apiAnswers(view, from.node)
-    ? [
-        `${from.node} is back, with data of ${copyName(from, container.cluster)} that is newer than the backup`,
-      ]
+  return from !== null && view !== undefined && fromSilent && apiResponds(view, from.node)
+    ? [`${from.node} is back, with data of ${copyName(from, guest.cluster)} that is newer than the backup`]
     : [];
 }
 
@@ -226,7 +230,7 @@ function wins({ container, from, fromSilent = false, observation }: StartInput):
  * Returns the observation as if a running copy had been stopped now. That copy may be the one that answers at its
  * addresses, so only their silence after the stop can count.
  */
-export function asIfStopped(seen: Observation, { name }: Container, at: Incarnation): Observation {
+export function asIfStopped(seen: Observation, { name }: ProtectedGuest, at: Copy): Observation {
   const view = seen.clusters[at.cluster];
   const probes = (seen.probes[name] ?? []).map((p) => ({ ...p, ok: false, answered: false }));
   if (view === undefined) return seen;

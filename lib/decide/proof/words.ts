@@ -1,9 +1,9 @@
 /** Says for people how sure a proof is. */
 import type { Proof, ProofLevel } from '../../model/decision.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { copyName } from '../copies/names.ts';
 
-const SAID: Readonly<Record<ProofLevel, string>> = {
+const LEVEL_TEXT: Readonly<Record<ProofLevel, string>> = {
   0: 'is not proven to be off',
   1: 'is probably off',
   2: 'is off',
@@ -16,7 +16,7 @@ export function proofSummary(
   other: Parameters<typeof copyName>[0],
   seenFrom: string,
 ): string {
-  return `${copyName(other, seenFrom)} ${SAID[level]}`;
+  return `${copyName(other, seenFrom)} ${LEVEL_TEXT[level]}`;
 }
 
 /** For people: `CT 101 on pve1 is off (P3): node pve1 is silent, and http says off`. */
@@ -30,10 +30,10 @@ export function proofText(
 }
 
 /** Describes a proof that is not enough, and names the inventory's key that demands more where the words leave that open. */
-export function doubtText(
+export function insufficientProofText(
   proof: Proof,
   other: Parameters<typeof copyName>[0],
-  { cluster, failover: { proof: demanded, identity } }: Pick<Container, 'cluster' | 'failover'>,
+  { cluster, failover: { proof: demanded, identity } }: Pick<ProtectedGuest, 'cluster' | 'failover'>,
   { withLevel = true } = {},
 ): string {
   const text = proofText(proof, other, cluster, { withLevel });

@@ -3,12 +3,12 @@
  * It is cut off from the network and has MAC addresses of its own, so it is nobody's copy. Otherwise it is failed over like any
  * other. Pure.
  */
-import type { Container, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
-import { REHEARSAL } from '../../model/rehearsal.ts';
+import { REHEARSAL_GUEST_NAME } from '../../model/rehearsal.ts';
 
 /** The container's check: it is well when it runs. The rehearsal itself gives the answer. */
-export const RUNS: ProbeSpec = {
+export const RUNNING_CHECK: ProbeSpec = {
   kind: 'exec',
   label: 'status',
   path: '',
@@ -20,25 +20,25 @@ const INTERVAL_MS = 10_000;
 const DAY_MS = 86_400_000;
 
 /** `like`: the entry of the container whose backup is used, as for a test restore, or that of a virtual machine. */
-export function ownContainer(
-  like: Container,
+export function rehearsalGuest(
+  like: ProtectedGuest,
   {
     cluster,
     vmids: [vmid = 0, ...vmids],
     nodes,
   }: { readonly cluster: string; readonly vmids: readonly number[]; readonly nodes: readonly Target[] },
-): Container {
+): ProtectedGuest {
   const { othersVmids: _, ...failover } = like.failover;
   return {
     ...like,
-    name: REHEARSAL,
+    name: REHEARSAL_GUEST_NAME,
     cluster,
     vmid,
     mode: 'protect',
     priority: 1,
     nodes,
     require: 'all',
-    checks: [RUNS],
+    checks: [RUNNING_CHECK],
     intervalMs: INTERVAL_MS,
     // The rehearsal shuts the node down on purpose, but this container has to treat that as a death.
     rebootGraceMs: 0,
@@ -61,18 +61,18 @@ export function ownContainer(
 }
 
 /** Makes network cards like those in the backup, on the same bridges, but with their links down and without the addresses. */
-export function ownNets(nets: Readonly<Record<string, string>>): Record<string, string> {
-  const kept = /^(name|bridge|tag|type)=/;
+export function rehearsalNets(nets: Readonly<Record<string, string>>): Record<string, string> {
+  const keptOptions = /^(name|bridge|tag|type)=/;
   return Object.fromEntries(
     Object.entries(nets).map(([key, value]) => [
       key,
-      [...value.split(',').filter((part) => kept.test(part)), 'link_down=1'].join(','),
+      [...value.split(',').filter((part) => keptOptions.test(part)), 'link_down=1'].join(','),
     ]),
   );
 }
 
 /** Makes such a card for a new virtual machine, on the bridge of another one's first (`virtio=BC:24:11:00:02:01,bridge=vmbr0`). */
-export function ownMachineNets(nets: Readonly<Record<string, string>>): Record<string, string> {
-  const [like = 'link_down=1'] = Object.values(ownNets(nets));
+export function rehearsalVmNets(nets: Readonly<Record<string, string>>): Record<string, string> {
+  const [like = 'link_down=1'] = Object.values(rehearsalNets(nets));
   return { net0: `virtio,${like}` };
 }

@@ -1,28 +1,28 @@
 /** Says why a node's death can't be rehearsed now. Pure. */
-import { haSid, isAbout } from '../../model/guest-kind.ts';
+import { haSid, isHaSidOf } from '../../model/guest-kind.ts';
 import { switchesPower } from '../../model/fence.ts';
 import type { Inventory } from '../../model/inventory.ts';
-import { guestName } from '../../model/rehearsal.ts';
+import { labelWithName } from '../../model/rehearsal.ts';
 import { maintenanceGate } from '../brakes.ts';
-import { whyNotNow, whyNotThere, type CalmInput } from '../calm.ts';
-import { ourGuard } from '../nodes/ha-guard.ts';
+import { whyBackgroundWorkWaits, whyNodeCannotRestore, type BackgroundWorkInput } from '../calm.ts';
+import { findGuard } from '../nodes/ha-guard.ts';
 import { fencesOf } from '../../model/node.ts';
 
-export interface Obstacle {
+export interface RehearsalObstacle {
   readonly why: string;
   readonly fix: string;
 }
 
-interface Place {
+interface NodeRef {
   readonly cluster: string;
   readonly node: string;
 }
 
 /** The reason why the node's power may not be cut; null: none is visible beforehand. */
-export function obstacleOf(
-  input: CalmInput & { readonly inventory: Inventory },
-  place: Place,
-): Obstacle | null {
+export function rehearsalObstacle(
+  input: BackgroundWorkInput & { readonly inventory: Inventory },
+  place: NodeRef,
+): RehearsalObstacle | null {
   const { cluster, node } = place;
   const { inventory, observation } = input;
   const fences = fencesOf(inventory, { cluster, node });
@@ -37,7 +37,7 @@ export function obstacleOf(
       why: `${node} is alone, and nobody else can say that it is off`,
       fix: `\`proxwarden fence off ${node} --yes ${node}\` tries its fence`,
     };
-  const trouble = whyNotNow(input) ?? missing(input, place);
+  const trouble = whyBackgroundWorkWaits(input) ?? unreadyNodeProblem(input, place);
   if (trouble !== null) return { why: trouble, fix: 'rehearse when that is over: `proxwarden status`' };
   const held = input.decisions.flatMap(({ container, current }) => {
     const isHere = current?.cluster === cluster && current.node === node;
@@ -48,28 +48,28 @@ export function obstacleOf(
   const locked = here.find(({ lock }) => lock !== null);
   if (locked !== undefined)
     return {
-      why: `${guestName(locked)} is locked (${locked.lock ?? ''})`,
+      why: `${labelWithName(locked)} is locked (${locked.lock ?? ''})`,
       fix: 'wait until its backup, or whatever is at work on it, has ended',
     };
   const managed = here.find(({ vmid }) => {
-    const entry = view?.ha.find(({ sid }) => isAbout(sid, vmid));
+    const entry = view?.ha.find(({ sid }) => isHaSidOf(sid, vmid));
     return (
       entry !== undefined &&
       entry.state !== 'ignored' &&
-      (view === undefined || ourGuard(view, { node, vmid }) === null)
+      (view === undefined || findGuard(view, { node, vmid }) === null)
     );
   });
   return managed === undefined
     ? null
     : {
-        why: `Proxmox VE's own HA manager looks after ${guestName(managed)}, and would start it elsewhere`,
+        why: `Proxmox VE's own HA manager looks after ${labelWithName(managed)}, and would start it elsewhere`,
         fix: `for as long as that takes: \`ha-manager set ${haSid(managed)} --state ignored\``,
       };
 }
 
 /** Why one of the cluster's nodes is not ready. While this node is off, all others are needed. */
-function missing(input: CalmInput, place: Place): string | null {
+function unreadyNodeProblem(input: BackgroundWorkInput, place: NodeRef): string | null {
   const others = (input.observation.clusters[place.cluster]?.nodes ?? []).map(({ name }) => name);
-  const problems = [place.node, ...others].map((node) => whyNotThere(input, { ...place, node }));
+  const problems = [place.node, ...others].map((node) => whyNodeCannotRestore(input, { ...place, node }));
   return problems.find((problem) => problem !== null) ?? null;
 }

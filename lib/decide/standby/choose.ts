@@ -1,70 +1,70 @@
 /** Finds the standbys that a failover can start instead of restoring a backup, and says why not the others. Pure. */
-import type { Container, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
 import { detailOf } from '../../model/lookup.ts';
 import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { Incarnation } from '../../model/decision.ts';
-import type { StandbySeen } from '../../model/standby.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ObservedStandby } from '../../model/standby.ts';
 import type { BackupView } from '../../model/storage.ts';
-import { archiveOf, storageOf, vmidOf } from '../../model/volid.ts';
-import { otherMacs } from '../backups/identity.ts';
+import { archiveOf, storageOf, vmidOfVolid } from '../../model/volid.ts';
+import { macMismatch } from '../backups/identity.ts';
 import { copyName } from '../copies/names.ts';
-import { apiAnswers } from '../../model/alive.ts';
-import { whyStandbyStays } from './kept.ts';
+import { apiResponds } from '../../model/alive.ts';
+import { standbyModification } from './kept.ts';
 
-export interface Standbys {
+export interface StandbyChoice {
   /** Usable standbys, the one with the newest data first. */
-  readonly ready: readonly StandbySeen[];
+  readonly ready: readonly ObservedStandby[];
   readonly unused: readonly { readonly what: string; readonly why: string }[];
 }
 
 /** `macs`: the container's MACs. */
 export function usableStandbys(
-  { name, cluster, standby }: Container,
+  { name, cluster, standby }: ProtectedGuest,
   { clusters }: Pick<Observation, 'clusters'>,
   macs: readonly string[],
-): Standbys {
+): StandbyChoice {
   if (standby === undefined) return { ready: [], unused: [] };
   const { target } = standby;
   const view = clusters[target.cluster];
-  const found = (view?.standbys ?? []).filter((one) => one.container === name && one.node === target.node);
-  if (found.length === 0) return { ready: [], unused: [{ what: 'a standby', why: whyNone(view, target) }] };
-  const looked = found.map((one) => ({ one, why: unready(one, macs) }));
+  const found = (view?.standbys ?? []).filter(
+    (candidate) => candidate.container === name && candidate.node === target.node,
+  );
+  if (found.length === 0)
+    return { ready: [], unused: [{ what: 'a standby', why: whyNoStandby(view, target) }] };
+  const checked = found.map((one) => ({ one, why: whyStandbyUnusable(one, macs) }));
   return {
-    ready: looked.flatMap(({ one, why }) => (why === null ? [one] : [])).toSorted(newestFirst),
-    unused: looked.flatMap(({ one, why }) =>
+    ready: checked.flatMap(({ one, why }) => (why === null ? [one] : [])).toSorted(newestFirst),
+    unused: checked.flatMap(({ one, why }) =>
       why === null ? [] : [{ what: standbyName(one, cluster), why }],
     ),
   };
 }
 
-export function standbyName(
-  standby: Pick<Incarnation, 'cluster' | 'node' | 'vmid' | 'type'>,
-  home: string,
-): string {
+export function standbyName(standby: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>, home: string): string {
   return `the standby ${copyName(standby, home)}`;
 }
 
-function newestFirst(a: StandbySeen, b: StandbySeen): number {
+function newestFirst(a: ObservedStandby, b: ObservedStandby): number {
   return b.backupAt - a.backupAt || b.at - a.at;
 }
 
-function whyNone(view: ClusterView | undefined, { node }: Target): string {
-  return apiAnswers(view, node) ? `there is none on ${node} yet` : `${node} does not answer`;
+function whyNoStandby(view: ClusterView | undefined, { node }: Target): string {
+  return apiResponds(view, node) ? `there is none on ${node} yet` : `${node} does not answer`;
 }
 
 /** Why the standby can't be started in place of a restore of its backup; null: it can. `macs`: the container's MACs. */
-export function unready(standby: StandbySeen, macs: readonly string[]): string | null {
+export function whyStandbyUnusable(standby: ObservedStandby, macs: readonly string[]): string | null {
   const { lock, nets } = standby;
   const locked = lock === null ? null : `it is locked (${lock})`;
-  return whyStandbyStays({ standby, protection: false }) ?? locked ?? foreignNets(nets, macs);
+  return standbyModification({ standby, protection: false }) ?? locked ?? netsMismatch(nets, macs);
 }
 
 /** Why network cards aren't those of the container with these MACs; null: they are, or the MACs are not known. */
-export function foreignNets(nets: StandbySeen['nets'], macs: readonly string[]): string | null {
-  return macs.length === 0 ? null : otherMacs(macsIn(nets), macs);
+export function netsMismatch(nets: ObservedStandby['nets'], macs: readonly string[]): string | null {
+  return macs.length === 0 ? null : macMismatch(macsIn(nets), macs);
 }
 
-function macsIn(nets: StandbySeen['nets']): string[] {
+function macsIn(nets: ObservedStandby['nets']): string[] {
   return Object.values(nets).flatMap(
     (net) => /=((?:[0-9a-f]{2}:){5}[0-9a-f]{2})(?:,|$)/i.exec(net)?.[1] ?? [],
   );
@@ -75,17 +75,13 @@ function macsIn(nets: StandbySeen['nets']): string[] {
  * silent. Null: it is listed. The standby is as good as that backup, and may be the newest data that there is.
  */
 export function unlistedBackup(
-  standby: StandbySeen,
-  {
-    container,
-    current,
-    observation,
-  }: { container: Container; current: Incarnation; observation: Observation },
+  standby: ObservedStandby,
+  { guest, current, observation }: { guest: ProtectedGuest; current: Copy; observation: Observation },
 ): BackupView | null {
   const { cluster, source, backupAt, nets } = standby;
   if (observation.backups.some(({ volid }) => archiveOf(volid) === archiveOf(source))) return null;
   const made = detailOf(observation.clusters[cluster], standby);
-  const vmid = vmidOf(source);
+  const vmid = vmidOfVolid(source);
   if (made === undefined || vmid === null) return null;
   return {
     cluster,
@@ -109,7 +105,7 @@ export function unlistedBackup(
         current.epoch === 0
           ? null
           : {
-              container: container.name,
+              container: guest.name,
               cluster: current.cluster,
               node: current.node,
               vmid,

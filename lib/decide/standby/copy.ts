@@ -1,14 +1,14 @@
 /** How a standby is restored, and why a container gets none. Pure. */
 import type { ArchivedConfig } from '../../model/guest-config.ts';
-import type { Container } from '../../model/inventory.ts';
-import { isUsb } from '../../model/mappings.ts';
-import { containerIssues } from '../target/container-issues.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
+import { isUsbKey } from '../../model/mappings.ts';
+import { guestIssues } from '../target/container-issues.ts';
 import { hazardsOf } from '../target/hazards.ts';
-import { blocks, type RestoreIssue, type RestoreRights } from '../target/issue.ts';
+import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../target/issue.ts';
 
 export interface StandbyCopy {
   /** The container's entry. The API restores the standby, whatever a failover uses. */
-  readonly container: Container;
+  readonly guest: ProtectedGuest;
   /** Why there is to be no standby; empty: there can be one. */
   readonly bars: readonly RestoreIssue[];
 }
@@ -17,24 +17,32 @@ export interface StandbyCopy {
  * Decides how to restore the standby. It goes into service later, so it must not lack anything that a failover's own
  * restore would bring back.
  */
-export function standbyCopyOf(given: Container, config: ArchivedConfig, rights: RestoreRights): StandbyCopy {
-  const container: Container = { ...given, failover: { ...given.failover, restoreVia: 'api' } };
+export function standbyCopyOf(
+  given: ProtectedGuest,
+  config: ArchivedConfig,
+  rights: RestorePrivileges,
+): StandbyCopy {
+  const guest: ProtectedGuest = { ...given, failover: { ...given.failover, restoreVia: 'api' } };
   const onlyRoot = [
     ...config.mounts.filter(({ kind }) => kind !== 'volume').map(({ key }) => key),
     ...new Set(config.raw.map(({ key }) => key)),
   ];
   return {
-    container,
+    guest,
     bars: [
-      ...hazardsOf({ ...config, devices: config.devices.filter((one) => !isUsb(one)) }, rights, 'a standby'),
+      ...hazardsOf(
+        { ...config, devices: config.devices.filter((device) => !isUsbKey(device)) },
+        rights,
+        'a standby',
+      ),
       ...(given.failover.restoreVia === 'shell' && onlyRoot.length > 0
         ? [
-            blocks(
+            blockingIssue(
               `a failover restores its ${onlyRoot.join(', ')} over the root shell, and a standby would lack ${onlyRoot.length === 1 ? 'it' : 'them'}`,
               null,
             ),
           ]
-        : containerIssues(container, config, { ...rights, mayNameDisks: null }).filter(
+        : guestIssues(guest, config, { ...rights, mayNameDisks: null }).filter(
             ({ severity }) => severity === 'blocks',
           )),
     ],

@@ -1,22 +1,22 @@
 /** Decides which standbys to refresh now. Pure. */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { guestsAt } from '../../model/lookup.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { ContainerState } from '../../model/state.ts';
+import type { GuestState } from '../../model/state.ts';
 import type { StandbyRecord } from '../../state/standbys.ts';
-import { apiAnswers } from '../../model/alive.ts';
+import { apiResponds } from '../../model/alive.ts';
 
 const DAY_MS = 86_400_000;
 
 /** Containers with a newer backup than at the last refresh. Failed ones are tried again a day later. */
 export function dueForRefresh(
-  containers: readonly Pick<Container, 'name' | 'standby'>[],
+  guests: readonly Pick<ProtectedGuest, 'name' | 'standby'>[],
   { containers: refreshed }: Pick<StandbyRecord, 'containers'>,
   /** By name: the newest backup of the container's current copy. */
   newest: ReadonlyMap<string, string>,
   now: number,
 ): string[] {
-  return containers.flatMap(({ name, standby }) => {
+  return guests.flatMap(({ name, standby }) => {
     const backup = newest.get(name);
     if (standby === undefined || backup === undefined) return [];
     const last = refreshed[name];
@@ -29,16 +29,16 @@ export function dueForRefresh(
  * Returns the record without containers whose only standby somebody has started, migrated or deleted, so that they get another
  * one at once.
  */
-export function withoutTouched(
+export function withoutModifiedStandbys(
   { containers, standbys }: Pick<StandbyRecord, 'containers' | 'standbys'>,
   { clusters }: Pick<Observation, 'clusters'>,
-  states: Readonly<Record<string, Pick<ContainerState, 'current'>>>,
+  states: Readonly<Record<string, Pick<GuestState, 'current'>>>,
 ): StandbyRecord['containers'] {
   const waits = ({ container, cluster, node, vmid, kept }: StandbyRecord['standbys'][number]): boolean => {
     const view = clusters[cluster];
     // A standby that has taken over runs as it should.
     if (states[container]?.current?.vmid === vmid) return true;
-    if (view === undefined || !apiAnswers(view, node)) return kept === null;
+    if (view === undefined || !apiResponds(view, node)) return kept === null;
     const there = guestsAt(view, vmid)[0];
     return kept === null && there?.node === node && there.status !== 'running';
   };
@@ -51,21 +51,21 @@ export function withoutTouched(
 }
 
 /** Whether there are standbys that the inventory does not want, or that this state does not know (a lost state). */
-export function needsClearing(
-  containers: Readonly<Record<string, Pick<Container, 'standby'>>>,
+export function hasUnwantedStandbys(
+  guests: Readonly<Record<string, Pick<ProtectedGuest, 'standby'>>>,
   { standbys }: Pick<StandbyRecord, 'standbys'>,
   /** vmids of the guests with a standby's tag. */
   tagged: readonly number[],
 ): boolean {
   return (
-    standbys.some((one) => one.kept === null && !isWanted(containers, one)) ||
-    tagged.some((vmid) => standbys.every((one) => one.vmid !== vmid))
+    standbys.some((standby) => standby.kept === null && !isWanted(guests, standby)) ||
+    tagged.some((vmid) => standbys.every((standby) => standby.vmid !== vmid))
   );
 }
 
 export function isWanted(
-  containers: Readonly<Record<string, Pick<Container, 'standby'>>>,
+  guests: Readonly<Record<string, Pick<ProtectedGuest, 'standby'>>>,
   { container, cluster }: StandbyRecord['standbys'][number],
 ): boolean {
-  return containers[container]?.standby?.target.cluster === cluster;
+  return guests[container]?.standby?.target.cluster === cluster;
 }

@@ -1,37 +1,37 @@
 /** Tells whether a standby is still as it was made. Only then may ProxWarden delete it by itself. Pure. */
-import { pctOrQm, type Guest } from '../../model/guest-kind.ts';
+import { guestCommand, type GuestRef } from '../../model/guest-kind.ts';
 import type { GuestDetail } from '../../model/observation.ts';
-import type { StandbySeen } from '../../model/standby.ts';
+import type { ObservedStandby } from '../../model/standby.ts';
 
-const RUNS = 'somebody has started it';
-const PROTECTED = 'somebody has protected it';
+const STARTED_REASON = 'somebody has started it';
+const PROTECTED_REASON = 'somebody has protected it';
 
 /**
  * The command with which a person deletes the standby on its node. `kept`: why only a person may; `status`: as its
  * cluster says now, if known.
  */
-export function destroyTouched(
-  { vmid, type, kept }: Guest & { readonly kept: string | null },
+export function destroyStandbyCommand(
+  { vmid, type, kept }: GuestRef & { readonly kept: string | null },
   status?: string,
 ): string {
   return [
-    ...(status === 'running' || kept === RUNS ? [pctOrQm({ vmid, type }, 'stop')] : []),
-    ...(kept === PROTECTED ? [pctOrQm({ vmid, type }, 'set', '--protection 0')] : []),
-    pctOrQm({ vmid, type }, 'destroy'),
+    ...(status === 'running' || kept === STARTED_REASON ? [guestCommand({ vmid, type }, 'stop')] : []),
+    ...(kept === PROTECTED_REASON ? [guestCommand({ vmid, type }, 'set', '--protection 0')] : []),
+    guestCommand({ vmid, type }, 'destroy'),
   ].join('; ');
 }
 
 /** Why only a person may delete the standby; null: it is exactly as it was made. */
-export function whyStandbyStays({
+export function standbyModification({
   standby,
   protection,
-}: Pick<GuestDetail, 'protection'> & { readonly standby: StandbySeen }): string | null {
+}: Pick<GuestDetail, 'protection'> & { readonly standby: ObservedStandby }): string | null {
   const { status, startedSinceRestore, onboot, cutOff } = standby;
-  if (status === 'running') return RUNS;
+  if (status === 'running') return STARTED_REASON;
   if (startedSinceRestore === true) return 'somebody has started it, and may have worked in it';
   if (status !== 'stopped') return 'its node does not say whether it runs';
   if (startedSinceRestore === null) return 'its node does not remember whether somebody has started it';
   if (onboot) return 'somebody has set onboot=1';
   if (!cutOff) return 'somebody has connected its network';
-  return protection ? PROTECTED : null;
+  return protection ? PROTECTED_REASON : null;
 }

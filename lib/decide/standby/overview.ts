@@ -1,10 +1,10 @@
 /** Sums up the standbys of each container. Pure. */
-import { ctOrVm } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { guestsAt } from '../../model/lookup.ts';
 import type { ClusterView } from '../../model/observation.ts';
-import type { ContainerState } from '../../model/state.ts';
-import type { StandbySeen } from '../../model/standby.ts';
+import type { GuestState } from '../../model/state.ts';
+import type { ObservedStandby } from '../../model/standby.ts';
 import type { KnownStandby, StandbyRecord } from '../../state/standbys.ts';
 import { formatAgo } from '../../units.ts';
 
@@ -19,19 +19,21 @@ export interface StandbyOverview {
 }
 
 /** Why no failover could start a waiting standby now, as a sentence; null: nothing is known against it. */
-type Barred = (standby: KnownStandby) => string | null;
+type StandbyBlocker = (standby: KnownStandby) => string | null;
 
 /** By what their own nodes have just said. */
-export function barredByLock(locked: readonly Pick<StandbySeen, 'cluster' | 'vmid' | 'lock'>[]): Barred {
+export function blockerFromLocks(
+  locked: readonly Pick<ObservedStandby, 'cluster' | 'vmid' | 'lock'>[],
+): StandbyBlocker {
   return (one) =>
     lockText(one, locked.find(({ cluster, vmid }) => cluster === one.cluster && vmid === one.vmid)?.lock);
 }
 
 /** By the clusters' own lists. `saved`: also while a backup is being made of it, which is soon over. */
-export function barredIn(
+export function blockerFromObservation(
   clusters: Readonly<Record<string, ClusterView>> = {},
   { saved = true }: { readonly saved?: boolean } = {},
-): Barred {
+): StandbyBlocker {
   return (one) => {
     const view = clusters[one.cluster];
     // The record may be newer than the lists.
@@ -39,7 +41,7 @@ export function barredIn(
     const node = view.nodes.find(({ name }) => name === one.node);
     if (node?.online === false) return `${one.node} is offline, so no failover can start it now`;
     const there = guestsAt(view, one.vmid)[0];
-    const name = `${ctOrVm(one)} on ${one.node}`;
+    const name = `${guestLabel(one)} on ${one.node}`;
     if (there === undefined) return `${name} is gone`;
     if (there.lock !== null) return saved || there.lock !== 'backup' ? lockText(one, there.lock) : null;
     return there.status === 'running' ? `${name} runs, so no failover can take it now` : null;
@@ -48,7 +50,7 @@ export function barredIn(
 
 function lockText(one: KnownStandby, lock: string | null | undefined): string | null {
   if (lock == null) return null;
-  return `${ctOrVm(one)} on ${one.node} is locked (${lock}), so no failover can start it now`;
+  return `${guestLabel(one)} on ${one.node} is locked (${lock}), so no failover can start it now`;
 }
 
 /**
@@ -56,29 +58,27 @@ function lockText(one: KnownStandby, lock: string | null | undefined): string | 
  * copy is in service. A standby that has taken over no longer waits, even if the record still names it.
  */
 export function standbyOverview(
-  containers: Readonly<Record<string, Pick<Container, 'name' | 'standby'>>>,
+  guests: Readonly<Record<string, Pick<ProtectedGuest, 'name' | 'standby'>>>,
   { standbys: recorded, containers: refreshed }: StandbyRecord,
-  states: Readonly<Record<string, Pick<ContainerState, 'current'>>>,
-  barred: Barred = () => null,
+  states: Readonly<Record<string, Pick<GuestState, 'current'>>>,
+  blocker: StandbyBlocker = () => null,
 ): StandbyOverview[] {
   const standbys = recorded.filter(({ container, cluster, vmid }) => {
     const current = states[container]?.current ?? null;
     return current?.cluster !== cluster || current.vmid !== vmid;
   });
   const none = (name: string): string => {
-    const [current, target] = [states[name]?.current, containers[name]?.standby?.target];
+    const [current, target] = [states[name]?.current, guests[name]?.standby?.target];
     const isThere = current != null && current.cluster === target?.cluster && current.node === target.node;
     return isThere ? `it runs on ${current.node} itself` : 'none yet';
   };
-  const wanted = Object.values(containers).flatMap(({ name, standby }) =>
-    standby === undefined ? [] : [name],
-  );
+  const wanted = Object.values(guests).flatMap(({ name, standby }) => (standby === undefined ? [] : [name]));
   return [...new Set([...wanted, ...standbys.map(({ container }) => container)])].map((container) => {
     const own = standbys
-      .filter((one) => one.container === container)
+      .filter((standby) => standby.container === container)
       .toSorted((a, b) => b.backupAt - a.backupAt);
     const waiting = own.filter(({ kept }) => kept === null);
-    const ready = waiting.find((one) => barred(one) === null) ?? null;
+    const ready = waiting.find((one) => blocker(one) === null) ?? null;
     const problem = wanted.includes(container)
       ? (refreshed[container]?.problem ?? (waiting.length === 0 ? none(container) : null))
       : 'the inventory wants none';
@@ -88,9 +88,9 @@ export function standbyOverview(
       others: own.filter((one) => one !== ready),
       notes: [
         ...(problem === null ? [] : [problem]),
-        ...waiting.flatMap((one) => barred(one) ?? []),
+        ...waiting.flatMap((one) => blocker(one) ?? []),
         ...own.flatMap(({ vmid, node, kept, type }) =>
-          kept === null ? [] : [`${ctOrVm({ vmid, type })} on ${node} is left alone: ${kept}`],
+          kept === null ? [] : [`${guestLabel({ vmid, type })} on ${node} is left alone: ${kept}`],
         ),
       ],
     };

@@ -2,7 +2,7 @@
  * Checks whether the token may set our tags. If only administrators may, no standby can take over, since other
  * runners find a copy by its tag. Pure.
  */
-import { TAG } from '../../model/lineage.ts';
+import { PROXWARDEN_TAG } from '../../model/lineage.ts';
 import { STANDBY_TAG } from '../../model/standby.ts';
 import { refusedTags, type TagAccess } from '../../model/tag-access.ts';
 import { listed } from '../../text.ts';
@@ -15,7 +15,7 @@ export interface TagObstacle {
 
 /** Null: a standby can take over, as far as tags go. */
 export function tagObstacle(access: TagAccess): TagObstacle | null {
-  const ours = [TAG, STANDBY_TAG];
+  const ours = [PROXWARDEN_TAG, STANDBY_TAG];
   const refused = refusedTags(access, ours);
   if (refused.length === 0) return null;
   const { registered, allow, list } = access;

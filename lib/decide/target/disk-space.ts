@@ -1,14 +1,14 @@
 /** How much space a copy's disks are known to need. A disk's nominal size counts only where a storage reserves it. Pure. */
 import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/guest-config.ts';
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { BackupView, StorageView } from '../../model/storage.ts';
-import { isSnapshot } from '../../model/volid.ts';
-import { storageFor } from './mounts.ts';
+import { isPbsSnapshot } from '../../model/volid.ts';
+import { storageForDisk } from './mounts.ts';
 
 const GIB = 1024 ** 3;
 
 /** What is known about the data that will be restored. */
-export interface Content {
+export interface RestoreContent {
   /** Bytes in use on a container's root disk when it last ran; null: unknown. Proxmox VE reports no other disk's use. */
   readonly rootUsed: number | null;
   /** Null: the backup is yet to be created. */
@@ -16,25 +16,25 @@ export interface Content {
 }
 
 /** The free space that must remain after a restore, for file system overhead and for the storage's other guests. */
-export function reserveOf({ type, total }: Pick<StorageView, 'type' | 'total'>): number {
+export function freeSpaceReserve({ type, total }: Pick<StorageView, 'type' | 'total'>): number {
   // Plain LVM shares nothing, so a full volume group harms no guest.
   return type === 'lvm' ? 0 : Math.min(3 * GIB, (total ?? 0) / 10);
 }
 
 /** A running restore is stopped below this much free space. Its page cache is still written afterwards. */
-export function stopLevelOf(storage: Pick<StorageView, 'type' | 'total'>): number {
-  return (reserveOf(storage) * 2) / 3;
+export function abortThreshold(storage: Pick<StorageView, 'type' | 'total'>): number {
+  return (freeSpaceReserve(storage) * 2) / 3;
 }
 
 /** The least that the copy's disks take on one storage, in bytes. */
-export function diskNeed(
+export function requiredDiskBytes(
   storage: StorageView,
-  failover: Pick<Container['failover'], 'restoreStorage' | 'mountStorage'>,
+  failover: Pick<ProtectedGuest['failover'], 'restoreStorage' | 'mountStorage'>,
   config: ArchivedConfig | null,
-  content: Content,
+  content: RestoreContent,
 ): number {
   const volumes = (config?.mounts ?? []).filter(({ kind }) => kind === 'volume');
-  const isHere = ({ key }: Mount): boolean => storageFor(failover, key) === storage.storage;
+  const isHere = ({ key }: Mount): boolean => storageForDisk(failover, key) === storage.storage;
   const isVm = config?.vm !== undefined;
   const saved = volumes.filter(({ backup }) => backup);
   if (storage.type === 'lvm' || (isVm && storage.reservesVmDisks === true))
@@ -46,15 +46,15 @@ export function diskNeed(
     root === undefined || !isHere(root) || root.source.endsWith('.subvol') ? null : content.rootUsed;
   const { backup } = content;
   if (backup === null || !saved.every(isHere)) return used ?? 0;
-  if (!isSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0);
+  if (!isPbsSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0);
   // A backup server lists a VM's nominal size, and a container's uncompressed data, including the holes of sparse files.
   if (isVm) return 0;
   const isMeasured = used !== null && saved.length === 1 && !saved.some(isOnZfs);
-  const mayShrink = COMPRESSING.has(storage.type ?? '') || backup.size > limitOf(saved);
+  const mayShrink = COMPRESSING_STORAGES.has(storage.type ?? '') || backup.size > maxContentBytes(saved);
   return isMeasured || mayShrink ? Math.min(used ?? 0, backup.size) : backup.size;
 }
 
-const COMPRESSING: ReadonlySet<string> = new Set(['zfspool', 'btrfs']);
+const COMPRESSING_STORAGES: ReadonlySet<string> = new Set(['zfspool', 'btrfs']);
 
 /** Whether the volume is a ZFS dataset, whose use is reported after compression. */
 function isOnZfs({ source }: Mount): boolean {
@@ -62,6 +62,9 @@ function isOnZfs({ source }: Mount): boolean {
 }
 
 /** The most that the volumes can contain, unless they are compressed or have no size. */
-function limitOf(volumes: readonly Mount[]): number {
-  return volumes.reduce((sum, one) => sum + (isOnZfs(one) || !one.bytes ? Infinity : one.bytes), 0);
+function maxContentBytes(volumes: readonly Mount[]): number {
+  return volumes.reduce(
+    (sum, volume) => sum + (isOnZfs(volume) || !volume.bytes ? Infinity : volume.bytes),
+    0,
+  );
 }

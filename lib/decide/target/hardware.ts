@@ -4,7 +4,7 @@
  */
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { listed } from '../../text.ts';
-import { blocks, type RestoreIssue, type RestoreTarget } from './issue.ts';
+import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
 type Vm = ArchivedConfig['vm'];
 
@@ -12,24 +12,36 @@ type Vm = ArchivedConfig['vm'];
  * `pc-q35-9.2+pve1` as nodes list it; null: the type has no version. `+pve0` is the type itself, and `.pxe` stands for another
  * firmware.
  */
-export function machineOf(vm: Vm): string | null {
+export function versionedMachineType(vm: Vm): string | null {
   const [machine = null] = /^pc-(?:i440fx|q35)-\d[\d.]*\d(?:\+pve[1-9]\d*)?/.exec(vm?.machine ?? '') ?? [];
   return machine;
 }
 
-const V2 = ['pni', 'ssse3', 'sse4_1', 'sse4_2', 'popcnt'];
-const V3 = [...V2, 'aes', 'avx', 'avx2', 'bmi1', 'bmi2', 'f16c', 'fma', 'abm', 'movbe', 'xsave'];
-const WIDE = ['avx512f', 'avx512bw', 'avx512cd', 'avx512dq', 'avx512vl'];
+const X86_64_V2_FLAGS = ['pni', 'ssse3', 'sse4_1', 'sse4_2', 'popcnt'];
+const X86_64_V3_FLAGS = [
+  ...X86_64_V2_FLAGS,
+  'aes',
+  'avx',
+  'avx2',
+  'bmi1',
+  'bmi2',
+  'f16c',
+  'fma',
+  'abm',
+  'movbe',
+  'xsave',
+];
+const AVX512_FLAGS = ['avx512f', 'avx512bw', 'avx512cd', 'avx512dq', 'avx512vl'];
 
 /**
  * Flags, as Linux names them, without which QEMU refuses a model (Proxmox's and QEMU's source, unmeasured). Only those that
  * distinguish the generations are listed, so a node that has them may still lack another one. The first matching name counts.
  */
-const MODELS: readonly (readonly [RegExp, readonly string[]])[] = [
-  [/^x86-64-v2$/, V2],
-  [/^x86-64-v2-AES$/, [...V2, 'aes']],
-  [/^x86-64-v3$/, V3],
-  [/^x86-64-v4$/, [...V3, ...WIDE]],
+const CPU_MODEL_FLAGS: readonly (readonly [RegExp, readonly string[]])[] = [
+  [/^x86-64-v2$/, X86_64_V2_FLAGS],
+  [/^x86-64-v2-AES$/, [...X86_64_V2_FLAGS, 'aes']],
+  [/^x86-64-v3$/, X86_64_V3_FLAGS],
+  [/^x86-64-v4$/, [...X86_64_V3_FLAGS, ...AVX512_FLAGS]],
   [/^Nehalem/, ['sse4_2', 'popcnt']],
   [/^Westmere/, ['sse4_2', 'aes']],
   [/^SandyBridge/, ['aes', 'avx']],
@@ -38,11 +50,11 @@ const MODELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^(?:Haswell|Broadwell)/, ['avx2', 'bmi2', 'fma', 'hle', 'rtm']],
   [/^Skylake-Client(?:-noTSX|-v4)/, ['avx2', 'adx', 'rdseed']],
   [/^Skylake-Client/, ['avx2', 'adx', 'rdseed', 'hle', 'rtm']],
-  [/^Skylake-Server(?:-noTSX|-v[45])/, WIDE],
-  [/^Skylake-Server/, [...WIDE, 'hle', 'rtm']],
-  [/^(?:Cascadelake|Icelake)-Server/, [...WIDE, 'avx512_vnni']],
-  [/^(?:Cooperlake|SapphireRapids|GraniteRapids)/, [...WIDE, 'avx512_vnni', 'avx512_bf16']],
-  [/^EPYC-(?:Genoa|Turin)/, [...WIDE, 'sse4a', 'clwb']],
+  [/^Skylake-Server(?:-noTSX|-v[45])/, AVX512_FLAGS],
+  [/^Skylake-Server/, [...AVX512_FLAGS, 'hle', 'rtm']],
+  [/^(?:Cascadelake|Icelake)-Server/, [...AVX512_FLAGS, 'avx512_vnni']],
+  [/^(?:Cooperlake|SapphireRapids|GraniteRapids)/, [...AVX512_FLAGS, 'avx512_vnni', 'avx512_bf16']],
+  [/^EPYC-(?:Genoa|Turin)/, [...AVX512_FLAGS, 'sse4a', 'clwb']],
   [/^EPYC-(?:Rome|Milan)/, ['avx2', 'sse4a', 'clwb']],
   [/^EPYC/, ['avx2', 'sse4a', 'sha_ni']],
   [/^Opteron_G[45]/, ['avx', 'sse4a', 'fma4', 'xop']],
@@ -50,19 +62,19 @@ const MODELS: readonly (readonly [RegExp, readonly string[]])[] = [
 ];
 
 /** Flags that the node's processor must have; none: any processor will do, or the need is unknown. */
-export function flagsOf(vm: Vm): readonly string[] {
+export function requiredCpuFlags(vm: Vm): readonly string[] {
   const model = vm?.cpu ?? '';
-  return MODELS.find(([name]) => name.test(model))?.[1] ?? [];
+  return CPU_MODEL_FLAGS.find(([name]) => name.test(model))?.[1] ?? [];
 }
 
 export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget): RestoreIssue[] {
-  const machine = machineOf(vm);
-  const lacking = flags === null ? [] : flagsOf(vm).filter((flag) => !flags.includes(flag));
+  const machine = versionedMachineType(vm);
+  const lacking = flags === null ? [] : requiredCpuFlags(vm).filter((flag) => !flags.includes(flag));
   return [
-    ...(machine === null || machines === null || knows(machines, machine)
+    ...(machine === null || machines === null || supportsMachineType(machines, machine)
       ? []
       : [
-          blocks(
+          blockingIssue(
             `its QEMU does not know the machine type ${machine}`,
             `upgrade ${node}; or choose a version that all nodes know (Hardware → Machine), and make a new backup`,
           ),
@@ -70,7 +82,7 @@ export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget)
     ...(lacking.length === 0
       ? []
       : [
-          blocks(
+          blockingIssue(
             `its processor lacks ${listed(lacking)}, which the CPU type ${vm?.cpu ?? ''} needs`,
             'choose a CPU type that all nodes have (Hardware → Processors: host fits each), and make a new backup',
           ),
@@ -79,7 +91,7 @@ export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget)
 }
 
 /** Before 8.3 no node listed Proxmox's own revisions. */
-function knows(machines: readonly string[], machine: string): boolean {
+function supportsMachineType(machines: readonly string[], machine: string): boolean {
   const [base = machine] = machine.split('+');
-  return machines.includes(machines.some((one) => one.includes('+pve')) ? machine : base);
+  return machines.includes(machines.some((candidate) => candidate.includes('+pve')) ? machine : base);
 }

@@ -15,7 +15,7 @@ export interface RestoreIssue {
 }
 
 /** Why a node can't take the copy. */
-export type Bar = Pick<RestoreIssue, 'what' | 'fix'> & {
+export type Blocker = Pick<RestoreIssue, 'what' | 'fix'> & {
   /** The reason passes by itself after a while. */
   readonly waits?: true;
   /** Selects the advice when no node has a `fix`. */
@@ -23,10 +23,10 @@ export type Bar = Pick<RestoreIssue, 'what' | 'fix'> & {
 };
 
 /** Rights of the token that only some restores need; null: not read. */
-export type RestoreRights = Pick<RestoreTarget, 'maySysModify' | 'mayNameDisks'>;
+export type RestorePrivileges = Pick<RestoreTarget, 'maySysModify' | 'mayNameDisks'>;
 
 /** The least that a copy needs, whatever its limits are; null: not known. Bytes. */
-export interface Needs {
+export interface ResourceNeeds {
   /** The memory limit. */
   readonly memory: number | null;
   /** Memory that the container used when it was last seen to run. */
@@ -36,7 +36,7 @@ export interface Needs {
 }
 
 /** Bytes of a storage that other restores will take: by their disks' sizes, and by their known need. */
-export interface PromisedSpace {
+export interface ReservedSpace {
   readonly size: number;
   readonly need: number;
 }
@@ -45,7 +45,7 @@ export interface PromisedSpace {
 export interface RestoreTarget {
   readonly node: string;
   /** The storages of this node. */
-  readonly storages: readonly (StorageView & { readonly promised?: PromisedSpace })[];
+  readonly storages: readonly (StorageView & { readonly promised?: ReservedSpace })[];
   /** Bridges and vnets; null: not read. */
   readonly bridges: readonly Bridge[] | null;
   /** Bytes. */
@@ -69,16 +69,16 @@ export interface RestoreTarget {
 }
 
 /** An issue that prevents the restore. */
-export function blocks(what: string, fix: string | null): RestoreIssue {
+export function blockingIssue(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'blocks' };
 }
 
 /** An issue of little room: the restore works, but there is less than the copy may take. */
-export function tight(what: string, fix: string | null): RestoreIssue {
+export function capacityWarning(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'tight' };
 }
 
 /** An issue of a loss: the restore works, but something is missing afterwards. */
-export function loses(what: string, fix: string | null): RestoreIssue {
+export function lossIssue(what: string, fix: string | null): RestoreIssue {
   return { what, fix, severity: 'loses' };
 }

@@ -1,12 +1,12 @@
 /** Keeps containers apart: finds where the others of a container's groups are, or are going. Pure. */
-import type { Container, Inventory, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Inventory, Target } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
-import { incarnationsOf } from '../copies/incarnations.ts';
+import { copiesOf } from '../copies/incarnations.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { UnderWay } from '../../model/under-way.ts';
+import type { PendingCopy } from '../../model/under-way.ts';
 
 /** A node that another container of its group uses. */
-export interface Taken {
+export interface OccupiedNode {
   readonly target: Target;
   readonly by: string;
   readonly group: string;
@@ -14,33 +14,35 @@ export interface Taken {
   readonly coming: boolean;
 }
 
-export interface ApartInput {
-  readonly container: Container;
+export interface AntiAffinityInput {
+  readonly guest: ProtectedGuest;
   readonly keepApart: Inventory['keepApart'];
   /** All containers of the inventory, including those that get no decision. */
-  readonly containers: Inventory['containers'];
+  readonly guests: Inventory['guests'];
   readonly observation: Observation;
   readonly state: Pick<State, 'containers'>;
-  readonly underWay: readonly UnderWay[];
+  readonly pendingCopies: readonly PendingCopy[];
   /** By container: targets that this run has chosen already. */
   readonly chosen: ReadonlyMap<string, Target>;
 }
 
 /** The nodes that the others of its groups are on, or are going to. */
-export function takenByGroup(input: ApartInput): Taken[] {
-  const { container, keepApart, containers, observation, state, underWay, chosen } = input;
+export function nodesOccupiedByGroup(input: AntiAffinityInput): OccupiedNode[] {
+  const { guest, keepApart, guests, observation, state, pendingCopies, chosen } = input;
   return Object.entries(keepApart).flatMap(([group, names]) =>
-    !names.includes(container.name)
+    !names.includes(guest.name)
       ? []
       : names
-          .filter((name) => name !== container.name)
-          .flatMap((by): Taken[] => {
-            const other = containers[by];
+          .filter((name) => name !== guest.name)
+          .flatMap((by): OccupiedNode[] => {
+            const other = guests[by];
             const current =
-              other === undefined ? null : incarnationsOf(other, observation, state.containers[by]).current;
+              other === undefined ? null : copiesOf(other, observation, state.containers[by]).current;
             const going = [
               // A restore that a person wants to look into has no vmid here, and serves nobody.
-              ...underWay.filter((one) => one.container === by && one.vmid !== null).map((one) => one.target),
+              ...pendingCopies
+                .filter((copy) => copy.container === by && copy.vmid !== null)
+                .map((copy) => copy.target),
               ...[chosen.get(by)].filter((target) => target !== undefined),
             ];
             return [
@@ -52,7 +54,10 @@ export function takenByGroup(input: ApartInput): Taken[] {
 }
 
 /** Why a container can't be there; null: no other container of its groups is. */
-export function apartBar(taken: readonly Taken[], { cluster, node }: Target): string | null {
+export function antiAffinityConflict(
+  taken: readonly OccupiedNode[],
+  { cluster, node }: Target,
+): string | null {
   const there = taken.find(({ target }) => target.cluster === cluster && target.node === node);
   return there === undefined
     ? null

@@ -1,13 +1,13 @@
 /** Chooses the storage for each disk of a copy, and writes the restore call's parameters for them. Pure. */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
 
 const GIB = 1024 ** 3;
 
-type Failover = Container['failover'];
+type Failover = ProtectedGuest['failover'];
 
 /** The storage for one disk of the copy: the disk's own setting, or that of the root disk. */
-export function storageFor(
+export function storageForDisk(
   { restoreStorage, mountStorage }: Pick<Failover, 'restoreStorage' | 'mountStorage'>,
   key: string,
 ): string {
@@ -20,27 +20,27 @@ export function storageFor(
  * volumes are made anew with their size, and a node's own paths stay as they are (only for root). A token has to leave those
  * paths out; another check decides whether that loss is accepted.
  */
-export function mountsToName(
+export function explicitMounts(
   failover: Pick<Failover, 'restoreStorage' | 'mountStorage' | 'restoreVia'>,
   { mounts, vm }: Pick<ArchivedConfig, 'mounts' | 'vm'>,
 ): Readonly<Record<string, string>> | null {
   // A virtual machine's disks are made as in the archive, all on one storage, since the call can't name them.
   if (vm !== undefined) return null;
   const spread = mounts.some(
-    ({ key, kind }) => kind === 'volume' && storageFor(failover, key) !== failover.restoreStorage,
+    ({ key, kind }) => kind === 'volume' && storageForDisk(failover, key) !== failover.restoreStorage,
   );
   const leftOut = failover.restoreVia === 'api' && mounts.some(({ kind }) => kind !== 'volume');
   if (!spread && !leftOut) return null;
   return Object.fromEntries(
     mounts
       .filter(({ kind }) => kind === 'volume' || failover.restoreVia === 'shell')
-      .map((mount) => [mount.key, mountValue(mount, storageFor(failover, mount.key))]),
+      .map((mount) => [mount.key, mountValue(mount, storageForDisk(failover, mount.key))]),
   );
 }
 
 /** The value of a mount point, `big:8,mp=/data,backup=1`: `storage:GiB` makes a new volume of that size. */
 function mountValue({ key, kind, source, path, bytes, backup, options }: Mount, storage: string): string {
-  const volume = kind === 'volume' ? `${storage}:${gib(bytes ?? 0)}` : source;
+  const volume = kind === 'volume' ? `${storage}:${formatGib(bytes ?? 0)}` : source;
   const rest = Object.entries(options).map(([name, value]) => `${name}=${value}`);
   return [
     volume,
@@ -51,6 +51,6 @@ function mountValue({ key, kind, source, path, bytes, backup, options }: Mount, 
 }
 
 /** Writes GiB as a decimal number without an exponent. It rounds up, because Proxmox VE rounds down to whole MiB. */
-function gib(bytes: number): string {
+function formatGib(bytes: number): string {
   return (Math.ceil((bytes / GIB) * 1e6) / 1e6).toFixed(6).replace(/\.?0+$/, '');
 }

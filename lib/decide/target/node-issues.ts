@@ -1,46 +1,46 @@
 /** Finds problems of a restore on one node: storages with their room, bridges, memory, processor. Pure. */
-import { diskContent, pctOrQm, type Guest } from '../../model/guest-kind.ts';
-import type { Container } from '../../model/inventory.ts';
+import { diskContent, guestCommand, type GuestRef } from '../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import { formatSize } from '../../units.ts';
 import { volumeBytes, type ArchivedConfig, type Mount, type Net } from '../../model/guest-config.ts';
 import {
-  blocks,
-  loses,
-  tight,
-  type Needs,
-  type PromisedSpace,
+  blockingIssue,
+  lossIssue,
+  capacityWarning,
+  type ResourceNeeds,
+  type ReservedSpace,
   type RestoreIssue,
   type RestoreTarget,
 } from './issue.ts';
-import { diskNeed, reserveOf } from './disk-space.ts';
+import { requiredDiskBytes, freeSpaceReserve } from './disk-space.ts';
 import { hardwareIssues } from './hardware.ts';
-import { storageFor } from './mounts.ts';
+import { storageForDisk } from './mounts.ts';
 import { addTo } from '../../lists.ts';
 
 /** The issues of the node: storages with their room, bridges, memory, processor. */
 export function targetIssues(
-  container: Container & Pick<Guest, 'type'>,
+  guest: ProtectedGuest & Pick<GuestRef, 'type'>,
   archived: ArchivedConfig | null,
   target: RestoreTarget,
-  needs: Needs = {
+  needs: ResourceNeeds = {
     memory: archived?.memory ?? null,
     memoryUsed: null,
-    disk: (storage) => diskNeed(storage, container.failover, archived, { rootUsed: null, backup: null }),
+    disk: (storage) => requiredDiskBytes(storage, guest.failover, archived, { rootUsed: null, backup: null }),
   },
 ): RestoreIssue[] {
   return [
-    ...storageIssues(container, archived, target, needs),
+    ...storageIssues(guest, archived, target, needs),
     ...(archived?.nets ?? []).flatMap((net) => netIssues(net, target)),
     ...memoryIssues(needs, target),
-    ...machineIssues(archived?.arch ?? null, target),
+    ...architectureIssues(archived?.arch ?? null, target),
     ...hardwareIssues(archived?.vm, target),
-    ...hostPathIssues(container, archived, target),
+    ...hostPathIssues(guest, archived, target),
   ];
 }
 
 /** Issues of the node's own paths in a config that is kept, which the API can't show. */
 function hostPathIssues(
-  { failover }: Container,
+  { failover }: ProtectedGuest,
   archived: ArchivedConfig | null,
   { node }: RestoreTarget,
 ): RestoreIssue[] {
@@ -51,27 +51,27 @@ function hostPathIssues(
   ];
   return needs.length === 0
     ? []
-    : [loses(`it starts only if ${node} has ${needs.join(', ')}`, `look on ${node}`)];
+    : [lossIssue(`it starts only if ${node} has ${needs.join(', ')}`, `look on ${node}`)];
 }
 
 function storageIssues(
-  { failover, cluster, vmid, type }: Container & Pick<Guest, 'type'>,
+  { failover, cluster, vmid, type }: ProtectedGuest & Pick<GuestRef, 'type'>,
   archived: ArchivedConfig | null,
   { node, storages }: RestoreTarget,
-  { disk }: Needs,
+  { disk }: ResourceNeeds,
 ): RestoreIssue[] {
   const content = diskContent({ type });
   const volumes = (archived?.mounts ?? []).filter(({ kind }) => kind === 'volume');
   const used = new Map<string, Mount[]>([[failover.restoreStorage, []]]);
-  for (const mount of volumes) addTo(used, storageFor(failover, mount.key), mount);
+  for (const mount of volumes) addTo(used, storageForDisk(failover, mount.key), mount);
   return [...used].flatMap(([name, mounts]): RestoreIssue[] => {
     const compare = `compare failover.restoreStorage with \`pvesm status\` on ${node}; the token needs Datastore.Audit on it`;
     const storage = storages.find((s) => s.storage === name);
-    if (storage === undefined) return [blocks(`storage ${name} is not there`, compare)];
-    if (!storage.active) return [blocks(`storage ${name} is not active`, compare)];
+    if (storage === undefined) return [blockingIssue(`storage ${name} is not there`, compare)];
+    if (!storage.active) return [blockingIssue(`storage ${name} is not active`, compare)];
     if (!storage.content.includes(content))
       return [
-        blocks(
+        blockingIssue(
           `storage ${name} does not take ${type === 'qemu' ? 'disks of virtual machines' : 'container disks'} (no ${content} content)`,
           `\`pvesm set ${name} --content ${[...storage.content, content].join(',')}\` in cluster ${cluster}, or another failover.restoreStorage`,
         ),
@@ -79,9 +79,9 @@ function storageIssues(
     const unsized = mounts.find(({ bytes }) => bytes === 0);
     if (unsized !== undefined && BLOCK_STORAGES.includes(storage.type ?? ''))
       return [
-        blocks(
+        blockingIssue(
           `${unsized.key} has no size limit where it is, and ${name} (${storage.type ?? ''}) can't make a disk without a size`,
-          `\`${pctOrQm({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node gives it one, then make a new backup; or name another failover.restoreStorage`,
+          `\`${guestCommand({ vmid, type }, 'resize', `${unsized.key} 20G`)}\` on its node gives it one, then make a new backup; or name another failover.restoreStorage`,
         ),
       ];
     const size = volumeBytes({ mounts });
@@ -90,25 +90,28 @@ function storageIssues(
 }
 
 /** The known need must fit with a reserve. That the disks could grow beyond the free space is only a warning. */
-function spaceIssues(storage: RestoreTarget['storages'][number], own: PromisedSpace): RestoreIssue[] {
+function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSpace): RestoreIssue[] {
   const { storage: name, node, total, used, promised = { size: 0, need: 0 } } = storage;
   if (total === null || used === null) return [];
   const fix = `free space on ${name} of ${node}, or name another failover.restoreStorage`;
   const has = (bytes: number): string => `storage ${name} has ${formatSize(Math.max(bytes, 0))} free`;
   const free = total - used - promised.need;
-  const reserve = reserveOf(storage);
-  if (total <= used && own.need === 0) return [blocks(`storage ${name} is full`, fix)];
+  const reserve = freeSpaceReserve(storage);
+  if (total <= used && own.need === 0) return [blockingIssue(`storage ${name} is full`, fix)];
   if (free < own.need + reserve) {
     const others = promised.need > 0 ? ' after other restores' : '';
     const including = reserve > 0 ? `, including a reserve of ${formatSize(reserve)}` : '';
     return [
-      blocks(`${has(free)}${others}, and ${formatSize(own.need + reserve)} are needed${including}`, fix),
+      blockingIssue(
+        `${has(free)}${others}, and ${formatSize(own.need + reserve)} are needed${including}`,
+        fix,
+      ),
     ];
   }
   const left = total - used - Math.max(promised.size, promised.need);
   return left >= own.size
     ? []
-    : [tight(`${has(left)}, and its disks may grow to ${formatSize(own.size)}`, fix)];
+    : [capacityWarning(`${has(left)}, and its disks may grow to ${formatSize(own.size)}`, fix)];
 }
 
 /** Storages whose disks are block devices, with their full size from the beginning (Proxmox's source, unmeasured). */
@@ -121,26 +124,31 @@ function netIssues({ key, bridge, tag, trunks }: Net, { node, bridges }: Restore
     return [
       // By the schema, vnets are listed, too, but no recording shows one (unmeasured), so a missing one proves little.
       /^vmbr\d+$/.test(bridge)
-        ? blocks(
+        ? blockingIssue(
             `there is no bridge ${bridge} for ${key}`,
             `make ${bridge} on ${node}; a token without SDN.Use on it does not see it`,
           )
-        : loses(
+        : lossIssue(
             `${key} is on ${bridge}, which ${node} does not list: without it the copy does not start`,
             `look whether ${node} has that bridge or vnet`,
           ),
     ];
   if (found.vlanAware) {
-    const barred = tag !== null && found.vids !== null && !allows(found.vids, tag);
+    const barred = tag !== null && found.vids !== null && !allowsVlan(found.vids, tag);
     return barred
-      ? [blocks(`${bridge} does not let VLAN ${tag} of ${key} through`, `add it to bridge-vids of ${bridge}`)]
+      ? [
+          blockingIssue(
+            `${bridge} does not let VLAN ${tag} of ${key} through`,
+            `add it to bridge-vids of ${bridge}`,
+          ),
+        ]
       : [];
   }
   if (trunks !== null)
-    return [blocks(`${bridge} is not VLAN aware, and ${key} has trunks`, `make ${bridge} VLAN aware`)];
+    return [blockingIssue(`${bridge} is not VLAN aware, and ${key} has trunks`, `make ${bridge} VLAN aware`)];
   return tag !== null && found.hasPort === false
     ? [
-        blocks(
+        blockingIssue(
           `${bridge} is not VLAN aware and has no port, so ${key} cannot have VLAN ${tag}`,
           `make ${bridge} VLAN aware, or give it a port`,
         ),
@@ -149,7 +157,7 @@ function netIssues({ key, bridge, tag, trunks }: Net, { node, bridges }: Restore
 }
 
 /** Whether a list of VLANs contains a tag: `2-4094`, `2 4 100-200`, `2,4`. */
-function allows(vids: string, tag: number): boolean {
+function allowsVlan(vids: string, tag: number): boolean {
   return vids.split(/[\s,;]+/).some((part) => {
     const [from, to = from] = part.split('-');
     return Number(from) <= tag && tag <= Number(to);
@@ -160,29 +168,32 @@ function allows(vids: string, tag: number): boolean {
  * Issues of memory. A limit is no reservation: containers use only a part of it, and a node's caches can be freed. It only
  * fails if the containers together use more than there is.
  */
-function memoryIssues({ memory: may, memoryUsed }: Needs, { node, memory }: RestoreTarget): RestoreIssue[] {
+function memoryIssues(
+  { memory: may, memoryUsed }: ResourceNeeds,
+  { node, memory }: RestoreTarget,
+): RestoreIssue[] {
   const { total, used, promised, held } = memory;
   if (total === null) return [];
   const fix = `free memory on ${node}, or name another node under nodes`;
   const free = (bytes: number): string =>
     `${formatSize(Math.max(bytes, 0))} of memory free${promised > 0 ? ` (beside ${formatSize(promised)} promised to others)` : ''}`;
   if (memoryUsed !== null && total - held < memoryUsed)
-    return [blocks(`it has ${free(total - held)}, and ${formatSize(memoryUsed)} are needed`, fix)];
+    return [blockingIssue(`it has ${free(total - held)}, and ${formatSize(memoryUsed)} are needed`, fix)];
   return may === null || used === null || total - used >= may
     ? []
-    : [tight(`${free(total - used)}, and the copy may take ${formatSize(may)}`, fix)];
+    : [capacityWarning(`${free(total - used)}, and the copy may take ${formatSize(may)}`, fix)];
 }
 
 /** The values of PVE's `arch` that a machine can run. */
-const RUNS: Readonly<Record<string, readonly string[]>> = {
+const SUPPORTED_ARCHITECTURES: Readonly<Record<string, readonly string[]>> = {
   x86_64: ['amd64', 'i386'],
   aarch64: ['arm64', 'armhf'],
   riscv64: ['riscv64', 'riscv32'],
 };
 
-function machineIssues(arch: string | null, { machine }: RestoreTarget): RestoreIssue[] {
-  const runs = machine === null ? undefined : RUNS[machine];
+function architectureIssues(arch: string | null, { machine }: RestoreTarget): RestoreIssue[] {
+  const runs = machine === null ? undefined : SUPPORTED_ARCHITECTURES[machine];
   return arch === null || runs === undefined || runs.includes(arch)
     ? []
-    : [blocks(`its processor (${machine ?? ''}) does not run ${arch} containers`, null)];
+    : [blockingIssue(`its processor (${machine ?? ''}) does not run ${arch} containers`, null)];
 }

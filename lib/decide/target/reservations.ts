@@ -6,9 +6,9 @@ import { detailOf } from '../../model/lookup.ts';
 import type { Target } from '../../model/inventory.ts';
 import type { ClusterView, GuestView, Observation } from '../../model/observation.ts';
 import type { StorageView } from '../../model/storage.ts';
-import type { Takes } from '../../model/decision.ts';
-import type { Reservations, UnderWay } from '../../model/under-way.ts';
-import { roleIn } from '../../model/role.ts';
+import type { ResourceDemand } from '../../model/decision.ts';
+import type { Reservations, PendingCopy } from '../../model/under-way.ts';
+import { roleInView } from '../../model/role.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
 const SETTLED_MS = 3_600_000;
@@ -21,7 +21,7 @@ export function diskKey(cluster: string, { node, storage, shared }: StorageView)
 }
 
 /** The key of the space that restores are known to need on a storage. `diskKey` counts the size of their disks. */
-export function needKey(cluster: string, storage: StorageView): string {
+export function diskNeedKey(cluster: string, storage: StorageView): string {
   return `${diskKey(cluster, storage)} need`;
 }
 
@@ -30,7 +30,7 @@ export function memoryKey({ cluster, node }: Target): string {
 }
 
 /** The key of the memory that can't be freed. */
-export function usedKey(target: Target): string {
+export function usedMemoryKey(target: Target): string {
   return `${memoryKey(target)} used`;
 }
 
@@ -39,22 +39,25 @@ export function reserve(
   reserved: Reservations,
   view: ClusterView | undefined,
   target: Target,
-  takes: Pick<Takes, 'memory' | 'memoryUsed' | 'disks' | 'needs'>,
+  takes: Pick<ResourceDemand, 'memory' | 'memoryUsed' | 'disks' | 'needs'>,
 ): void {
   add(reserved, memoryKey(target), takes.memory ?? 0);
-  add(reserved, usedKey(target), takes.memoryUsed ?? 0);
+  add(reserved, usedMemoryKey(target), takes.memoryUsed ?? 0);
   for (const [name, bytes] of Object.entries(takes.disks)) {
     const storage = view?.storages.find((s) => s.node === target.node && s.storage === name);
     if (storage === undefined) continue;
     add(reserved, diskKey(target.cluster, storage), bytes);
-    add(reserved, needKey(target.cluster, storage), unwritten(storage, takes.needs?.[name]));
+    add(reserved, diskNeedKey(target.cluster, storage), unwrittenBytes(storage, takes.needs?.[name]));
   }
 }
 
 /** The room that is reserved before this run decides anything. */
-export function promised(observation: Observation, underWay: readonly UnderWay[]): Reservations {
+export function existingReservations(
+  observation: Observation,
+  pendingCopies: readonly PendingCopy[],
+): Reservations {
   const reserved: Reservations = new Map();
-  for (const { target, vmid, restoring, takes } of underWay) {
+  for (const { target, vmid, restoring, takes } of pendingCopies) {
     const view = observation.clusters[target.cluster];
     if (takes === null) continue;
     const copy = view?.guests.find((g) => g.vmid === vmid && g.node === target.node);
@@ -66,22 +69,24 @@ export function promised(observation: Observation, underWay: readonly UnderWay[]
     });
   }
   const counted = new Set(
-    underWay.flatMap(({ takes, target, vmid }) => (takes === null ? [] : [`${memoryKey(target)}/${vmid}`])),
+    pendingCopies.flatMap(({ takes, target, vmid }) =>
+      takes === null ? [] : [`${memoryKey(target)}/${vmid}`],
+    ),
   );
   for (const view of Object.values(observation.clusters))
     for (const guest of view.guests) {
       const target = { cluster: view.cluster, node: guest.node };
       const isCounted = counted.has(`${memoryKey(target)}/${guest.vmid}`);
-      if (!isCounted && (isYoungCopy(view, guest) || mayBeStarting(view, guest)))
+      if (!isCounted && (isRecentCopy(view, guest) || mayBeStarting(view, guest)))
         add(reserved, memoryKey(target), Math.max((guest.memMax ?? 0) - usedBy(guest), 0));
     }
   return reserved;
 }
 
 /** The part of a restore's need that the storage's use does not include yet. */
-function unwritten(
+function unwrittenBytes(
   { node, used }: StorageView,
-  need: NonNullable<Takes['needs']>[string] | undefined,
+  need: NonNullable<ResourceDemand['needs']>[string] | undefined,
 ): number {
   if (need === undefined) return 0;
   // After a failed attempt, the restore goes to a node whose earlier use is not known.
@@ -98,7 +103,7 @@ function usedBy(guest: GuestView | undefined): number {
 }
 
 /** Whether we made the copy within the last hour. (After a jump of the clock it may seem to be from the future.) */
-function isYoungCopy(view: ClusterView, { node, vmid, status }: GuestView): boolean {
+function isRecentCopy(view: ClusterView, { node, vmid, status }: GuestView): boolean {
   const line = view.lineages.find((l) => l.node === node && l.vmid === vmid)?.line;
   return (
     line !== undefined && line.phase === 'live' && status !== 'stopped' && view.at - line.at < SETTLED_MS
@@ -108,7 +113,7 @@ function isYoungCopy(view: ClusterView, { node, vmid, status }: GuestView): bool
 /** Whether a stopped guest on a node that has just booted may be about to start. Only its config could exclude that. */
 function mayBeStarting(view: ClusterView, guest: GuestView): boolean {
   const { node, vmid, status, template } = guest;
-  if (roleIn(view, guest) === 'standby') return false;
+  if (roleInView(view, guest) === 'standby') return false;
   const uptime = view.nodes.find((n) => n.name === node)?.uptimeSeconds ?? null;
   const detail = detailOf(view, { node, vmid });
   return (

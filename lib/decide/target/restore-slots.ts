@@ -2,10 +2,10 @@
 import type { Limits, Target } from '../../model/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import type { UnderWay } from '../../model/under-way.ts';
+import type { PendingCopy } from '../../model/under-way.ts';
 
 /** The parts of a journal that are needed for this. */
-type Making = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'action'> & {
+type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'action'> & {
   readonly data: Pick<
     Operation['data'],
     'target' | 'vmid' | 'volid' | 'live' | 'turn' | 'restored' | 'undoing' | 'standbyGone'
@@ -13,7 +13,14 @@ type Making = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'action'>
 };
 
 /** The copy that an operation makes; null: it makes none, or has ended. */
-export function underWayOf({ id, container, kind, status, action, data }: Making): UnderWay | null {
+export function pendingCopyOf({
+  id,
+  container,
+  kind,
+  status,
+  action,
+  data,
+}: JournalPart): PendingCopy | null {
   const target = data.target ?? action?.target ?? null;
   if (status !== 'running' || target === null || (kind !== 'failover' && kind !== 'restore')) return null;
   const volid = data.volid ?? action?.volid ?? null;
@@ -33,7 +40,7 @@ export function underWayOf({ id, container, kind, status, action, data }: Making
 }
 
 /** A decided failover that has not begun, for the decisions after it. */
-export function onItsWay({ container, from, target, vmid, takes }: FailoverAction): UnderWay {
+export function plannedCopyOf({ container, from, target, vmid, takes }: FailoverAction): PendingCopy {
   return {
     operation: 'decided',
     container,
@@ -57,69 +64,69 @@ export function preparesAhead({
   return !sourceAlive && retire !== 'config-moved';
 }
 
-type Slots = Pick<Limits, 'restoresPerNode' | 'restoresPerStorage'>;
+type RestoreLimits = Pick<Limits, 'restoresPerNode' | 'restoresPerStorage'>;
 
 /**
  * Why a failover to `target`, from a backup on `backups` (`cluster/storage`), may not restore yet; null: its turn has come.
  * `others`: all that are under way; of the waiting ones only those before it, in the order in which they began.
  */
-export function turnOf(
-  limits: Slots,
-  others: readonly UnderWay[],
+export function whyRestoreWaits(
+  limits: RestoreLimits,
+  others: readonly PendingCopy[],
   target: Target,
   backups: string,
 ): string | null {
-  const held = others.filter((one) => one.restoring && one.turn);
-  for (const one of others)
+  const held = others.filter((copy) => copy.restoring && copy.turn);
+  for (const copy of others)
     if (
-      one.restoring &&
-      !one.turn &&
-      one.backups !== null &&
-      fullOf(limits, held, one.target, one.backups) === null
+      copy.restoring &&
+      !copy.turn &&
+      copy.backups !== null &&
+      whySlotsFull(limits, held, copy.target, copy.backups) === null
     )
-      held.push(one);
-  return fullOf(limits, held, target, backups);
+      held.push(copy);
+  return whySlotsFull(limits, held, target, backups);
 }
 
 /**
  * Why a failover that prepares ahead may not begin yet; null: it may. For each place, one failover restores and one is ready to
  * follow, so that no place stays empty while the next one is prepared.
  */
-export function beginOf(
-  limits: Slots,
-  others: readonly UnderWay[],
+export function whyPreparationWaits(
+  limits: RestoreLimits,
+  others: readonly PendingCopy[],
   target: Target,
   backups: string,
 ): string | null {
-  return fullOf(
+  return whySlotsFull(
     limits,
-    others.filter((one) => one.restoring),
+    others.filter((copy) => copy.restoring),
     target,
     backups,
     2,
   );
 }
 
-function fullOf(
-  limits: Slots,
-  those: readonly UnderWay[],
+function whySlotsFull(
+  limits: RestoreLimits,
+  those: readonly PendingCopy[],
   target: Target,
   backups: string,
   deep = 1,
 ): string | null {
-  const full = (here: readonly UnderWay[], where: string, limit: number, key: string): string | null =>
+  const full = (here: readonly PendingCopy[], where: string, limit: number, key: string): string | null =>
     here.length < limit * deep
       ? null
       : `${restoringText(here, where)}, the limit is ${limit} (limits.${key})`;
   return (
     full(
-      those.filter((one) => one.target.cluster === target.cluster && one.target.node === target.node),
+      those.filter((copy) => copy.target.cluster === target.cluster && copy.target.node === target.node),
       `on ${target.node}`,
       limits.restoresPerNode,
       'restoresPerNode',
     ) ??
     full(
-      those.filter((one) => one.backups === backups),
+      those.filter((copy) => copy.backups === backups),
       `from ${backups.slice(backups.indexOf('/') + 1)}`,
       limits.restoresPerStorage,
       'restoresPerStorage',
@@ -128,11 +135,11 @@ function fullOf(
 }
 
 /** Names the failovers: `app, app-1 are being restored from nas and app-2 is next`. */
-function restoringText(those: readonly UnderWay[], where: string): string {
-  const named = (some: readonly UnderWay[]): string =>
-    `${some.map((one) => one.container).join(', ')} ${some.length === 1 ? 'is' : 'are'}`;
-  const now = those.filter((one) => one.turn);
-  const next = those.filter((one) => !one.turn);
+function restoringText(those: readonly PendingCopy[], where: string): string {
+  const named = (some: readonly PendingCopy[]): string =>
+    `${some.map((copy) => copy.container).join(', ')} ${some.length === 1 ? 'is' : 'are'}`;
+  const now = those.filter((copy) => copy.turn);
+  const next = those.filter((copy) => !copy.turn);
   return [
     ...(now.length === 0 ? [] : [`${named(now)} being restored ${where}`]),
     ...(next.length === 0 ? [] : [`${named(next)} next${now.length === 0 ? ` ${where}` : ''}`]),

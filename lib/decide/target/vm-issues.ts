@@ -2,25 +2,25 @@
  * Finds problems of a virtual machine's restore, on any node (PROXMOX.md, “Virtual machines”). Unlike a container's copy, one
  * of a virtual machine lacks disks that no backup holds, and only root restores real devices. Pure.
  */
-import type { Container } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory.ts';
 import type { ArchivedConfig } from '../../model/guest-config.ts';
 import { mappingPath, RANDOM_DEVICE } from '../../model/mappings.ts';
 import { listed } from '../../text.ts';
-import { targetName } from '../copies/clusters-and-vmids.ts';
-import { blocks, loses, type RestoreIssue } from './issue.ts';
+import { targetLabel } from '../copies/clusters-and-vmids.ts';
+import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';
 
-type Restored = Pick<Container, 'vmid'> & {
-  readonly failover: Pick<Container['failover'], 'acceptLoss'> &
-    Partial<Pick<Container['failover'], 'restoreVia' | 'identity'>>;
+type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
+  readonly failover: Pick<ProtectedGuest['failover'], 'acceptLoss'> &
+    Partial<Pick<ProtectedGuest['failover'], 'restoreVia' | 'identity'>>;
 };
 
-interface Limit {
+interface VmLimitation {
   readonly what: string;
   readonly fix: string;
 }
 
 /** The settings of an inventory entry that work only for containers. */
-function limitsOf({ identity, restoreVia }: Partial<Container['failover']>): Limit[] {
+function lxcOnlySettings({ identity, restoreVia }: Partial<ProtectedGuest['failover']>): VmLimitation[] {
   return [
     ...(identity === 'same-vmid'
       ? [
@@ -42,7 +42,7 @@ function limitsOf({ identity, restoreVia }: Partial<Container['failover']>): Lim
 }
 
 /** The reason why a copy can't be made in another cluster than `cluster`. */
-export function withinCluster({ name }: Pick<Container, 'name'>, cluster: string): Limit {
+export function sameClusterLimitation({ name }: Pick<ProtectedGuest, 'name'>, cluster: string): VmLimitation {
   return {
     what: 'a virtual machine moves within its cluster only',
     fix: `name nodes of ${cluster} under nodes of ${name}`,
@@ -50,30 +50,42 @@ export function withinCluster({ name }: Pick<Container, 'name'>, cluster: string
 }
 
 /** The settings of a virtual machine's entry that would prevent its failover, or send it to a place where it can't go. */
-export function vmLimits(container: Pick<Container, 'name' | 'cluster' | 'nodes' | 'failover'>): Limit[] {
-  const { cluster, nodes, failover } = container;
-  const elsewhere = nodes.filter((target) => target.cluster !== cluster);
-  const { what, fix } = withinCluster(container, cluster);
+export function vmLimitations(
+  guest: Pick<ProtectedGuest, 'name' | 'cluster' | 'nodes' | 'failover'>,
+): VmLimitation[] {
+  const { cluster, nodes, failover } = guest;
+  const remoteTargets = nodes.filter((target) => target.cluster !== cluster);
+  const { what, fix } = sameClusterLimitation(guest, cluster);
   return [
-    ...limitsOf(failover),
-    ...(elsewhere.length === 0
+    ...lxcOnlySettings(failover),
+    ...(remoteTargets.length === 0
       ? []
-      : [{ what: `${what}, not to ${listed(elsewhere.map((target) => targetName(target, cluster)))}`, fix }]),
+      : [
+          {
+            what: `${what}, not to ${listed(remoteTargets.map((target) => targetLabel(target, cluster)))}`,
+            fix,
+          },
+        ]),
   ];
 }
 
-export function vmIssues({ vmid, failover }: Restored, config: ArchivedConfig): RestoreIssue[] {
+export function vmIssues({ vmid, failover }: RestoredGuest, config: ArchivedConfig): RestoreIssue[] {
   const { mounts, devices, hookscript, vm } = config;
   const accepts = (key: string): boolean => failover.acceptLoss.includes(key);
   const orAccept = (key: string): string => `failover.acceptLoss: [${key}] accepts a copy without it`;
   return [
-    ...limitsOf(failover).map(({ what, fix }) => blocks(what, fix)),
+    ...lxcOnlySettings(failover).map(({ what, fix }) => blockingIssue(what, fix)),
     ...(config.template
-      ? [blocks('it is a template, and so would its copy be', 'protect a virtual machine made from it')]
+      ? [
+          blockingIssue(
+            'it is a template, and so would its copy be',
+            'protect a virtual machine made from it',
+          ),
+        ]
       : []),
     ...(vm?.hibernated === true
       ? [
-          blocks(
+          blockingIssue(
             'it is hibernated, and so can be neither backed up nor stopped',
             `wake it: \`qm resume ${vmid}\``,
           ),
@@ -83,10 +95,10 @@ export function vmIssues({ vmid, failover }: Restored, config: ArchivedConfig): 
       .filter(({ backup }) => !backup)
       .map(({ key, kind }) =>
         accepts(key)
-          ? loses(`${key} is left out of backups: the copy lacks that disk`, null)
+          ? lossIssue(`${key} is left out of backups: the copy lacks that disk`, null)
           : kind === 'device'
-            ? blocks(`${key} is a passed-through disk, which stays with its node`, orAccept(key))
-            : blocks(
+            ? blockingIssue(`${key} is a passed-through disk, which stays with its node`, orAccept(key))
+            : blockingIssue(
                 `${key} is left out of backups: the copy would lack that disk`,
                 `take backup=0 off ${key} and make a new backup; ${orAccept(key)}`,
               ),
@@ -97,7 +109,7 @@ export function vmIssues({ vmid, failover }: Restored, config: ArchivedConfig): 
     ...(hookscript === null && vm?.args == null
       ? []
       : [
-          loses(
+          lossIssue(
             `its ${[...(hookscript === null ? [] : [`hookscript ${hookscript}`]), ...(vm?.args == null ? [] : ['args'])].join(' and ')} come along and run as root on the other node, too`,
             'look whether they suit every node of its list',
           ),
@@ -112,22 +124,25 @@ function deviceIssue(
   { accepted, orAccept }: { readonly accepted: boolean; readonly orAccept: string },
 ): RestoreIssue {
   if (written === RANDOM_DEVICE)
-    return loses(
+    return lossIssue(
       `${key} uses its node's random number generator (${written}): it starts only where there is one, too`,
       null,
     );
   if (mappingPath({ key, path: written }) !== null)
-    return loses(
+    return lossIssue(
       `${key} uses a resource mapping: it starts only where that names a ${key.startsWith('virtiofs') ? 'folder' : 'device'}`,
       null,
     );
   if (/^(?:serial|parallel)/.test(key))
-    return loses(`${key} is a port of its node (${written}): it starts only where there is one, too`, null);
+    return lossIssue(
+      `${key} is a port of its node (${written}): it starts only where there is one, too`,
+      null,
+    );
   const what = `${key} is a device of its node (${written}), which only root can restore`;
   const map =
     'make a resource mapping of it (Datacenter, Resource Mappings) with one on each node, and a new backup';
-  if (!key.startsWith('usb')) return blocks(what, map);
+  if (!key.startsWith('usb')) return blockingIssue(what, map);
   return accepted
-    ? loses(`${what}: the copy comes up without it`, null)
-    : blocks(what, `${map}; ${orAccept}`);
+    ? lossIssue(`${what}: the copy comes up without it`, null)
+    : blockingIssue(what, `${map}; ${orAccept}`);
 }

@@ -1,24 +1,24 @@
 /** Decides whether a container goes home by itself, to a node that it may have left because that had died. Pure. */
-import type { Container, Target } from '../../model/inventory.ts';
-import type { ContainerState, State } from '../../model/state.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import type { GuestState, State } from '../../model/state.ts';
 import { formatAgo, formatDuration } from '../../units.ts';
 import { failoversWithinDay } from '../limits.ts';
-import type { Bar } from './issue.ts';
+import type { Blocker } from './issue.ts';
 
 /** A node that has just booted may go down again, or may still be starting its other guests. */
-const ANSWERS_MS = 300_000;
+const MIN_ONLINE_MS = 300_000;
 /** A service on a living node may run on there, or be repaired, so it isn't sent to a node that comes and goes. */
-const CALM_MS = 86_400_000;
+const MIN_STABLE_MS = 86_400_000;
 
-export interface WayHome {
+export interface HomeTarget {
   readonly target: Target;
   /** Why nothing goes there by itself now; null: it may. */
-  readonly bar: Bar | null;
+  readonly bar: Blocker | null;
 }
 
-interface Situation {
-  readonly container: Container;
-  readonly record: ContainerState;
+interface HomeTargetInput {
+  readonly guest: ProtectedGuest;
+  readonly record: GuestState;
   readonly state: Pick<State, 'returned'>;
   readonly now: number;
   /** The container's present node lives. */
@@ -27,34 +27,34 @@ interface Situation {
   readonly asked: boolean;
 }
 
-export function wayHome(target: Target, situation: Situation): WayHome {
+export function homeTarget(target: Target, situation: HomeTargetInput): HomeTarget {
   return { target, bar: situation.asked ? null : tooEarly(target, situation) };
 }
 
 function tooEarly(
   { cluster, node }: Target,
-  { container, record, state, now, sourceAlive }: Situation,
-): Bar | null {
+  { guest, record, state, now, sourceAlive }: HomeTargetInput,
+): Blocker | null {
   const { at = null, outageAt = null } = state.returned?.[`${cluster}/${node}`] ?? {};
   // A future time was noted before the clock was set back, and nobody knows how long ago that was.
   const within = (then: number | null, ms: number): then is number =>
     then !== null && then <= now && now - then < ms;
-  const byHand = `\`proxwarden failover ${container.name} --planned --to ${node}\` moves it there all the same`;
-  if (sourceAlive && within(outageAt, CALM_MS))
+  const manual = `\`proxwarden failover ${guest.name} --planned --to ${node}\` moves it there all the same`;
+  if (sourceAlive && within(outageAt, MIN_STABLE_MS))
     return {
       what: `it came back from an outage ${formatAgo(outageAt, now)}: ProxWarden moves nothing home from a living node within a day`,
-      fix: byHand,
+      fix: manual,
     };
   const left = sourceAlive ? failoversWithinDay(record, now).at(-1) : undefined;
   if (left !== undefined)
     return {
-      what: `${container.name} was failed over ${formatAgo(left, now)}: it does not go home from a living node within a day`,
-      fix: byHand,
+      what: `${guest.name} was failed over ${formatAgo(left, now)}: it does not go home from a living node within a day`,
+      fix: manual,
     };
-  return within(at, ANSWERS_MS)
+  return within(at, MIN_ONLINE_MS)
     ? {
-        what: `it has been back for ${formatDuration(now - at)}, and takes back what lives there after ${formatDuration(ANSWERS_MS)}`,
-        fix: `wait, or \`proxwarden failover ${container.name}\``,
+        what: `it has been back for ${formatDuration(now - at)}, and takes back what lives there after ${formatDuration(MIN_ONLINE_MS)}`,
+        fix: `wait, or \`proxwarden failover ${guest.name}\``,
         waits: true,
       }
     : null;

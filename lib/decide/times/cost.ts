@@ -2,14 +2,14 @@
 import type { Operation } from '../../model/operation.ts';
 import { stepsAt } from '../../model/phase.ts';
 
-export interface Cost {
+export interface FailoverCost {
   /** From the first failure, or the stop of a planned move, to the copy's answer. null: there was none. */
   readonly outageMs: number | null;
   /** How old the backup was when the service failed, which is the lost work. null: none, or not known. */
   readonly lostMs: number | null;
 }
 
-export function costOf({ kind, status, data, steps }: Operation): Cost {
+export function failoverCost({ kind, status, data, steps }: Operation): FailoverCost {
   const done = kind === 'failover' && status === 'done';
   const automatic = done && data.detectedAt !== null;
   const stopped = stepsAt({ steps }, 'stopSource')[0]?.startedAt ?? null;

@@ -10,12 +10,12 @@ const RATES = { restore: 89_000, dump: 105_000 } as const;
 /** The time that a task takes beside its bytes. */
 const OVERHEAD_MS = 1_000;
 /** If a service answered at once, that doesn't show how long a slower one takes. */
-const AT_ONCE_MS = 1_000;
+const INSTANT_RESPONSE_MS = 1_000;
 /** How many of the newest operations of a kind are averaged: they say more than older ones, and a single one is no average. */
 const SAMPLES = 3;
 
 /** A task whose length depends on an archive. */
-export interface Work {
+export interface ArchiveTask {
   readonly container: string;
   /** Undefined: a container. */
   readonly type?: GuestKind | undefined;
@@ -28,7 +28,7 @@ export interface Work {
 }
 
 /** The time until a container is back, from the beginning of its failover. */
-export interface WayBack {
+export interface RecoveryEstimate {
   /** Includes the backup of a living source. 0: a standby is started. */
   readonly restoreMs: number;
   /** The time until it answers; if nobody has ever seen that of any container, until it runs. */
@@ -36,23 +36,23 @@ export interface WayBack {
   readonly answers: boolean;
 }
 
-export interface Times {
+export interface DurationEstimator {
   /**
    * Milliseconds that a vzdump or a restore will take: its bytes at the rate of this container's last ones, else of those on
    * the same storage and node, else of the storage, else of any, else the measured one. Guests of the same kind come first. A vzdump has the bytes of the
    * container's last archive; null: there is none.
    */
-  task(work: Work): number | null;
+  task(work: ArchiveTask): number | null;
   /**
    * Milliseconds from a start to passing checks: the container's last time, else that of any guest of its kind, since a virtual machine has
    * to boot; null: never seen.
    */
-  verify(container: string, type?: GuestKind): number | null;
+  verify(guest: string, type?: GuestKind): number | null;
   /**
    * Null: nothing has ever been restored here. `bytes`: those of the backup; null: as many as in the container's last one.
    * `onlyRuns`: nobody waits for an answer of it, so those of others say nothing.
    */
-  wayBack(action: FailoverAction, bytes: number | null, onlyRuns?: boolean): WayBack | null;
+  wayBack(action: FailoverAction, bytes: number | null, onlyRuns?: boolean): RecoveryEstimate | null;
 }
 
 interface Sample {
@@ -64,51 +64,51 @@ interface Sample {
   readonly ms: number;
 }
 
-interface Took {
+interface Timing {
   readonly container: string;
   readonly type: GuestKind;
   readonly ms: number;
 }
 
 /** `operations`: of any kind, in any order. */
-export function timesOf(operations: readonly Operation[]): Times {
+export function createEstimator(operations: readonly Operation[]): DurationEstimator {
   const inOrder = operations.toSorted((a, b) => a.createdAt - b.createdAt);
   const samples = { dump: samplesOf(inOrder, 'dump'), restore: samplesOf(inOrder, 'restore') };
-  const answers = inOrder.flatMap(answersOf);
-  const starts = inOrder.flatMap(startsOf);
-  const slow = answers.filter(({ ms }) => ms >= AT_ONCE_MS);
+  const answers = inOrder.flatMap(responseTimings);
+  const starts = inOrder.flatMap(startTimings);
+  const slow = answers.filter(({ ms }) => ms >= INSTANT_RESPONSE_MS);
 
-  function task(work: Work): number | null {
+  function task(work: ArchiveTask): number | null {
     const all = samples[work.verb];
     const own = all.filter((s) => s.container === work.container);
-    const bytes = work.bytes ?? own.at(-1)?.bytes ?? lastArchive(inOrder, work.container);
+    const bytes = work.bytes ?? own.at(-1)?.bytes ?? lastArchiveBytes(inOrder, work.container);
     if (bytes === null) return null;
     const sameKind = all.filter((s) => s.type === (work.type ?? 'lxc'));
     const others = sameKind.length === 0 ? all : sameKind;
     const there = others.filter((s) => s.storage === work.storage);
     const kinds = [own, there.filter((s) => s.node === work.node), there, others];
-    const alike = kinds.find((kind) => kind.length > 0)?.slice(-SAMPLES) ?? [];
+    const similar = kinds.find((kind) => kind.length > 0)?.slice(-SAMPLES) ?? [];
     const rate =
-      alike.length === 0
+      similar.length === 0
         ? RATES[work.verb]
-        : alike.reduce((sum, s) => sum + s.bytes, 0) / alike.reduce((sum, s) => sum + s.ms, 0);
+        : similar.reduce((sum, s) => sum + s.bytes, 0) / similar.reduce((sum, s) => sum + s.ms, 0);
     return OVERHEAD_MS + bytes / rate;
   }
 
   function startOf(
     { container, from: { type } }: FailoverAction,
     onlyRuns: boolean,
-  ): Pick<WayBack, 'answerMs' | 'answers'> {
-    const answerMs = onlyRuns ? null : lastOf(answers, container, type);
+  ): Pick<RecoveryEstimate, 'answerMs' | 'answers'> {
+    const answerMs = onlyRuns ? null : lastDuration(answers, container, type);
     return {
-      answerMs: (lastOf(starts, container, type) ?? 0) + (answerMs ?? 0),
+      answerMs: (lastDuration(starts, container, type) ?? 0) + (answerMs ?? 0),
       answers: answerMs !== null,
     };
   }
 
   return {
     task,
-    verify: (container, type) => lastOf(slow, container, type),
+    verify: (guest, type) => lastDuration(slow, guest, type),
     wayBack(action, bytes, onlyRuns = false) {
       const { container, from, sourceAlive, volid, target, takes, standby } = action;
       if (standby !== undefined) return { restoreMs: 0, ...startOf(action, onlyRuns) };
@@ -123,9 +123,9 @@ export function timesOf(operations: readonly Operation[]): Times {
 }
 
 /** The container's last time, else that of any guest of its kind. */
-function lastOf(all: readonly Took[], container: string, type: GuestKind = 'lxc'): number | null {
-  const own = all.findLast((one) => one.container === container);
-  return (own ?? all.findLast((one) => one.type === type))?.ms ?? null;
+function lastDuration(all: readonly Timing[], guest: string, type: GuestKind = 'lxc'): number | null {
+  const own = all.findLast((timing) => timing.container === guest);
+  return (own ?? all.findLast((timing) => timing.type === type))?.ms ?? null;
 }
 
 /** The kind of guest that the operation handles. */
@@ -133,7 +133,7 @@ function kindOf({ data: { type, inPlace } }: Operation): GuestKind {
   return type ?? inPlace?.type ?? 'lxc';
 }
 
-function samplesOf(operations: readonly Operation[], verb: Work['verb']): Sample[] {
+function samplesOf(operations: readonly Operation[], verb: ArchiveTask['verb']): Sample[] {
   return operations.flatMap((op) =>
     op.steps.flatMap(({ task }): Sample[] => {
       if (!isTask(task, verb) || task.exitstatus === null) return [];
@@ -147,7 +147,7 @@ function samplesOf(operations: readonly Operation[], verb: Work['verb']): Sample
 }
 
 /** The times from a start to passing checks, in failovers and in tests that asked the checks. */
-function answersOf(op: Operation): Took[] {
+function responseTimings(op: Operation): Timing[] {
   const { container, steps, data } = op;
   const type = kindOf(op);
   const tested = data.drill?.answerMs ?? null;
@@ -155,12 +155,12 @@ function answersOf(op: Operation): Took[] {
     ...steps
       // Where only that it runs is checked, nobody has waited for an answer.
       .filter((s) => isDone(s) && s.name.startsWith('verify') && !verifiedOnlyRunning(s))
-      .map((s) => ({ container, type, ms: lengthOf(s) })),
+      .map((s) => ({ container, type, ms: stepDurationMs(s) })),
     ...(tested === null ? [] : [{ container, type, ms: tested }]),
   ];
 }
 
-function startsOf(op: Operation): Took[] {
+function startTimings(op: Operation): Timing[] {
   const { container, steps } = op;
   return steps.flatMap(({ task }) =>
     isTask(task, 'start') && task.exitstatus !== null && task.endedAt !== undefined
@@ -169,9 +169,9 @@ function startsOf(op: Operation): Took[] {
   );
 }
 
-function lastArchive(operations: readonly Operation[], container: string): number | null {
+function lastArchiveBytes(operations: readonly Operation[], guest: string): number | null {
   return (
-    operations.findLast((op) => op.container === container && op.data.backupSize !== null)?.data.backupSize ??
+    operations.findLast((op) => op.container === guest && op.data.backupSize !== null)?.data.backupSize ??
     null
   );
 }
@@ -180,28 +180,28 @@ function isDone(step: StepRecord): boolean {
   return step.status === 'done' && step.endedAt !== null;
 }
 
-function lengthOf(step: StepRecord): number {
+function stepDurationMs(step: StepRecord): number {
   return Math.max((step.endedAt ?? step.startedAt) - step.startedAt, 0);
 }
 
 /** The estimate: `back in about 1 min 30 s`; if only starts have been seen, `up again in about 40 s`. `ms`: the whole time. */
-export function backText(ms: number, { answers }: Pick<WayBack, 'answers'>): string {
-  return `${answers ? 'back' : 'up again'} in about ${roughly(ms)}`;
+export function recoveryEstimateText(ms: number, { answers }: Pick<RecoveryEstimate, 'answers'>): string {
+  return `${answers ? 'back' : 'up again'} in about ${formatRoughDuration(ms)}`;
 }
 
 /** The operation's reason, and how long it should take, if that is known. */
 export function startedText({ reason, data: { expected } }: Operation): string {
-  return expected === undefined ? reason : `${reason}; ${backText(expected.ms, expected)}`;
+  return expected === undefined ? reason : `${reason}; ${recoveryEstimateText(expected.ms, expected)}`;
 }
 
 /** The rest of that time, after the name of a step; empty: nobody knows, or it takes longer than expected. */
 export function remainingText({ createdAt, data: { expected } }: Operation, now: number): string {
   const leftMs = expected === undefined ? 0 : createdAt + expected.ms - now;
-  return expected === undefined || leftMs <= 0 ? '' : `, ${backText(leftMs, expected)}`;
+  return expected === undefined || leftMs <= 0 ? '' : `, ${recoveryEstimateText(leftMs, expected)}`;
 }
 
 /** Writes a rounded time, `1 min 30 s`, since no estimate is accurate to the second. */
-export function roughly(ms: number): string {
+export function formatRoughDuration(ms: number): string {
   const step = ms < 60_000 ? 5_000 : ms < 600_000 ? 30_000 : ms < 6 * 3_600_000 ? 60_000 : 3_600_000;
   return formatDuration(Math.max(Math.ceil(ms / step), 1) * step);
 }

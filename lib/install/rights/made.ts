@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Clock } from '../../clock.ts';
 import { DurableJson } from '../../state/durable.ts';
-import { placeOf } from '../../state/folder/place.ts';
+import { stateLocation } from '../../state/folder/place.ts';
 import { withLockSync } from '../../state/lock/lock.ts';
 import { openState } from '../../state/store.ts';
-import type { RightsPlan } from './plan.ts';
+import type { PrivilegePlan } from './plan.ts';
 
 const Grant = z.object({ path: z.string(), role: z.string(), who: z.string(), propagate: z.boolean() });
-const Made = z.object({
+const CreatedResources = z.object({
   user: z.string(),
   /** Whether `init` has made the user; false: the user existed. */
   madeUser: z.boolean(),
@@ -20,14 +20,14 @@ const Made = z.object({
   pool: z.boolean(),
   grants: z.array(Grant),
 });
-export type Made = z.infer<typeof Made>;
+export type CreatedResources = z.infer<typeof CreatedResources>;
 
-const Kept = z.object({ version: z.literal(1), clusters: z.record(z.string(), Made) });
-type Kept = z.infer<typeof Kept>;
+const CreatedFile = z.object({ version: z.literal(1), clusters: z.record(z.string(), CreatedResources) });
+type CreatedFile = z.infer<typeof CreatedFile>;
 
-function fileIn(dir: string): DurableJson<Kept> {
+function createdFile(dir: string): DurableJson<CreatedFile> {
   return new DurableJson(join(dir, 'made.json'), {
-    schema: Kept,
+    schema: CreatedFile,
     version: 1,
     what: 'record of what init has made in clusters',
     advice: 'move it away: `uninstall --cluster` then removes nothing, all else goes on',
@@ -36,18 +36,23 @@ function fileIn(dir: string): DurableJson<Kept> {
 }
 
 /** The entries by cluster. `given`: the state folder. Throws StateError. */
-export function readMade(given: string): Readonly<Record<string, Made>> {
-  return fileIn(placeOf(given).dir).read()?.clusters ?? {};
+export function readCreatedResources(stateDir: string): Readonly<Record<string, CreatedResources>> {
+  return createdFile(stateLocation(stateDir).dir).read()?.clusters ?? {};
 }
 
 /** Notes what will be made, before that begins. The removal later skips parts that were never made. Throws StateError and LockedError. */
-export function noteMade(given: string, clock: Clock, cluster: string, plan: RightsPlan): void {
-  change(given, clock, (kept) => {
-    const before = kept.clusters[cluster];
+export function recordCreatedResources(
+  stateDir: string,
+  clock: Clock,
+  cluster: string,
+  plan: PrivilegePlan,
+): void {
+  updateFile(stateDir, clock, (stored) => {
+    const before = stored.clusters[cluster];
     const same = before?.user === plan.user ? before : undefined;
-    kept.clusters[cluster] = {
+    stored.clusters[cluster] = {
       user: plan.user,
-      madeUser: plan.makesUser || same?.madeUser === true,
+      madeUser: plan.createsUser || same?.madeUser === true,
       tokens: [...(same?.tokens ?? []), ...(plan.token === null ? [] : [plan.token])],
       since: same === undefined ? clock.now() : same.since,
       roles: [
@@ -56,25 +61,25 @@ export function noteMade(given: string, clock: Clock, cluster: string, plan: Rig
           ...plan.roles.filter(({ isNew }) => isNew).map(({ role }) => role),
         ]),
       ],
-      pool: plan.makesPool || before?.pool === true,
+      pool: plan.createsPool || before?.pool === true,
       grants: [...(before?.grants ?? []), ...plan.grants],
     };
   });
 }
 
 /** Forgets a cluster when everything there is removed. Throws StateError and LockedError. */
-export function forgetMade(given: string, clock: Clock, cluster: string): void {
-  change(given, clock, (kept) => void delete kept.clusters[cluster]);
+export function forgetCreatedResources(stateDir: string, clock: Clock, cluster: string): void {
+  updateFile(stateDir, clock, (stored) => void delete stored.clusters[cluster]);
 }
 
-function change(given: string, clock: Clock, by: (kept: Kept) => void): void {
+function updateFile(stateDir: string, clock: Clock, mutate: (stored: CreatedFile) => void): void {
   // This also makes the folder.
-  openState(given, { clock }).assertWritable();
-  const { dir } = placeOf(given);
-  const file = fileIn(dir);
+  openState(stateDir, { clock }).assertWritable();
+  const { dir } = stateLocation(stateDir);
+  const file = createdFile(dir);
   withLockSync(dir, { clock }, (assertHeld) => {
-    const kept = file.read() ?? { version: 1, clusters: {} };
-    by(kept);
-    file.write(kept, assertHeld);
+    const stored = file.read() ?? { version: 1, clusters: {} };
+    mutate(stored);
+    file.write(stored, assertHeld);
   });
 }

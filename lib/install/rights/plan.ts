@@ -4,7 +4,7 @@ import type { AclEntry } from '../../pve/accounts.ts';
 import { DRILL_POOL, grantsFor, privilegesOf, type Grant, type Role } from '../../roles.ts';
 
 /** The cluster's present roles, users and rights. */
-export interface There {
+export interface AccessConfig {
   readonly roles: ReadonlyMap<string, readonly string[]>;
   /** Names of tokens by user; `separated`: the token has only the rights that both it and its user have. */
   readonly users: ReadonlyMap<string, readonly { readonly name: string; readonly separated: boolean }[]>;
@@ -15,22 +15,22 @@ export interface There {
 }
 
 /** Proxmox VE 9 has replaced it with others. */
-const BEFORE_9 = 'VM.Monitor';
+const PVE8_ONLY_PRIVILEGE = 'VM.Monitor';
 
-export interface RoleNeed {
+export interface RoleChange {
   readonly role: Role;
   /** The privileges that the role has to get; for a new role, all of them. */
   readonly lacks: readonly string[];
   readonly isNew: boolean;
 }
 
-export interface RightsPlan {
+export interface PrivilegePlan {
   readonly user: string;
-  readonly makesUser: boolean;
+  readonly createsUser: boolean;
   /** Names of the tokens that the user has already. */
   readonly tokens: readonly string[];
-  readonly roles: readonly RoleNeed[];
-  readonly makesPool: boolean;
+  readonly roles: readonly RoleChange[];
+  readonly createsPool: boolean;
   readonly grants: readonly (AclEntry & Grant)[];
   /** The name of the token to make, `cli`; null: there is one. */
   readonly token: string | null;
@@ -38,7 +38,7 @@ export interface RightsPlan {
   readonly before9: boolean;
 }
 
-export interface RightsWish {
+export interface PrivilegeRequest {
   readonly user: string;
   /** The token that is in use; null: a new one is needed. */
   readonly token: string | null;
@@ -46,47 +46,56 @@ export interface RightsWish {
   readonly storages: readonly string[];
 }
 
-export function planRights({ user, token, storages }: RightsWish, there: There): RightsPlan {
+export function planPrivileges(
+  { user, token, storages }: PrivilegeRequest,
+  existing: AccessConfig,
+): PrivilegePlan {
   const grants = grantsFor(storages);
-  const before9 = there.known.has(BEFORE_9);
-  const roles = [...new Set(grants.map(({ role }) => role))].flatMap((role): RoleNeed[] => {
-    const held = there.roles.get(role);
+  const before9 = existing.known.has(PVE8_ONLY_PRIVILEGE);
+  const roles = [...new Set(grants.map(({ role }) => role))].flatMap((role): RoleChange[] => {
+    const granted = existing.roles.get(role);
     const lacks = privilegesOf(role, before9).filter(
-      (name) => there.known.has(name) && held?.includes(name) !== true,
+      (name) => existing.known.has(name) && granted?.includes(name) !== true,
     );
-    return lacks.length === 0 ? [] : [{ role, lacks, isNew: held === undefined }];
+    return lacks.length === 0 ? [] : [{ role, lacks, isNew: granted === undefined }];
   });
-  const tokens = there.users.get(user) ?? [];
+  const tokens = existing.users.get(user) ?? [];
   const separated = tokens.some(({ name, separated: own }) => name === token && own);
   const holders = [user, ...(separated ? [`${user}!${token ?? ''}`] : [])];
   const wanted = grants.flatMap((grant) => holders.map((who) => ({ ...grant, who })));
   return {
     user,
-    makesUser: !there.users.has(user),
+    createsUser: !existing.users.has(user),
     tokens: tokens.map(({ name }) => name),
     roles,
-    makesPool: !there.pools.includes(DRILL_POOL),
-    grants: wanted.filter((one) => !there.acl.some((entry) => covers(entry, one))),
-    token: token === null ? freeToken(tokens.map(({ name }) => name)) : null,
+    createsPool: !existing.pools.includes(DRILL_POOL),
+    grants: wanted.filter((one) => !existing.acl.some((entry) => covers(entry, one))),
+    token: token === null ? freeTokenName(tokens.map(({ name }) => name)) : null,
     before9,
   };
 }
 
 /** Whether a user with these privileges lacks any, as far as that is visible without root's rights. */
-export function lacksRights(held: Privileges, storages: readonly string[], before9: boolean): boolean {
+export function lacksPrivileges(granted: Privileges, storages: readonly string[], before9: boolean): boolean {
   return grantsFor(storages).some(({ path, role }) =>
-    privilegesOf(role, before9).some((privilege) => !heldAt(held, path).has(privilege)),
+    privilegesOf(role, before9).some((privilege) => !heldAt(granted, path).has(privilege)),
   );
 }
 
 /** Whether nothing has to be done. */
-export function isComplete({ makesUser, roles, makesPool, grants, token }: RightsPlan): boolean {
-  return !makesUser && roles.length === 0 && !makesPool && grants.length === 0 && token === null;
+export function isEmptyPrivilegePlan({
+  createsUser,
+  roles,
+  createsPool,
+  grants,
+  token,
+}: PrivilegePlan): boolean {
+  return !createsUser && roles.length === 0 && !createsPool && grants.length === 0 && token === null;
 }
 
 /** Whether an existing user or role gets more rights, which may serve another purpose. */
-export function changesWhatIsThere({ makesUser, roles, grants }: RightsPlan): boolean {
-  return roles.some(({ isNew }) => !isNew) || (!makesUser && grants.length > 0);
+export function extendsExistingAccess({ createsUser, roles, grants }: PrivilegePlan): boolean {
+  return roles.some(({ isNew }) => !isNew) || (!createsUser && grants.length > 0);
 }
 
 function covers(entry: AclEntry, { path, role, who, propagate }: AclEntry): boolean {
@@ -94,7 +103,7 @@ function covers(entry: AclEntry, { path, role, who, propagate }: AclEntry): bool
 }
 
 /** A free name for a new token. An existing token is never replaced: its secret can't be read again, and somebody may use it. */
-function freeToken(taken: readonly string[]): string {
+function freeTokenName(taken: readonly string[]): string {
   for (let n = 1; ; n += 1) {
     const name = n === 1 ? 'cli' : `cli-${n}`;
     if (!taken.includes(name)) return name;

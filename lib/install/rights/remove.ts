@@ -1,20 +1,20 @@
 /** Removes what `init` has made in a cluster, if nothing of ProxWarden's is left there that needs it. */
-import { isMarked } from '../../decide/nodes/ha-guard.ts';
+import { hasGuardComment } from '../../decide/nodes/ha-guard.ts';
 import { rethrowUnlessRequestFailed } from '../../errors.ts';
-import { ctOrVm } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/guest-kind.ts';
 import { isDrillVmid } from '../../model/drill.ts';
 import type { State } from '../../model/state.ts';
 import type { GuestView } from '../../model/observation.ts';
-import { notesFrom, roleOf, type GuestRole } from '../../model/role.ts';
+import { parseGuestNotes, roleOf, type GuestRole } from '../../model/role.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { DRILL_POOL } from '../../roles.ts';
 import { listed } from '../../text.ts';
 import { formatAgo } from '../../units.ts';
-import type { Made } from './made.ts';
+import type { CreatedResources } from './made.ts';
 
 const DAY_MS = 86_400_000;
 
-export interface Kept {
+export interface LocalRecords {
   readonly state: Pick<State, 'containers'>;
   /** Ids of the operations that have not ended. */
   readonly running: readonly string[];
@@ -24,10 +24,10 @@ export interface Kept {
 }
 
 /** Reasons why nothing can be removed yet, one sentence each. Throws PveError. */
-export async function obstacles(
+export async function uninstallBlockers(
   root: Pick<PveApi, 'haResources' | 'resources' | 'accounts' | 'guestDetail'>,
-  { user, tokens, since = 0 }: Made,
-  { cluster, state, running, journals, now }: Kept & { readonly cluster: string },
+  { user, tokens, since = 0 }: CreatedResources,
+  { cluster, state, running, journals, now }: LocalRecords & { readonly cluster: string },
   signal: AbortSignal,
 ): Promise<string[]> {
   const [entries, { guests }, tasks] = await Promise.all([
@@ -35,7 +35,7 @@ export async function obstacles(
     root.resources({ signal }),
     root.accounts.tasks({ signal }),
   ]);
-  const guards = entries.filter(isMarked).map(({ sid }) => sid);
+  const guards = entries.filter(hasGuardComment).map(({ sid }) => sid);
   const reserved = await Promise.all(
     guests
       .filter(({ vmid }) => isDrillVmid(vmid))
@@ -43,25 +43,25 @@ export async function obstacles(
   );
   const named = (...roles: GuestRole[]): string[] =>
     reserved.flatMap(({ guest, role }) =>
-      roles.includes(role) ? [`${ctOrVm(guest)} on ${guest.node}`] : [],
+      roles.includes(role) ? [`${guestLabel(guest)} on ${guest.node}`] : [],
     );
   const [copies, unknown] = [named('standby', 'test'), named('unknown')];
-  const kept = Object.entries(state.containers).flatMap(([name, record]) =>
+  const protectedBackups = Object.entries(state.containers).flatMap(([name, record]) =>
     (record.kept ?? [])
       .filter((one) => one.cluster === cluster && one.refused === undefined)
       .map(({ volid }) => ({ name, volid })),
   );
-  const release = [...new Set(kept.map(({ name }) => `\`proxwarden ack ${name}\``))];
+  const release = [...new Set(protectedBackups.map(({ name }) => `\`proxwarden ack ${name}\``))];
   const ids = tokens.map((name) => `${user}!${name}`);
-  const stranger = tasks.find(
-    (one) =>
-      ids.includes(one.user) &&
-      now - one.startedAt < DAY_MS &&
+  const foreignTask = tasks.find(
+    (taskListEntry) =>
+      ids.includes(taskListEntry.user) &&
+      now - taskListEntry.startedAt < DAY_MS &&
       // An earlier installation may have had a token of the same name. Tasks have whole seconds.
-      one.startedAt > since - 1_000 &&
-      !journals.includes(one.upid) &&
+      taskListEntry.startedAt > since - 1_000 &&
+      !journals.includes(taskListEntry.upid) &&
       // A rehearsal deletes its own backups without journaling each task.
-      !(one.type === 'imgdel' && isDrillVmid(Number.parseInt(one.id, 10))),
+      !(taskListEntry.type === 'imgdel' && isDrillVmid(Number.parseInt(taskListEntry.id, 10))),
   );
   return [
     ...(running.length === 0 ? [] : [`operations are under way: ${listed(running)}`]),
@@ -72,15 +72,15 @@ export async function obstacles(
       : [
           `the notes of ${listed(unknown)} are missing or unreadable, so it is not known whether that is a test copy or a guest in use`,
         ]),
-    ...(kept.length === 0
+    ...(protectedBackups.length === 0
       ? []
       : [
-          `backups are protected since an outage: ${listed(kept.map(({ volid }) => volid))} (to release them, run ${release.join(', ')} and then \`proxwarden check-and-failover\`)`,
+          `backups are protected since an outage: ${listed(protectedBackups.map(({ volid }) => volid))} (to release them, run ${release.join(', ')} and then \`proxwarden check-and-failover\`)`,
         ]),
-    ...(stranger === undefined
+    ...(foreignTask === undefined
       ? []
       : [
-          `another machine uses the token: ${formatAgo(stranger.startedAt, now)} it began a ${stranger.type} on ${stranger.node} that no journal here knows`,
+          `another machine uses the token: ${formatAgo(foreignTask.startedAt, now)} it began a ${foreignTask.type} on ${foreignTask.node} that no journal here knows`,
         ]),
   ];
 }
@@ -93,7 +93,7 @@ async function readRole(
 ): Promise<GuestRole> {
   try {
     const { description } = await root.guestDetail(guest.node, guest.vmid, { signal, statusMs: 0 });
-    return roleOf(guest, notesFrom(cluster, description));
+    return roleOf(guest, parseGuestNotes(cluster, description));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return roleOf(guest);
@@ -101,31 +101,33 @@ async function readRole(
 }
 
 /** Removes everything that still exists, except for a role that another user has. Returns what was removed. Throws PveError. */
-export async function removeMade(
+export async function removeCreatedResources(
   { accounts }: Pick<PveApi, 'accounts'>,
-  made: Made,
+  created: CreatedResources,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { user } = made;
+  const { user } = created;
   const options = { signal };
   const removed: string[] = [];
   const tokens = (await accounts.users(options)).get(user);
-  for (const name of made.tokens)
-    if (tokens?.some((one) => one.name === name) === true) {
+  for (const name of created.tokens)
+    if (tokens?.some((token) => token.name === name) === true) {
       await accounts.removeToken(user, name, options);
       removed.push(`token ${user}!${name}`);
     }
-  const isGiven = (a: Made['grants'][number], b: Made['grants'][number]): boolean =>
-    a.path === b.path && a.role === b.role && a.who === b.who;
+  const isSameGrant = (
+    a: CreatedResources['grants'][number],
+    b: CreatedResources['grants'][number],
+  ): boolean => a.path === b.path && a.role === b.role && a.who === b.who;
   for (const entry of await accounts.acl(options))
-    if (made.grants.some((grant) => isGiven(grant, entry))) await accounts.revoke(entry, options);
+    if (created.grants.some((grant) => isSameGrant(grant, entry))) await accounts.revoke(entry, options);
   // Somebody may have given the user another token since.
   const others = (await accounts.users(options)).get(user);
-  if (made.madeUser && others?.length === 0) {
+  if (created.madeUser && others?.length === 0) {
     await accounts.removeUser(user, options);
     removed.push(`user ${user}`);
   }
-  if (made.pool && (await accounts.pools(options)).includes(DRILL_POOL)) {
+  if (created.pool && (await accounts.pools(options)).includes(DRILL_POOL)) {
     // Only an empty pool can be removed. Standbys that have taken over may still be in it.
     for (const vmid of await accounts.poolGuests(DRILL_POOL, options))
       await accounts.leavePool(DRILL_POOL, vmid, options);
@@ -133,7 +135,7 @@ export async function removeMade(
     removed.push(`pool ${DRILL_POOL}`);
   }
   const [roles, acl] = [await accounts.roles(options), await accounts.acl(options)];
-  for (const role of made.roles)
+  for (const role of created.roles)
     if (roles.has(role) && !acl.some((entry) => entry.role === role)) {
       await accounts.removeRole(role, options);
       removed.push(`role ${role}`);

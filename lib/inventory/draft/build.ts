@@ -1,22 +1,22 @@
 /** Turns a surveyed cluster into an inventory file: which guests, which targets, which storages. Pure. */
-import { ctOrVm, diskContent, kindOnly, wordFor } from '../../model/guest-kind.ts';
+import { guestLabel, diskContent, storedKind, guestNoun } from '../../model/guest-kind.ts';
 import { isIP } from 'node:net';
 import type { StorageView } from '../../model/storage.ts';
-import { ONLY_RUNS } from '../../model/only-runs.ts';
+import { STATUS_ONLY_TEXT } from '../../model/only-runs.ts';
 import { roleOf } from '../../model/role.ts';
 import { plainText } from '../../text.ts';
-import { isWritable, namesFor, ownPools } from './names.ts';
+import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
 import type {
   Draft,
-  DraftContainer,
+  DraftGuest,
   ProposedCheck,
   StorageChoice,
-  Surveyed,
+  SurveyedCluster,
   SurveyedGuest,
 } from './draft.ts';
 
 /** Why a guest does not belong into the file, or null. */
-export function whyLeftOut(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
+export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
   if (guest.template) return 'it is a template';
   if (roleOf(guest) !== 'other') return 'it is a copy that ProxWarden has made';
   if (guest.managedByHa)
@@ -24,11 +24,11 @@ export function whyLeftOut(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): 
   if (guest.problem !== null)
     return `its configuration could not be read (${guest.problem}); run init again when its node answers, or add it by hand`;
   if (guest.lock !== null) return `it is locked (${guest.lock}); run init again later, or add it by hand`;
-  if (!isWritable('node', guest.node)) return 'the name of its node cannot be written in an inventory';
+  if (!isValidName('node', guest.node)) return 'the name of its node cannot be written in an inventory';
   return null;
 }
 
-export interface About extends Pick<
+export interface DraftOptions extends Pick<
   Draft,
   'cluster' | 'date' | 'endpoints' | 'token' | 'tls' | 'pinned' | 'backupStorage' | 'restoreStorage'
 > {
@@ -39,10 +39,13 @@ export interface About extends Pick<
 }
 
 /** Builds the whole file's content. Its guests are in the order of their vmids. */
-export function buildDraft(surveyed: Surveyed, { taken, others = [], ...about }: About): Draft {
-  const { containers, leftOut } = chooseContainers(surveyed, taken, others);
+export function buildDraft(
+  surveyed: SurveyedCluster,
+  { taken, others = [], ...options }: DraftOptions,
+): Draft {
+  const { containers, leftOut } = chooseGuests(surveyed, taken, others);
   return {
-    ...about,
+    ...options,
     standalone: surveyed.cluster === null,
     canaries: surveyed.canaries,
     nodes: writableNodes(surveyed),
@@ -52,26 +55,26 @@ export function buildDraft(surveyed: Surveyed, { taken, others = [], ...about }:
   };
 }
 
-function writableNodes({ nodes }: Pick<Surveyed, 'nodes'>): string[] {
-  return [...new Set(nodes.map(({ name }) => name))].filter((name) => isWritable('node', name));
+function writableNodes({ nodes }: Pick<SurveyedCluster, 'nodes'>): string[] {
+  return [...new Set(nodes.map(({ name }) => name))].filter((name) => isValidName('node', name));
 }
 
 /** The cluster's own name, or that of the stand-alone node. */
-export function clusterNameOf({ cluster, nodes }: Pick<Surveyed, 'cluster' | 'nodes'>): string {
+export function clusterNameOf({ cluster, nodes }: Pick<SurveyedCluster, 'cluster' | 'nodes'>): string {
   const name = cluster ?? nodes[0]?.name ?? '';
-  return isWritable('cluster', name) ? name : 'home';
+  return isValidName('cluster', name) ? name : 'home';
 }
 
-function chooseContainers(
-  surveyed: Surveyed,
+function chooseGuests(
+  surveyed: SurveyedCluster,
   names: readonly string[],
   others: readonly string[],
 ): Pick<Draft, 'containers' | 'leftOut'> {
   const sorted = surveyed.guests.toSorted((a, b) => a.vmid - b.vmid);
-  const kept = sorted.filter((guest) => whyLeftOut(guest) === null);
-  const nameOf = namesFor(kept, names);
-  const pools = ownPools(
-    kept.map(({ vmid }) => vmid),
+  const included = sorted.filter((guest) => exclusionReason(guest) === null);
+  const nameOf = chooseGuestNames(included, names);
+  const pools = explicitVmidPools(
+    included.map(({ vmid }) => vmid),
     // Copies of ours may have vmids that derive from their original's.
     surveyed.vmids.filter(
       (vmid) => !surveyed.guests.some((guest) => guest.vmid === vmid && roleOf(guest) === 'copy'),
@@ -79,52 +82,52 @@ function chooseContainers(
   );
   const nodes = writableNodes(surveyed);
   return {
-    containers: kept.map((guest) => containerOf(guest, { nameOf, pools, nodes, others })),
+    containers: included.map((guest) => draftGuest(guest, { nameOf, pools, nodes, others })),
     leftOut: sorted.flatMap((guest) => {
-      const why = whyLeftOut(guest);
+      const why = exclusionReason(guest);
       return why === null ? [] : [`${guest.vmid} ${plainText(guest.hostname)}: ${why}`];
     }),
   };
 }
 
-function containerOf(
+function draftGuest(
   guest: SurveyedGuest,
-  about: {
+  options: {
     nameOf: ReadonlyMap<number, string>;
     pools: ReadonlyMap<number, number[]>;
     nodes: readonly string[];
     others: readonly string[];
   },
-): DraftContainer {
-  const isMachine = guest.type === 'qemu';
-  const targets = [...about.nodes.filter((node) => node !== guest.node), ...(isMachine ? [] : about.others)];
+): DraftGuest {
+  const isVm = guest.type === 'qemu';
+  const targets = [...options.nodes.filter((node) => node !== guest.node), ...(isVm ? [] : options.others)];
   const checks = checksOf(guest);
   const mode = !guest.running || checks.length === 0 ? 'off' : targets.length === 0 ? 'observe' : null;
   return {
-    name: about.nameOf.get(guest.vmid) ?? `ct-${guest.vmid}`,
+    name: options.nameOf.get(guest.vmid) ?? `ct-${guest.vmid}`,
     vmid: guest.vmid,
-    ...kindOnly(guest),
+    ...storedKind(guest),
     node: guest.node,
     mode,
     // The container's home comes last: after a failover it may be the only node that is left.
     nodes: targets.length === 0 ? [] : [...targets, guest.node],
     checks,
-    vmids: about.pools.get(guest.vmid) ?? [],
+    vmids: options.pools.get(guest.vmid) ?? [],
     remarks: remarksOf(guest, mode, targets),
   };
 }
 
 /** The proposal where no service answers, but the guest agent does. That says more than ssh or a ping. */
-export const AGENT: ProposedCheck = {
+export const AGENT_CHECK: ProposedCheck = {
   check: { agent: 'ping' },
   review:
     'its guest agent answers, which says that the system runs, not that its service does: name the port of that',
 };
 
 /** The proposal for a virtual machine that answers nobody. It may have a firewall, as Windows has, or no address that is known. */
-export const RUNS: ProposedCheck = {
+export const RUNS_CHECK: ProposedCheck = {
   check: { runs: true },
-  review: `${ONLY_RUNS}: name a port of it if you can`,
+  review: `${STATUS_ONLY_TEXT}: name a port of it if you can`,
 };
 
 /** The checks that the survey found; else a ping, which every host should answer. */
@@ -132,7 +135,9 @@ function checksOf(guest: SurveyedGuest): readonly ProposedCheck[] {
   if (guest.checks.length > 0) return guest.checks;
   const [address] = usableAddresses(guest);
   if (address === undefined)
-    return guest.type !== 'qemu' || !guest.running ? [] : [guest.silentAgent === null ? AGENT : RUNS];
+    return guest.type !== 'qemu' || !guest.running
+      ? []
+      : [guest.silentAgent === null ? AGENT_CHECK : RUNS_CHECK];
   const review = guest.running
     ? 'check the service itself, not only its host'
     : 'it was stopped: check its service, not only its host';
@@ -148,12 +153,12 @@ export function usableAddresses(guest: Pick<SurveyedGuest, 'addresses'>): string
 
 function remarksOf(
   guest: SurveyedGuest,
-  mode: DraftContainer['mode'],
+  mode: DraftGuest['mode'],
   targets: readonly string[],
 ): readonly string[] {
   const addresses = usableAddresses(guest);
   const where = addresses.length === 0 ? '' : `, ${addresses.slice(0, 3).join(', ')}`;
-  const remarks = [`${guest.hostname === '' ? ctOrVm(guest) : guest.hostname} on ${guest.node}${where}`];
+  const remarks = [`${guest.hostname === '' ? guestLabel(guest) : guest.hostname} on ${guest.node}${where}`];
   if (guest.dynamic && addresses.length > 0)
     remarks.push('REVIEW: it gets an address by DHCP: reserve that for its MAC, which a copy keeps');
   else if (guest.silentAgent === null)
@@ -193,20 +198,23 @@ export interface StorageCandidate {
  * Storages for backups, or for the disks of all existing kinds of guests (`rootdir`), the best first: shared ones for backups,
  * those that all nodes have, those with much space.
  */
-export function storageCandidates(surveyed: Surveyed, content: 'backup' | 'rootdir'): StorageCandidate[] {
-  const guests = surveyed.guests.filter((guest) => whyLeftOut(guest) === null);
+export function storageCandidates(
+  surveyed: SurveyedCluster,
+  content: 'backup' | 'rootdir',
+): StorageCandidate[] {
+  const guests = surveyed.guests.filter((guest) => exclusionReason(guest) === null);
   const needed =
     content === 'backup' || guests.length === 0 ? [content] : [...new Set(guests.map(diskContent))];
-  const fitting = surveyed.storages.filter(
-    (s) => needed.some((one) => s.content.includes(one)) && isWritable('storage', s.storage),
+  const matching = surveyed.storages.filter(
+    (s) => needed.some((one) => s.content.includes(one)) && isValidName('storage', s.storage),
   );
-  return [...new Set(fitting.map(({ storage }) => storage))]
-    .map((storage) => ({ storage, entries: fitting.filter((entry) => entry.storage === storage) }))
+  return [...new Set(matching.map(({ storage }) => storage))]
+    .map((storage) => ({ storage, entries: matching.filter((entry) => entry.storage === storage) }))
     .map(({ storage, entries }) => ({
       storage,
       shared: entries.some((entry) => entry.shared),
       nodes: entries.map(({ node }) => node),
-      free: Math.min(...entries.map(freeOf)),
+      free: Math.min(...entries.map(freeBytes)),
       lacks: needed.filter((one) => !entries.some((entry) => entry.content.includes(one))),
     }))
     .toSorted(
@@ -219,7 +227,7 @@ export function storageCandidates(surveyed: Surveyed, content: 'backup' | 'rootd
     );
 }
 
-function freeOf({ total, used }: StorageView): number {
+function freeBytes({ total, used }: StorageView): number {
   return total === null ? 0 : Math.max(0, total - (used ?? 0));
 }
 
@@ -228,13 +236,13 @@ export const NO_STORAGE = 'CHANGE-ME';
 
 /** Chooses the storage for backups or copies, and says what speaks against it. `wanted`: a person's choice. */
 export function chooseStorage(
-  surveyed: Surveyed,
+  surveyed: SurveyedCluster,
   content: 'backup' | 'rootdir',
   wanted: string | undefined,
 ): StorageChoice {
   const candidates = storageCandidates(surveyed, content);
   const chosen = wanted === undefined ? candidates[0] : candidates.find((each) => each.storage === wanted);
-  const purpose = content === 'backup' ? 'backups' : `${wordFor(surveyed.guests)}s' disks`;
+  const purpose = content === 'backup' ? 'backups' : `${guestNoun(surveyed.guests)}s' disks`;
   if (chosen === undefined)
     return wanted === undefined
       ? {
@@ -243,7 +251,7 @@ export function chooseStorage(
         }
       : { storage: wanted, review: `the token sees no storage of that name for ${purpose}` };
   const without = surveyed.nodes.map(({ name }) => name).filter((name) => !chosen.nodes.includes(name));
-  const doubts = [
+  const concerns = [
     ...(content === 'backup' && !chosen.shared
       ? [
           'it is not shared, so the backups of a dead node are out of reach: use a NAS or a Proxmox Backup Server',
@@ -256,5 +264,5 @@ export function chooseStorage(
       ? [`${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} none of that name`]
       : []),
   ];
-  return { storage: chosen.storage, review: doubts.length === 0 ? null : doubts.join('; ') };
+  return { storage: chosen.storage, review: concerns.length === 0 ? null : concerns.join('; ') };
 }

@@ -1,29 +1,29 @@
 /** Finds containers that ProxWarden has moved. The current copy represents such a container, under the vmid of the original. Pure. */
 import type { Lineage } from '../../model/lineage.ts';
-import { REHEARSAL } from '../../model/rehearsal.ts';
+import { REHEARSAL_GUEST_NAME } from '../../model/rehearsal.ts';
 import { STANDBY_STEP } from '../../model/standby.ts';
 import { derivedIndex, POOL_STEP } from '../../model/vmid-pool.ts';
 import type { SurveyedGuest } from './draft.ts';
 
 /** Returns the guests, where the entry of a moved container replaces that of its original. */
-export function withMoved<T extends SurveyedGuest>(guests: readonly T[]): T[] {
+export function withMovedGuests<T extends SurveyedGuest>(guests: readonly T[]): T[] {
   const current = new Map<string, { readonly guest: T; readonly lineage: Lineage }>();
   for (const guest of guests) {
     const { lineage } = guest;
     // A copy that has never been started doesn't count, and its original wins.
     if (lineage == null || lineage.phase !== 'live' || lineage.kept !== undefined) continue;
-    if (lineage.container === REHEARSAL) continue;
+    if (lineage.container === REHEARSAL_GUEST_NAME) continue;
     if ((current.get(lineage.container)?.lineage.epoch ?? -1) < lineage.epoch)
       current.set(lineage.container, { guest, lineage });
   }
   const moved = [...current.values()].map(({ guest, lineage }): T => {
-    const vmid = originOf(lineage, guests);
+    const vmid = originalVmid(lineage, guests);
     const [before = ''] = lineage.supersedes.split('/');
-    const there = guests.find((one) => one.vmid === vmid && one !== guest);
+    const originalGuest = guests.find((candidate) => candidate.vmid === vmid && candidate !== guest);
     return {
       ...guest,
       vmid,
-      node: lineage.home ?? there?.node ?? (lineage.epoch === 1 ? before : guest.node),
+      node: lineage.home ?? originalGuest?.node ?? (lineage.epoch === 1 ? before : guest.node),
       // The container's copies are known by that name.
       hostname: lineage.container,
       tags: [],
@@ -35,7 +35,7 @@ export function withMoved<T extends SurveyedGuest>(guests: readonly T[]): T[] {
 }
 
 /** The vmid of the original, which may have been deleted. */
-function originOf(current: Lineage, guests: readonly SurveyedGuest[]): number {
+function originalVmid(current: Lineage, guests: readonly SurveyedGuest[]): number {
   const older = guests.flatMap(({ lineage }) => (lineage?.container === current.container ? [lineage] : []));
   const copies = [current, ...older].flatMap(({ vmid, epoch, supersedes }) => {
     const [, before = '', earlier = ''] = /\/(\d+)@(\d+)$/.exec(supersedes) ?? [];

@@ -23,7 +23,7 @@ export interface ProposedCheck {
   readonly review?: string;
 }
 
-export interface DraftContainer {
+export interface DraftGuest {
   readonly name: string;
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
@@ -70,7 +70,7 @@ export interface Draft {
   readonly lacksThirdVote: boolean;
   readonly backupStorage: StorageChoice;
   readonly restoreStorage: StorageChoice;
-  readonly containers: readonly DraftContainer[];
+  readonly containers: readonly DraftGuest[];
   /** Guests that are not in the file, and why: `105 debian: it is a template`. */
   readonly leftOut: readonly string[];
 }
@@ -109,7 +109,7 @@ export interface SurveyedGuest {
   readonly checks: readonly ProposedCheck[];
 }
 
-export interface Surveyed {
+export interface SurveyedCluster {
   /** null: the survey was of a stand-alone node. */
   readonly cluster: string | null;
   readonly nodes: readonly { readonly name: string; readonly ip: string | null; readonly online: boolean }[];

@@ -1,8 +1,8 @@
 /** Writes a draft as the text of an inventory file, with the comments that a newcomer needs. Pure: the same draft gives the same text. */
 import { Document, isMap, isNode, isScalar, isSeq } from 'yaml';
-import { wordFor } from '../../model/guest-kind.ts';
+import { guestNoun } from '../../model/guest-kind.ts';
 import { plainText } from '../../text.ts';
-import type { Draft, DraftContainer, ProposedCheck } from './draft.ts';
+import type { Draft, DraftGuest, ProposedCheck } from './draft.ts';
 
 /** The whole file. It loads without a problem. */
 export function draftText(draft: Draft): string {
@@ -16,7 +16,7 @@ export function draftText(draft: Draft): string {
     section(['Brakes for a bad day.'], { limits: { failoversPerRun: 3, failoversPerHour: 6 } }, (at) =>
       at.flow('limits'),
     ),
-    containers(draft),
+    guests(draft),
     leftOut(draft),
   ]
     .filter((text) => text !== '')
@@ -24,20 +24,20 @@ export function draftText(draft: Draft): string {
 }
 
 /** The text of a further file for the same cluster, with containers only. */
-export function moreText(draft: Draft): string {
+export function additionalFileText(draft: Draft): string {
   const about = [
     '# yaml-language-server: $schema=./schema.json',
     '#',
-    ...lines([
-      `${wordFor(draft.containers) === 'guest' ? 'Guests' : 'Containers'} of ${plainText(draft.cluster)} that \`proxwarden init\` has found on ${draft.date}. What holds for all of them, how the`,
+    ...commentLines([
+      `${guestNoun(draft.containers) === 'guest' ? 'Guests' : 'Containers'} of ${plainText(draft.cluster)} that \`proxwarden init\` has found on ${draft.date}. What holds for all of them, how the`,
       'cluster is reached included, is in its first file. You may move them there.',
     ]),
   ];
-  return `${[about.join('\n'), section([], { cluster: draft.cluster }), containers(draft)].join('\n\n')}\n`;
+  return `${[about.join('\n'), section([], { cluster: draft.cluster }), guests(draft)].join('\n\n')}\n`;
 }
 
 /** How many places in a file a person should look at. */
-export function reviews(text: string): number {
+export function countReviewMarks(text: string): number {
   return text.match(/\bREVIEW:/g)?.length ?? 0;
 }
 
@@ -46,7 +46,7 @@ function header({ cluster, standalone, date }: Draft): string {
   return [
     '# yaml-language-server: $schema=./schema.json',
     '#',
-    ...lines([
+    ...commentLines([
       `${what} ${plainText(cluster)}, as \`proxwarden init\` saw it on ${date}. It is yours from now on: keep it in git.`,
       'Read it from top to bottom. What needs a look of yours is marked with REVIEW.',
       'Nothing is moved while failover.auto is false. `proxwarden doctor` says what is still missing.',
@@ -70,7 +70,7 @@ function api(draft: Draft): string {
     },
   };
   return section(['How its API is reached. When one node is dead, the next one is asked.'], value, (at) => {
-    for (const [index, { note }] of used.entries()) at.behind(['api', 'endpoints', index], note);
+    for (const [index, { note }] of used.entries()) at.inline(['api', 'endpoints', index], note);
     at.after(
       ['api', 'endpoints'],
       left.map(({ url, note }) => `- ${url} # REVIEW: ${note}`),
@@ -90,25 +90,25 @@ function api(draft: Draft): string {
         ],
       );
       for (const [index, pin] of tls.sha256.entries())
-        at.behind(['api', 'tls', 'fingerprint', index], draft.pinned.get(pin) ?? '');
+        at.inline(['api', 'tls', 'fingerprint', index], draft.pinned.get(pin) ?? '');
     } else if (tls.kind === 'ca')
       at.before(['api', 'tls'], ["The certificate that has signed the nodes' own."]);
   });
 }
 
 function canaries(draft: Draft): string {
-  const answering = draft.canaries.filter(({ silent }) => silent === null);
+  const responding = draft.canaries.filter(({ silent }) => silent === null);
   const silent = draft.canaries.filter((canary) => canary.silent !== null);
   const about = [
     'Things that answer as long as the network of the machine that runs ProxWarden works: a gateway, a NAS, a backup',
     'server. When fewer than half of them answer, the trouble is on our side, and nothing is done.',
-    ...(answering.length < 2
+    ...(responding.length < 2
       ? ['REVIEW: name two or three: ping:HOST, tcp:HOST:PORT, http:URL or dns:SERVER/NAME.']
       : []),
     ...silent.map(({ canary, note, silent: why }) => `Not listed: ${canary}, ${note}: ${why}`),
   ];
-  return section(about, { canaries: answering.map(({ canary }) => canary) }, (at) => {
-    for (const [index, { note }] of answering.entries()) at.behind(['canaries', index], note);
+  return section(about, { canaries: responding.map(({ canary }) => canary) }, (at) => {
+    for (const [index, { note }] of responding.entries()) at.inline(['canaries', index], note);
   });
 }
 
@@ -146,49 +146,49 @@ function defaults({ backupStorage, restoreStorage, containers: guests, standalon
       },
     },
   };
-  const doubt = (purpose: string, review: string | null): string =>
+  const reviewOr = (purpose: string, review: string | null): string =>
     review === null ? purpose : `REVIEW: ${review}`;
-  const about = `What holds for every ${wordFor(guests)} below, unless it says otherwise itself.`;
+  const about = `What holds for every ${guestNoun(guests)} below, unless it says otherwise itself.`;
   return section([about], value, (at) => {
-    at.behind(['defaults', 'interval'], 'how often the services are asked');
-    at.behind(
+    at.inline(['defaults', 'interval'], 'how often the services are asked');
+    at.inline(
       ['defaults', 'failureThreshold'],
       'so many looks in a row must fail before anything is done; a service or a silent node gets two minutes',
     );
-    at.behind(
+    at.inline(
       ['defaults', 'recoveryThreshold'],
       'and so many must succeed before it counts as healthy again',
     );
-    at.behind(['defaults', 'cleanup'], 'older copies that hold nothing of their own are deleted then');
-    at.behind(['defaults', 'backup', 'storage'], doubt('where the backups are', backupStorage.review));
-    at.behind(
+    at.inline(['defaults', 'cleanup'], 'older copies that hold nothing of their own are deleted then');
+    at.inline(['defaults', 'backup', 'storage'], reviewOr('where the backups are', backupStorage.review));
+    at.inline(
       ['defaults', 'backup', 'maxAge'],
       'REVIEW: the most data, in time, that may be lost without your consent; a nightly backup needs two hours more than a day',
     );
-    at.behind(['defaults', 'failover', 'auto'], 'REVIEW: true once you trust it; until then it only tells');
-    at.behind(
+    at.inline(['defaults', 'failover', 'auto'], 'REVIEW: true once you trust it; until then it only tells');
+    at.inline(
       ['defaults', 'failover', 'proof'],
       'a copy is started only when the original is proven stopped, or its node off',
     );
-    at.behind(
+    at.inline(
       ['defaults', 'failover', 'restoreStorage'],
-      doubt("where the copies' disks go", restoreStorage.review),
+      reviewOr("where the copies' disks go", restoreStorage.review),
     );
     if (standalone)
-      at.behind(
+      at.inline(
         ['defaults', 'failover', 'autostart'],
         'after a boot only ProxWarden starts those that may move: nothing else keeps the original of a moved one down',
       );
   });
 }
 
-function containers(draft: Draft): string {
-  const value = Object.fromEntries(draft.containers.map((each) => [each.name, plainContainer(each)]));
+function guests(draft: Draft): string {
+  const value = Object.fromEntries(draft.containers.map((each) => [each.name, guestEntry(each)]));
   const about =
     draft.containers.length === 0
       ? ['REVIEW: the token sees no guest that could be protected: does it have VM.Audit on /vms?']
       : [
-          `One entry for each ${wordFor(draft.containers)}. All checks of one must pass (\`require: any\`: one of them); they go to its own address,`,
+          `One entry for each ${guestNoun(draft.containers)}. All checks of one must pass (\`require: any\`: one of them); they go to its own address,`,
           'never through a reverse proxy. `nodes` are where it may go, in that order: its home last, for the way back.',
         ];
   return section(about, { containers: value }, (at) => {
@@ -200,27 +200,25 @@ function containers(draft: Draft): string {
         const [kind = ''] = Object.keys(check);
         const path = ['containers', name, 'checks', number, kind];
         at.flow(...path);
-        at.behind(path, review === undefined ? (note ?? '') : `REVIEW: ${review}`);
+        at.inline(path, review === undefined ? (note ?? '') : `REVIEW: ${review}`);
       }
     }
   });
 }
 
-function plainContainer(container: DraftContainer): Record<string, unknown> {
+function guestEntry(guest: DraftGuest): Record<string, unknown> {
   return {
-    vmid: container.vmid,
-    ...(container.mode === null ? {} : { mode: container.mode }),
-    ...(container.nodes.length === 0 ? {} : { nodes: container.nodes }),
-    ...(container.checks.length === 0
-      ? {}
-      : { checks: container.checks.map((one: ProposedCheck) => one.check) }),
-    ...(container.vmids.length === 0 ? {} : { failover: { vmids: container.vmids } }),
+    vmid: guest.vmid,
+    ...(guest.mode === null ? {} : { mode: guest.mode }),
+    ...(guest.nodes.length === 0 ? {} : { nodes: guest.nodes }),
+    ...(guest.checks.length === 0 ? {} : { checks: guest.checks.map((check: ProposedCheck) => check.check) }),
+    ...(guest.vmids.length === 0 ? {} : { failover: { vmids: guest.vmids } }),
   };
 }
 
 function leftOut({ leftOut: all }: Draft): string {
   if (all.length === 0) return '';
-  return lines(['Not in here:', ...all.map((text) => `  ${text}`)]).join('\n');
+  return commentLines(['Not in here:', ...all.map((text) => `  ${text}`)]).join('\n');
 }
 
 type Path = readonly (string | number)[];
@@ -233,7 +231,7 @@ class Decorator {
   }
 
   /** Adds a comment on the same line. */
-  behind(path: Path, text: string): void {
+  inline(path: Path, text: string): void {
     const node = this.#doc.getIn(path, true);
     if (text !== '' && isNode(node)) node.comment = ` ${oneLine(text)}`;
   }
@@ -267,10 +265,10 @@ function section(about: readonly string[], value: object, decorate?: (at: Decora
   const doc = new Document(value);
   decorate?.(new Decorator(doc));
   const text = doc.toString({ lineWidth: 0, singleQuote: true }).trimEnd();
-  return [...lines(about), text].join('\n');
+  return [...commentLines(about), text].join('\n');
 }
 
-function lines(texts: readonly string[]): string[] {
+function commentLines(texts: readonly string[]): string[] {
   return texts.map((text) => `# ${/^ */.exec(text)?.[0] ?? ''}${oneLine(text)}`);
 }
 

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import * as f from './fields.ts';
 
-const MINUTES = /^(\d\d):(\d\d)-(\d\d):(\d\d)$/;
+const TIME_WINDOW = /^(\d\d):(\d\d)-(\d\d):(\d\d)$/;
 
 const drill = f
   .strict({
@@ -16,7 +16,7 @@ const drill = f
     between: f
       .text(/^([01]\d|2[0-3]):[0-5]\d-([01]\d|2[0-3]):[0-5]\d$/, 'two times of day', '01:00-05:00')
       .transform((text) => {
-        const [, fromHour, from, toHour, to] = MINUTES.exec(text) ?? [];
+        const [, fromHour, from, toHour, to] = TIME_WINDOW.exec(text) ?? [];
         return { from: Number(fromHour) * 60 + Number(from), to: Number(toHour) * 60 + Number(to) };
       })
       .optional()
@@ -30,7 +30,7 @@ const drill = f
       ),
   })
   .refine(({ every, between }) => every !== undefined || between === undefined, {
-    error: f.said('says when, and not how often', 'add every: 7d'),
+    error: f.issueMessage('says when, and not how often', 'add every: 7d'),
     path: ['between'],
   });
 
@@ -40,11 +40,14 @@ const standby = f.strict({
     .meta({ written: ['pve2'] }),
 });
 
-export const aheadShape = {
+export const drillAndStandbyShape = {
   drill: z
     .union([
       z.literal('never', {
-        error: f.said('is neither never nor a plan', 'write drill: { every: 7d, between: 01:00-05:00 }'),
+        error: f.issueMessage(
+          'is neither never nor a plan',
+          'write drill: { every: 7d, between: 01:00-05:00 }',
+        ),
       }),
       drill,
     ])
@@ -55,7 +58,9 @@ export const aheadShape = {
     .meta({ written: ['never'] }),
   standby: z
     .union([
-      z.literal('off', { error: f.said('is neither off nor a place', 'write standby: { node: pve2 }') }),
+      z.literal('off', {
+        error: f.issueMessage('is neither off nor a place', 'write standby: { node: pve2 }'),
+      }),
       standby,
     ])
     .optional()

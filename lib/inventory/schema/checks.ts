@@ -1,20 +1,20 @@
 /** Checks and canaries: how probes are written in the inventory. Paths of exec checks stay as written here. */
 import * as z from 'zod';
 import { joinHostPort, parseHost, parseHostPort, parseHttpUrl } from '../addresses.ts';
-import { count, duration, httpUrl, refuse, said, strict } from './fields.ts';
-import { serverTls, tlsBeside } from '../tls.ts';
+import { count, duration, httpUrl, refuse, issueMessage, strict } from './fields.ts';
+import { serverTls, tlsForUrl } from '../tls.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
 
 const DEFAULT_TIMEOUT_MS = 3000;
 const DEFAULT_ATTEMPTS = 2;
 /** A node waits three seconds for a silent agent or QEMU, and the first endpoint may belong to a dead node. */
 const NODE_TIMEOUT_MS = 10_000;
-const NODE_LEAST_MS = 4000;
+const NODE_MIN_TIMEOUT_MS = 4000;
 const KINDS = ['tcp', 'http', 'dns', 'ping', 'agent', 'runs', 'exec'] as const;
 
-type Without<T> = T extends unknown ? Omit<T, 'timeoutMs' | 'attempts'> : never;
+type WithoutTiming<T> = T extends unknown ? Omit<T, 'timeoutMs' | 'attempts'> : never;
 /** A probe without the fields that all kinds have in common. */
-type Probe = Without<ProbeSpec>;
+type Probe = WithoutTiming<ProbeSpec>;
 type Status = [number, number];
 
 const tcp = z
@@ -84,7 +84,7 @@ const http = z.union([
     if (given.body !== undefined && given.method === 'HEAD') {
       return refuse(context, 'can not be checked with method HEAD', 'use method: GET', ['body']);
     }
-    const { tls } = tlsBeside(given.url, given.tls, context);
+    const { tls } = tlsForUrl(given.url, given.tls, context);
     if (given.insecure === true && tls !== undefined)
       return refuse(context, 'stands beside insecure', 'leave insecure out: tls is enough', ['tls']);
     return {
@@ -134,14 +134,14 @@ const programPath = z
   .string()
   .min(1)
   .max(1024)
-  .regex(/^[^\n\t]*$/, { error: said('holds a line break or a tab', 'give the file another name') });
+  .regex(/^[^\n\t]*$/, { error: issueMessage('holds a line break or a tab', 'give the file another name') });
 const programArgs = z
   .array(z.string().max(4096))
   .max(50)
   .optional()
   .describe('Arguments; there is no shell.')
   .meta({ written: [['--verbose']] });
-const ABOUT_PATH = 'An executable file inside the inventory folder, relative to it.';
+const PATH_DESCRIPTION = 'An executable file inside the inventory folder, relative to it.';
 
 function execProbe(path: string, args: readonly string[]): Probe {
   return { kind: 'exec', path, args, label: `exec ${path}` };
@@ -149,8 +149,8 @@ function execProbe(path: string, args: readonly string[]): Probe {
 
 const exec = z.union([
   programPath.transform((path) => execProbe(path, [])),
-  strict({ path: programPath.describe(ABOUT_PATH), args: programArgs }).transform(({ path, args = [] }) =>
-    execProbe(path, args),
+  strict({ path: programPath.describe(PATH_DESCRIPTION), args: programArgs }).transform(
+    ({ path, args = [] }) => execProbe(path, args),
   ),
 ]);
 
@@ -188,7 +188,7 @@ const mappingShape = {
     .meta({ written: [true] }),
   exec: exec
     .optional()
-    .describe(`${ABOUT_PATH} Exit 0/1/2/3 as monitoring plugins do.`)
+    .describe(`${PATH_DESCRIPTION} Exit 0/1/2/3 as monitoring plugins do.`)
     .meta({ written: ['hooks/check_dns'] }),
   timeout: duration({ maxMs: 60_000 })
     .optional()
@@ -206,7 +206,7 @@ const mapping = strict(mappingShape)
       return refuse(context, message, `give exactly one of ${KINDS.join(', ')} per list entry`);
     }
     const isOfNode = 'container' in probe;
-    if (isOfNode && given.timeout !== undefined && given.timeout < NODE_LEAST_MS)
+    if (isOfNode && given.timeout !== undefined && given.timeout < NODE_MIN_TIMEOUT_MS)
       return refuse(
         context,
         'is too short: a node waits for three seconds before it says that a guest agent, or a virtual machine, is silent',
@@ -220,7 +220,7 @@ const mapping = strict(mappingShape)
     };
   });
 
-const SHORT = 'tcp:host:port, ping:host, http://host/, dns:server/name or exec:path';
+const SHORTHAND_FORMS = 'tcp:host:port, ping:host, http://host/, dns:server/name or exec:path';
 
 const NUT_PORT = 3493;
 
@@ -234,24 +234,24 @@ function upsProbe(value: string): Probe | undefined {
 }
 
 /** A check on one line: `ping:10.0.0.1`. `what`: its name in errors; `more` parses further forms. */
-function short(what: string, more?: typeof upsProbe) {
+function shorthand(what: string, parseExtra?: typeof upsProbe) {
   return z
     .string()
-    .meta({ pattern: `^(tcp|ping|https?|dns|exec${more === undefined ? '' : '|ups'}):.+$` })
+    .meta({ pattern: `^(tcp|ping|https?|dns|exec${parseExtra === undefined ? '' : '|ups'}):.+$` })
     .transform((value, context): ProbeSpec => {
-      const parsed = parseShort(value) ?? more?.(value);
+      const parsed = parseShorthand(value) ?? parseExtra?.(value);
       if (parsed === undefined)
         return refuse(
           context,
           `is not ${what}`,
-          `write ${more === undefined ? '' : 'ups:name@host, '}${SHORT}; or a mapping, with a space behind the colon`,
+          `write ${parseExtra === undefined ? '' : 'ups:name@host, '}${SHORTHAND_FORMS}; or a mapping, with a space behind the colon`,
         );
       if ('fix' in parsed) return refuse(context, parsed.message, parsed.fix);
       return { ...parsed, timeoutMs: DEFAULT_TIMEOUT_MS, attempts: DEFAULT_ATTEMPTS };
     });
 }
 
-function parseShort(value: string): Probe | { message: string; fix: string } | undefined {
+function parseShorthand(value: string): Probe | { message: string; fix: string } | undefined {
   const [, kind = '', rest = ''] = /^([a-z]+):(.+)$/.exec(value) ?? [];
   switch (kind) {
     case 'http':
@@ -275,16 +275,16 @@ function parseShort(value: string): Probe | { message: string; fix: string } | u
 }
 
 /** A check: a mapping with exactly one of tcp, http, dns, ping, agent, runs, exec, or text like `ping:10.0.0.1`. */
-export const check = z.union([short('a check'), mapping]);
+export const check = z.union([shorthand('a check'), mapping]);
 
 /** A canary is written like a check, or is a UPS. */
-export const canary = z.union([short('a canary', upsProbe), mapping]);
+export const canary = z.union([shorthand('a canary', upsProbe), mapping]);
 
 /** A hook: a path, or a mapping with arguments and a timeout. */
 export const hook = z.union([
   programPath.transform((path) => ({ path, args: [], timeoutMs: 60_000 })),
   strict({
-    path: programPath.describe(ABOUT_PATH),
+    path: programPath.describe(PATH_DESCRIPTION),
     args: programArgs,
     timeout: duration({ maxMs: 600_000 })
       .optional()

@@ -1,10 +1,10 @@
 /** Settings of a container, and of all at once under `defaults`. */
 import * as z from 'zod';
-import { aheadShape } from './ahead.ts';
+import { drillAndStandbyShape } from './ahead.ts';
 import { check, hook } from './checks.ts';
 import * as f from './fields.ts';
 import { restoreShape } from './restore.ts';
-import type { KeepPolicy } from '../../model/inventory.ts';
+import type { RetentionPolicy } from '../../model/inventory.ts';
 
 export const hooks = f.strict({
   before: z
@@ -19,7 +19,7 @@ export const hooks = f.strict({
     .describe('Programs that are run once the copy has been verified: DNS, a load balancer, a message.'),
 });
 
-const kept = f.count(0, 10_000).optional();
+const keepCount = f.count(0, 10_000).optional();
 
 /** `keep: 3`, or numbers as in PVE's prune-backups. */
 const keep = z.union(
@@ -27,14 +27,14 @@ const keep = z.union(
     f.count(1, 10_000).transform((last) => keepPolicy({ last })),
     f
       .strict({
-        last: kept.describe('The newest.'),
-        hourly: kept.describe('The newest of each of so many hours with backups.'),
-        daily: kept.describe('The newest of each of so many days.'),
-        weekly: kept.describe('The newest of each of so many weeks.'),
-        monthly: kept.describe('The newest of each of so many months.'),
-        yearly: kept.describe('The newest of each of so many years.'),
+        last: keepCount.describe('The newest.'),
+        hourly: keepCount.describe('The newest of each of so many hours with backups.'),
+        daily: keepCount.describe('The newest of each of so many days.'),
+        weekly: keepCount.describe('The newest of each of so many weeks.'),
+        monthly: keepCount.describe('The newest of each of so many months.'),
+        yearly: keepCount.describe('The newest of each of so many years.'),
       })
-      .transform((given, context): KeepPolicy => {
+      .transform((given, context): RetentionPolicy => {
         const policy = keepPolicy(given);
         return Object.values(policy).some((count) => count > 0)
           ? policy
@@ -42,11 +42,14 @@ const keep = z.union(
       }),
   ],
   {
-    error: f.said('is no number and no mapping', 'write keep: 3, or keep: { last: 3, daily: 7, weekly: 4 }'),
+    error: f.issueMessage(
+      'is no number and no mapping',
+      'write keep: 3, or keep: { last: 3, daily: 7, weekly: 4 }',
+    ),
   },
 );
 
-function keepPolicy(given: { readonly [K in keyof KeepPolicy]?: number | undefined }): KeepPolicy {
+function keepPolicy(given: { readonly [K in keyof RetentionPolicy]?: number | undefined }): RetentionPolicy {
   const { last = 0, hourly = 0, daily = 0, weekly = 0, monthly = 0, yearly = 0 } = given;
   return { last, hourly, daily, weekly, monthly, yearly };
 }
@@ -94,7 +97,7 @@ const backup = f.strict({
     .meta({ written: [3, { last: 3, daily: 7, weekly: 4 }] }),
 });
 
-const ABOUT_FAILOVER = 'When and how it may be moved.';
+const FAILOVER_DESCRIPTION = 'When and how it may be moved.';
 const failoverShape = {
   auto: z
     .boolean()
@@ -231,14 +234,14 @@ const commonShape = {
     .meta({ written: ['2m'] }),
   cleanup: z
     .union([z.literal('never'), f.duration({ minMs: 7 * 86_400_000 })], {
-      error: f.said('is neither never nor a time', 'write cleanup: 7d, or cleanup: never'),
+      error: f.issueMessage('is neither never nor a time', 'write cleanup: 7d, or cleanup: never'),
     })
     .optional()
     .describe(
       'When its copy has lived for so long (at least 7d), check-and-failover deletes the older copies that hold nothing of their own: stopped by a move, backed up whole, not touched since. Default never.',
     )
     .meta({ written: ['7d', 'never'] }),
-  ...aheadShape,
+  ...drillAndStandbyShape,
   backup: backup.optional().describe('Which backups are used, made and kept.'),
   hooks: hooks.optional().describe('Its own programs; a list that is given here replaces the inherited one.'),
 };
@@ -249,11 +252,11 @@ const mac = f
 
 export const defaults = f.strict({
   ...commonShape,
-  failover: f.strict(failoverShape).optional().describe(ABOUT_FAILOVER),
+  failover: f.strict(failoverShape).optional().describe(FAILOVER_DESCRIPTION),
 });
 
 /** A container as it is written. */
-export const container = f.strict({
+export const guest = f.strict({
   vmid: f.vmid
     .describe('The vmid of the original; unique in its cluster. Required.')
     .meta({ written: [101] }),
@@ -266,7 +269,7 @@ export const container = f.strict({
       'What must answer, from this machine and at the guest\u2019s own address. Required for modes protect and observe.',
     ),
   needs: z
-    .array(f.containerName)
+    .array(f.guestName)
     .max(20)
     .optional()
     .describe(
@@ -299,8 +302,8 @@ export const container = f.strict({
         .meta({ written: [[1101, 2101]] }),
     })
     .optional()
-    .describe(ABOUT_FAILOVER),
+    .describe(FAILOVER_DESCRIPTION),
 });
-export type ContainerInput = z.output<typeof container>;
+export type GuestInput = z.output<typeof guest>;
 /** Settings that are inherited: container over file over cluster. */
 export type Settings = z.output<typeof defaults>;

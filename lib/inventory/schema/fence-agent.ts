@@ -4,20 +4,20 @@ import * as f from './fields.ts';
 import type { SwitchConfig } from '../../model/fence.ts';
 import type { SecretRef } from '../../model/references.ts';
 
-const AGENT_MS = 60_000;
+const DEFAULT_TIMEOUT_MS = 60_000;
 
 /**
  * These agents do not switch power: a node that they have "fenced" goes on running its containers on its local disks. They cut
  * storage or network, say yes to anything, or only wait for a person.
  */
-const NO_POWER = new Set(
+const NON_POWER_AGENTS = new Set(
   'ack_manual aws_vpc aws_vpc_net brocade cisco_mds compute crosslink dummy evacuate heuristics_ping heuristics_resource ifmib kdump mpath recorder sanbox2 sbd scsi'
     .split(' ')
     .map((name) => `fence_${name}`),
 );
 
 /** `missing_as_off` turns a wrong plug into "off"; the other options let an inventory run programs or write files. */
-const REFUSED: readonly (readonly [RegExp, string])[] = [
+const REFUSED_OPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^(action|option)$/, 'is set by proxwarden'],
   [/^network_fencing$/, 'would cut the network, and leave the power on'],
   [/^missing_as_off$/, 'would take a wrong plug for one that is off'],
@@ -27,7 +27,7 @@ const REFUSED: readonly (readonly [RegExp, string])[] = [
   ],
   [/^(delay|power_wait|random_sleep_range)$/, 'only makes it slower'],
 ];
-const SECRET = /(passw(or)?d|secret|token|apikey|_key$)/;
+const SECRET_OPTION = /(passw(or)?d|secret|token|apikey|_key$)/;
 
 const optionName = f.text(/^[a-z][a-z0-9_]*$/, "an option's name as in the agent's manual", 'ip');
 // After a line break the next option would begin.
@@ -36,7 +36,7 @@ const optionValue = z
     z
       .string()
       .max(500)
-      .regex(/^[^\r\n]*$/, { error: f.said('must be one line', 'for example 10.0.0.9') }),
+      .regex(/^[^\r\n]*$/, { error: f.issueMessage('must be one line', 'for example 10.0.0.9') }),
     z.number(),
     z.boolean(),
   ])
@@ -64,7 +64,7 @@ export const agent = f
   })
   .transform((given, context): SwitchConfig => {
     const { name, options = {}, secrets = {}, password, timeout } = given;
-    if (NO_POWER.has(name))
+    if (NON_POWER_AGENTS.has(name))
       return f.refuse(context, `${name} does not switch the power of a node`, 'use an agent that does', [
         'name',
       ]);
@@ -73,11 +73,11 @@ export const agent = f
       ['secrets', Object.keys(secrets)],
     ] as const)
       for (const key of keys) {
-        const [, why] = REFUSED.find(([pattern]) => pattern.test(key)) ?? [];
+        const [, why] = REFUSED_OPTIONS.find(([pattern]) => pattern.test(key)) ?? [];
         if (why !== undefined) f.refuse(context, why, 'leave it out', [where, key]);
-        else if (where === 'options' && SECRET.test(key))
+        else if (where === 'options' && SECRET_OPTION.test(key))
           f.refuse(context, 'is a secret', 'put it under password or secrets', [where, key]);
       }
     const all: Record<string, SecretRef> = { ...secrets, ...(password === undefined ? {} : { password }) };
-    return { driver: 'agent', agent: name, options, secrets: all, timeoutMs: timeout ?? AGENT_MS };
+    return { driver: 'agent', agent: name, options, secrets: all, timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS };
   });

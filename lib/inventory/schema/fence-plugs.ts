@@ -6,13 +6,16 @@ import type { SecretRef } from '../../model/references.ts';
 
 type Plug = Extract<SwitchConfig, { driver: 'http' }>;
 
-const PLUG_MS = 10_000;
+const DEFAULT_TIMEOUT_MS = 10_000;
 
 const host = z
   .string()
   .max(260)
   .regex(/^(\[[0-9A-Fa-f:.]+\]|[0-9A-Za-z]([0-9A-Za-z.-]*[0-9A-Za-z])?)(:[0-9]{1,5})?$/, {
-    error: f.said('must be an address or a name, with a port if it is not 80', 'for example 10.0.0.71'),
+    error: f.issueMessage(
+      'must be an address or a name, with a port if it is not 80',
+      'for example 10.0.0.71',
+    ),
   });
 
 const common = {
@@ -40,7 +43,7 @@ export const shelly = f
     user: z.string().min(1).max(200).optional().describe('User name, for generation 1 only. Default admin.'),
   })
   .transform(({ host: at, gen, relay = 0, user, password, timeout }, context): Plug => {
-    const base = { driver: 'http', device: 'shelly', timeoutMs: timeout ?? PLUG_MS } as const;
+    const base = { driver: 'http', device: 'shelly', timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS } as const;
     if (gen === 1)
       return {
         ...base,
@@ -75,7 +78,7 @@ export const tasmota = f
     return {
       driver: 'http',
       device: 'tasmota',
-      timeoutMs: timeout ?? PLUG_MS,
+      timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS,
       ...login('admin', password),
       off: get(at, `/cm?cmnd=${power}%20Off`),
       on: get(at, `/cm?cmnd=${power}%20On`),

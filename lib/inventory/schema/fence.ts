@@ -7,8 +7,8 @@ import * as f from './fields.ts';
 import { tls } from '../tls.ts';
 import type { FenceConfig, SwitchConfig } from '../../model/fence.ts';
 
-const MANUAL_MS = 1_800_000;
-const HTTP_MS = 10_000;
+const MANUAL_VALID_MS = 1_800_000;
+const HTTP_TIMEOUT_MS = 10_000;
 
 const timeout = f.duration({ maxMs: 600_000 }).optional();
 
@@ -16,7 +16,7 @@ const timeout = f.duration({ maxMs: 600_000 }).optional();
 const headerName = f
   .text(/^[A-Za-z0-9-]{1,100}$/, 'the name of a header', 'X-Api-Key')
   .regex(/^(?!(host|connection|content-.*|transfer-encoding|upgrade|expect|keep-alive)$)/i, {
-    error: f.said('is set by proxwarden', 'leave it out'),
+    error: f.issueMessage('is set by proxwarden', 'leave it out'),
   });
 
 const http = f
@@ -47,7 +47,7 @@ const http = f
   .transform(({ timeout: timeoutMs, ...given }, context): SwitchConfig => {
     if (given.token !== undefined && (given.user !== undefined || given.password !== undefined))
       return f.refuse(context, 'stands beside a user or a password', 'keep one way to log in', ['token']);
-    return { driver: 'http', ...given, timeoutMs: timeoutMs ?? HTTP_MS };
+    return { driver: 'http', ...given, timeoutMs: timeoutMs ?? HTTP_TIMEOUT_MS };
   });
 
 const controller = f.httpUrl.transform((value, context): string => {
@@ -78,7 +78,7 @@ const redfish = f
     user,
     password,
     tls: how ?? { kind: 'system' },
-    timeoutMs: timeoutMs ?? HTTP_MS,
+    timeoutMs: timeoutMs ?? HTTP_TIMEOUT_MS,
     ...(system === undefined ? {} : { system }),
   }));
 
@@ -90,7 +90,7 @@ const manual = f
       .describe('How long a `fence confirm` holds. Default 30m.')
       .meta({ written: ['30m'] }),
   })
-  .transform(({ valid }): FenceConfig => ({ driver: 'manual', validMs: valid ?? MANUAL_MS }));
+  .transform(({ valid }): FenceConfig => ({ driver: 'manual', validMs: valid ?? MANUAL_VALID_MS }));
 
 const switchShape = {
   http: http.optional().describe('A smart plug or the like with an HTTP API.'),
@@ -101,12 +101,12 @@ const switchShape = {
 };
 
 /** Makes sure that a mapping names only one driver. */
-function onlyOne<T>(
+function singleDriver<T>(
   given: Readonly<Record<string, T | undefined>>,
   names: readonly string[],
   context: Parameters<typeof f.refuse>[0],
 ): T {
-  const [only, second] = Object.values(given).filter((one) => one !== undefined);
+  const [only, second] = Object.values(given).filter((nullable) => nullable !== undefined);
   if (only !== undefined && second === undefined) return only;
   return f.refuse(
     context,
@@ -118,17 +118,19 @@ function onlyOne<T>(
 /** A list of drivers that all have to be off. */
 const all = z
   .array(
-    f.strict(switchShape).transform((given, context) => onlyOne(given, Object.keys(switchShape), context)),
+    f
+      .strict(switchShape)
+      .transform((given, context) => singleDriver(given, Object.keys(switchShape), context)),
   )
   .min(2)
   .max(8)
   .transform((of, context): FenceConfig => {
-    const twice = of.findIndex((one, index) =>
+    const duplicateIndex = of.findIndex((one, index) =>
       of.slice(0, index).some((other) => isDeepStrictEqual(one, other)),
     );
-    return twice < 0
+    return duplicateIndex < 0
       ? { driver: 'all', of }
-      : f.refuse(context, 'names the same switch twice', 'give each power supply its own', [twice]);
+      : f.refuse(context, 'names the same switch twice', 'give each power supply its own', [duplicateIndex]);
   });
 
 const fenceShape = {
@@ -138,27 +140,27 @@ const fenceShape = {
 };
 
 /** Drivers without options. */
-const WORDS = ['ha-watchdog', 'pve', 'ssh'] as const;
+const SIMPLE_DRIVERS = ['ha-watchdog', 'pve', 'ssh'] as const;
 
 /** A fence driver: a word, or a mapping with the name of one. */
 export const fence = z.union([
   // This is no enum, since its issue would not tell a wrong word from a mapping.
   z
     .string()
-    .meta({ enum: ['manual', ...WORDS] })
+    .meta({ enum: ['manual', ...SIMPLE_DRIVERS] })
     .transform((value, context): FenceConfig => {
-      if (value === 'manual') return { driver: 'manual', validMs: MANUAL_MS };
-      const word = WORDS.find((one) => one === value);
-      if (word !== undefined) return { driver: word };
+      if (value === 'manual') return { driver: 'manual', validMs: MANUAL_VALID_MS };
+      const simpleDriver = SIMPLE_DRIVERS.find((one) => one === value);
+      if (simpleDriver !== undefined) return { driver: simpleDriver };
       return f.refuse(
         context,
         'is not a fence driver',
-        `use manual, ${WORDS.join(', ')}, or a mapping with ${Object.keys(fenceShape).slice(0, -1).join(', ')}`,
+        `use manual, ${SIMPLE_DRIVERS.join(', ')}, or a mapping with ${Object.keys(fenceShape).slice(0, -1).join(', ')}`,
       );
     }),
   f
     .strict(fenceShape)
     .transform((given, context): FenceConfig =>
-      onlyOne<FenceConfig>(given, Object.keys(fenceShape), context),
+      singleDriver<FenceConfig>(given, Object.keys(fenceShape), context),
     ),
 ]);

@@ -8,7 +8,7 @@ import type { HttpCall } from '../../model/fence.ts';
 import type { SecretRef } from '../../model/references.ts';
 
 /** Writes a message of the schema: the problem and the correction. `splitMessage` in issues.ts takes it apart. */
-export function said(message: string, fix: string): string {
+export function issueMessage(message: string, fix: string): string {
   return `${message}\n${fix}`;
 }
 
@@ -22,7 +22,7 @@ export function refuse(
   fix: string,
   path: (string | number)[] = [],
 ): never {
-  context.issues.push({ code: 'custom', message: said(message, fix), input: context.value, path });
+  context.issues.push({ code: 'custom', message: issueMessage(message, fix), input: context.value, path });
   return z.NEVER;
 }
 
@@ -36,7 +36,7 @@ export function strict<T extends z.ZodRawShape>(shape: T): z.ZodObject<T, z.core
       issue.code === 'unrecognized_keys'
         ? Object.keys(shape).join(' ')
         : issue.code === 'invalid_type' && typeof issue.input === 'string'
-          ? said('must be a mapping, but is text', `write { ${sampleOf(shape)} }`)
+          ? issueMessage('must be a mapping, but is text', `write { ${sampleOf(shape)} }`)
           : undefined,
   });
 }
@@ -50,13 +50,13 @@ function sampleOf(shape: z.ZodRawShape): string {
 
 /** Text that must match; `what` completes "must be …". */
 export function text(pattern: RegExp, what: string, example: string): z.ZodString {
-  return z.string().regex(pattern, { error: said(`must be ${what}`, `for example ${example}`) });
+  return z.string().regex(pattern, { error: issueMessage(`must be ${what}`, `for example ${example}`) });
 }
 
 /** The same for names, which become keys, so names that every JavaScript object has are refused. */
-function nameOf(...given: Parameters<typeof text>): z.ZodString {
+function nameSchema(...given: Parameters<typeof text>): z.ZodString {
   return text(...given).refine((name) => !name.split('/').some(isReserved), {
-    error: said('is a reserved word', 'choose another name'),
+    error: issueMessage('is a reserved word', 'choose another name'),
   });
 }
 
@@ -71,7 +71,9 @@ export function duration(limits: { minMs?: number; maxMs?: number } = {}): z.Zod
   return z
     .string({
       error: (issue) =>
-        typeof issue.input === 'number' ? said('has no unit', 'for example 90s, 15m or 24h') : undefined,
+        typeof issue.input === 'number'
+          ? issueMessage('has no unit', 'for example 90s, 15m or 24h')
+          : undefined,
     })
     .meta({ pattern: DURATION_PATTERN })
     .transform((value, context) => {
@@ -154,26 +156,30 @@ function asCall(call: {
   };
 }
 
-export const clusterName = nameOf(
+export const clusterName = nameSchema(
   /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/,
   'a cluster name (letters, digits, hyphens)',
   'home',
 );
-export const nodeName = nameOf(
+export const nodeName = nameSchema(
   /^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/,
   'a node name (letters, digits, hyphens)',
   'pve1',
 );
-export const targetName = nameOf(
+export const targetName = nameSchema(
   /^([a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?\/)?[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/,
   'a node, or cluster/node',
   'pve2',
 );
-export const containerName = nameOf(
+export const guestName = nameSchema(
   /^[a-z0-9][a-z0-9-]{0,62}$/,
   'the name of a guest (lower-case letters, digits, hyphens; at most 63)',
   'dns',
 );
 /** The id of a storage, with Proxmox VE's rules. */
-export const storageName = nameOf(/^[a-zA-Z][a-zA-Z0-9_.-]*[a-zA-Z0-9]$/, 'the id of a storage', 'local-lvm');
+export const storageName = nameSchema(
+  /^[a-zA-Z][a-zA-Z0-9_.-]*[a-zA-Z0-9]$/,
+  'the id of a storage',
+  'local-lvm',
+);
 export const vmid = count(100, 999_999_999);

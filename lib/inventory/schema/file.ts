@@ -10,7 +10,7 @@ import * as f from './fields.ts';
 import { shell } from './restore.ts';
 import { tls } from '../tls.ts';
 import { heartbeat, notify } from './notify.ts';
-import { hooks, defaults, container } from './container.ts';
+import { hooks, defaults, guest } from './container.ts';
 
 const endpoint = z
   .string()
@@ -74,7 +74,10 @@ export const InventoryFile = f.strict({
     .enum(['tell', 'stop'], {
       error: (issue) =>
         issue.input === 'reboot'
-          ? f.said('reboot is said of a single node', 'write it under nodes: { pve1: { orphans: reboot } }')
+          ? f.issueMessage(
+              'reboot is said of a single node',
+              'write it under nodes: { pve1: { orphans: reboot } }',
+            )
           : undefined,
     })
     .optional()
@@ -151,7 +154,7 @@ export const InventoryFile = f.strict({
     .optional()
     .describe('How much may be done by itself, over all clusters.'),
   keepApart: z
-    .record(f.containerName, z.array(f.containerName).min(2).max(100))
+    .record(f.guestName, z.array(f.guestName).min(2).max(100))
     .optional()
     .describe('Groups by name; no two guests of a group are put on the same node.')
     .meta({ written: [{ dns: ['dns1', 'dns2'] }] }),
@@ -167,11 +170,11 @@ export const InventoryFile = f.strict({
       'A dead man\u2019s switch (healthchecks.io and the like): called by check-and-failover, once a minute.',
     ),
   guests: z
-    .record(f.containerName, container)
+    .record(f.guestName, guest)
     .optional()
     .describe('Containers and virtual machines, by name; unique in the whole inventory.'),
   containers: z
-    .record(f.containerName, container)
+    .record(f.guestName, guest)
     .optional()
     .describe('The same as guests: the name that older versions know, too.'),
 });

@@ -2,8 +2,8 @@
 import * as z from 'zod';
 import { hook } from './checks.ts';
 import * as f from './fields.ts';
-import { serverTls, tlsBeside } from '../tls.ts';
-import type { NotifyTarget, NotifyVia, Topic } from '../../model/notify.ts';
+import { serverTls, tlsForUrl } from '../tls.ts';
+import type { NotifyTarget, NotifyChannel, Topic } from '../../model/notify.ts';
 import type { UrlRef } from '../../model/references.ts';
 
 const TOPICS = [
@@ -30,7 +30,7 @@ const urlOrRef = z.string().transform((value, context): UrlRef => {
 });
 
 const ntfy = z.union([
-  urlOrRef.transform((url): NotifyVia => ({ kind: 'ntfy', url })),
+  urlOrRef.transform((url): NotifyChannel => ({ kind: 'ntfy', url })),
   f
     .strict({
       url: urlOrRef
@@ -41,11 +41,11 @@ const ntfy = z.union([
         .describe('Access token, if the topic is protected: env:NAME or file:PATH.'),
       tls: serverTls,
     })
-    .transform(({ url, token, tls }, context): NotifyVia => ({
+    .transform(({ url, token, tls }, context): NotifyChannel => ({
       kind: 'ntfy',
       url,
       ...(token === undefined ? {} : { token }),
-      ...tlsBeside(url, tls, context),
+      ...tlsForUrl(url, tls, context),
     })),
 ]);
 
@@ -59,12 +59,12 @@ const telegram = f
     url: f.httpUrl.optional().describe('A Bot API server of your own. Default https://api.telegram.org.'),
     tls: serverTls,
   })
-  .transform(({ token, chat, url = 'https://api.telegram.org/', tls }, context): NotifyVia => ({
+  .transform(({ token, chat, url = 'https://api.telegram.org/', tls }, context): NotifyChannel => ({
     kind: 'telegram',
     token,
     chat,
     url,
-    ...tlsBeside(url, tls, context),
+    ...tlsForUrl(url, tls, context),
   }));
 
 const gotify = f
@@ -75,20 +75,20 @@ const gotify = f
     token: f.secretRef.describe('Token of the application: env:NAME or file:PATH.'),
     tls: serverTls,
   })
-  .transform(({ url, token, tls }, context): NotifyVia => ({
+  .transform(({ url, token, tls }, context): NotifyChannel => ({
     kind: 'gotify',
     url,
     token,
-    ...tlsBeside(url, tls, context),
+    ...tlsForUrl(url, tls, context),
   }));
 
 const header = z
   .string()
   .max(4096)
-  .regex(/^[^\r\n]*$/, { error: f.said('holds a line break', 'write one line') });
+  .regex(/^[^\r\n]*$/, { error: f.issueMessage('holds a line break', 'write one line') });
 
 const webhook = z.union([
-  urlOrRef.transform((url): NotifyVia => ({ kind: 'webhook', url, method: 'POST', headers: {} })),
+  urlOrRef.transform((url): NotifyChannel => ({ kind: 'webhook', url, method: 'POST', headers: {} })),
   f
     .strict({
       url: urlOrRef.describe('http or https, or a reference: env:NAME or file:PATH.'),
@@ -111,13 +111,13 @@ const webhook = z.union([
         ),
       tls: serverTls,
     })
-    .transform(({ url, method = 'POST', headers = {}, body, tls }, context): NotifyVia => ({
+    .transform(({ url, method = 'POST', headers = {}, body, tls }, context): NotifyChannel => ({
       kind: 'webhook',
       url,
       method,
       headers,
       ...(body === undefined ? {} : { body }),
-      ...tlsBeside(url, tls, context),
+      ...tlsForUrl(url, tls, context),
     })),
 ]);
 
@@ -125,7 +125,7 @@ const address = z
   .string()
   .max(320)
   .regex(/^[^\s@<>,;:"]+@[^\s@<>,;:"]+$/, {
-    error: f.said('is not an e-mail address', 'write name@example.org'),
+    error: f.issueMessage('is not an e-mail address', 'write name@example.org'),
   });
 
 const SERVER = /^(smtps?):\/\/([^/:@\s]+|\[[0-9A-Fa-f:.]+\])(?::(\d{1,5}))?\/?$/;
@@ -163,7 +163,7 @@ const email = f
       .describe('Who gets it: one address, or a list. Required.')
       .meta({ written: ['me@example.org'] }),
   })
-  .transform(({ server, user, password, plaintext = false, tls, ...rest }, context): NotifyVia => {
+  .transform(({ server, user, password, plaintext = false, tls, ...rest }, context): NotifyChannel => {
     if ((user === undefined) !== (password === undefined))
       return f.refuse(context, 'has a user or a password, and not both', 'give both, or none', [
         user === undefined ? 'password' : 'user',
@@ -183,10 +183,10 @@ const email = f
 
 /** The webhook of a chat. Anybody with its URL may write there, so it does not belong into git. */
 function chatWebhook(kind: 'slack' | 'discord') {
-  return f.secretRef.transform((url): NotifyVia => ({ kind, url }));
+  return f.secretRef.transform((url): NotifyChannel => ({ kind, url }));
 }
 
-/** The key of each channel in an entry of `notify.to`. A kind of NotifyVia that is missing here does not compile. */
+/** The key of each channel in an entry of `notify.to`. A kind of NotifyChannel that is missing here does not compile. */
 const CHANNELS = {
   email: email.optional().describe('A mail by SMTP.'),
   ntfy: ntfy.optional().describe('ntfy: server and topic, or a mapping with url and token.'),
@@ -202,10 +202,10 @@ const CHANNELS = {
   gotify: gotify.optional().describe('A Gotify server.'),
   webhook: webhook.optional().describe('Any other HTTP service.'),
   exec: hook
-    .transform((program): NotifyVia => ({ kind: 'exec', ...program }))
+    .transform((program): NotifyChannel => ({ kind: 'exec', ...program }))
     .optional()
     .describe('A program of the inventory folder; it gets the message as JSON on stdin.'),
-} satisfies Record<NotifyVia['kind'], z.ZodType<NotifyVia | undefined>>;
+} satisfies Record<NotifyChannel['kind'], z.ZodType<NotifyChannel | undefined>>;
 
 const KINDS = z.object(CHANNELS).keyof().options;
 
@@ -258,4 +258,4 @@ export const heartbeat = f
       .meta({ written: ['https://hc-ping.com/your-uuid'] }),
     tls: serverTls,
   })
-  .transform(({ url, tls }, context) => ({ url, ...tlsBeside(url, tls, context) }));
+  .transform(({ url, tls }, context) => ({ url, ...tlsForUrl(url, tls, context) }));

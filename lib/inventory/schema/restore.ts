@@ -75,7 +75,10 @@ const ssh = f
     key: z
       .string()
       .regex(/^file:\/[^\n\0]+$/, {
-        error: f.said('must be file: and an absolute path', 'for example file:/etc/proxwarden/id_ed25519'),
+        error: f.issueMessage(
+          'must be file: and an absolute path',
+          'for example file:/etc/proxwarden/id_ed25519',
+        ),
       })
       .optional()
       .describe('Private key as file:PATH, without a passphrase. Default: what ssh takes by itself.')

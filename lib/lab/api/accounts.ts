@@ -47,7 +47,10 @@ export class Accounts {
   granted(id: string, path: string, below: boolean): readonly string[] {
     const held = (ugid: string): string[] =>
       this.#acl
-        .filter((one) => one.ugid === ugid && one.path === path && (one.propagate === 1 || !below))
+        .filter(
+          (aclEntry) =>
+            aclEntry.ugid === ugid && aclEntry.path === path && (aclEntry.propagate === 1 || !below),
+        )
         .flatMap(({ roleid }) => this.roles.get(roleid) ?? []);
     if (this.#acl.length === 0) return [];
     const user = held(ownerOf(id));
@@ -76,7 +79,9 @@ export class Accounts {
   change(entry: AclEntry, remove: boolean): void {
     const { path, ugid, roleid } = entry;
     this.#acl = [
-      ...this.#acl.filter((one) => one.path !== path || one.ugid !== ugid || one.roleid !== roleid),
+      ...this.#acl.filter(
+        (aclEntry) => aclEntry.path !== path || aclEntry.ugid !== ugid || aclEntry.roleid !== roleid,
+      ),
       ...(remove ? [] : [entry]),
     ];
   }

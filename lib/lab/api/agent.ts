@@ -1,6 +1,6 @@
 /** The guest agent of a VM: it says whether the system is up, and runs programs in it. Measured on 9.2. */
 import { parseConfig } from '../guests/config.ts';
-import type { Copy } from '../guests/copy.ts';
+import type { LabCopy } from '../guests/copy.ts';
 import { runProgram } from '../guests/programs.ts';
 import { hasAgent } from '../guests/view-vm.ts';
 import { ApiError } from './http.ts';
@@ -21,7 +21,7 @@ export const agentRoutes: readonly Route[] = [
 ];
 
 /** Returns the copy whose agent answers. If the agent is silent, as while the system boots, throws after three seconds. */
-async function answering({ world, node, params }: Call): Promise<Copy> {
+async function answering({ world, node, params }: Call): Promise<LabCopy> {
   const vmid = params.vmid();
   const { guests, core } = world;
   const { text } = guests.config(node, vmid, 'qemu');

@@ -5,7 +5,7 @@ import { Tickets } from './tickets.ts';
 import { majorOf } from '../release.ts';
 import type { TokenSpec, WorldSpec } from '../spec.ts';
 import type { LabRequest } from '../types.ts';
-import { own } from '../../lists.ts';
+import { getOwn } from '../../lists.ts';
 import { Accounts } from './accounts.ts';
 
 /** The privileges that API calls have granted at exactly this path; `below`: only those that also hold below it. */
@@ -37,7 +37,7 @@ export class Caller {
     const { privileges } = this.#spec;
     let at = path;
     for (;;) {
-      const found = own(privileges, at);
+      const found = getOwn(privileges, at);
       const granted = this.#granted(at, below || at !== path);
       if (granted.length > 0) return [...(found ?? []), ...granted];
       if (found !== undefined) return found;

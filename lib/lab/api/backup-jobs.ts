@@ -134,7 +134,7 @@ function changed(job: Job, params: Params): Job {
 
 function includedVolumes({ world, params }: Call): unknown {
   const id = params.must('id');
-  const job = backupJobs(world).find((one) => one.id === id);
+  const job = backupJobs(world).find((candidate) => candidate.id === id);
   if (job === undefined) throw parameterError({ id: `No such job '${id}'` });
   const deleted = (job.vmids ?? []).filter((vmid) => !world.cfs.all().some((guest) => guest.vmid === vmid));
   return {

@@ -8,7 +8,7 @@ import { majorOf, versionReply } from '../release.ts';
 import type { World } from '../world.ts';
 
 /** How long a storage that no node reports any more is still called available. */
-const STATUS_KEPT_MS = 300_000;
+const STATUS_TTL_MS = 300_000;
 
 export const clusterRoutes: readonly Route[] = [
   { endpoint: 'GET /version', answer: ({ world }) => versionReply(world) },
@@ -103,7 +103,7 @@ function storageResources(world: World, viewer: string, visible: (id: string) =>
             shared: isShared(storage) ? 1 : 0,
           };
           const lost = world.storages.lostSince(storage.id, node.name);
-          const forgotten = lost !== null && world.core.since(lost) > STATUS_KEPT_MS;
+          const forgotten = lost !== null && world.core.since(lost) > STATUS_TTL_MS;
           if (forgotten || reportOf(world, viewer, node.name) === 'none')
             return { ...base, status: 'unknown' };
           const usage = world.storages.usage(storage, node.name);

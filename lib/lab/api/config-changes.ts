@@ -46,7 +46,7 @@ export function demandOf({ world, caller }: Call, vmid: number): (privilege: str
 }
 
 /** Does the work of a task within a call: a failure of the task becomes an error of the call with the same text. */
-export async function asAnswer<T>(work: Promise<T>): Promise<T> {
+export async function asApiResult<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {

@@ -21,9 +21,9 @@ export async function serve(
 ): Promise<LabResponse> {
   const { hung: wasHung } = reach(world, node, onIt);
   if (wasHung && request.method !== 'GET')
-    world.backlog.push({ node, work: () => answer(world, node, request) });
+    world.backlog.push({ node, work: () => respond(world, node, request) });
   if (wasHung) throw new LabUnreachable(node, 'timeout');
-  const response = await answer(world, node, request);
+  const response = await respond(world, node, request);
   // The node may have died while it was answering. Then nobody can say whether the call was carried out.
   const { power, network, hung } = world.nodes.get(node);
   if (power === 'off' || (network === 'cut' && !onIt) || hung) throw new LabUnreachable(node, 'timeout');
@@ -56,7 +56,7 @@ export function catchUp(world: World, node: string): void {
     });
 }
 
-async function answer(world: World, node: string, request: LabRequest): Promise<LabResponse> {
+async function respond(world: World, node: string, request: LabRequest): Promise<LabResponse> {
   try {
     if (!['GET', 'POST', 'PUT', 'DELETE'].includes(request.method))
       throw new ApiError(501, `method '${request.method}' not available`, { body: 'empty' });

@@ -48,7 +48,7 @@ function sidOf({ guests }: World, text: string): string {
 
 function entry({ world }: Call, resource: HaResource): Record<string, unknown> {
   const all = [...world.ha.resources.values()]
-    .map((one) => `${one.sid} ${one.state} ${one.group ?? ''}`)
+    .map((haResource) => `${haResource.sid} ${haResource.state} ${haResource.group ?? ''}`)
     .join();
   return {
     sid: resource.sid,
@@ -233,22 +233,22 @@ function status({ world, node: viewer }: Call): unknown {
       status: `${node.name} (${word}, ${when})`,
     };
   });
-  const services = [...ha.resources.values()].map((one) => {
-    const node = cfs.find(one.vmid) ?? '';
-    const state = serviceState(world, one);
-    const crm = crmState(world, one);
+  const services = [...ha.resources.values()].map((resource) => {
+    const node = cfs.find(resource.vmid) ?? '';
+    const state = serviceState(world, resource);
+    const crm = crmState(world, resource);
     return {
-      id: `service:${one.sid}`,
+      id: `service:${resource.sid}`,
       type: 'service',
-      sid: one.sid,
+      sid: resource.sid,
       node,
       state,
-      request_state: one.state,
+      request_state: resource.state,
       ...(crm === null ? {} : { crm_state: crm }),
-      status: `${one.sid} (${node}, ${state})`,
-      max_restart: one.maxRestart ?? 1,
-      max_relocate: one.maxRelocate ?? 1,
-      ...(one.comment === undefined ? {} : { comment: one.comment }),
+      status: `${resource.sid} (${node}, ${state})`,
+      max_restart: resource.maxRestart ?? 1,
+      max_relocate: resource.maxRelocate ?? 1,
+      ...(resource.comment === undefined ? {} : { comment: resource.comment }),
     };
   });
   return [
@@ -266,7 +266,7 @@ function managerStatus({ world, node: viewer }: Call): unknown {
   const quorum = { node: viewer, quorate: nodes.quorate(viewer) ? '1' : '' };
   const armed = nodes.all().some(({ name }) => watchdog.armed(name));
   if (ha.resources.size === 0 && ha.maintained.size === 0 && !armed) return { manager_status: {}, quorum };
-  const services = [...ha.resources.values()].filter((one) => one.state !== 'ignored');
+  const services = [...ha.resources.values()].filter((resource) => resource.state !== 'ignored');
   return {
     quorum,
     lrm_status: Object.fromEntries(
@@ -293,12 +293,12 @@ function managerStatus({ world, node: viewer }: Call): unknown {
             node_request: Object.fromEntries([...ha.maintained].map((node) => [node, { maintenance: 1 }])),
           }),
       service_status: Object.fromEntries(
-        services.map((one) => [
-          one.sid,
+        services.map((resource) => [
+          resource.sid,
           {
-            node: cfs.find(one.vmid) ?? '',
-            state: one.state === 'started' ? 'started' : 'stopped',
-            uid: one.sid,
+            node: cfs.find(resource.vmid) ?? '',
+            state: resource.state === 'started' ? 'started' : 'stopped',
+            uid: resource.sid,
           },
         ]),
       ),

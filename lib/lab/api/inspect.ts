@@ -26,7 +26,7 @@ export const inspectRoutes: readonly Route[] = [
 ];
 
 function time({ world, node }: Call): unknown {
-  const offset = world.spec.nodes.find((one) => one.name === node)?.clockOffsetSeconds ?? 0;
+  const offset = world.spec.nodes.find((nodeSpec) => nodeSpec.name === node)?.clockOffsetSeconds ?? 0;
   const now = world.core.seconds() + offset;
   return { timezone: world.spec.zone ?? 'UTC', time: now, localtime: now };
 }
@@ -56,7 +56,7 @@ function vzdumpDefaults({ world, node, caller, params }: Call): unknown {
   if (!caller.mayAny(path, ['Datastore.Audit', 'Datastore.AllocateSpace']))
     throw new ApiError(403, `Permission check failed (${path}, Datastore.Audit|Datastore.AllocateSpace)`);
   const { pruneBackups = 'keep-all=1' } = world.storages.demand(storage, node);
-  const paths = world.spec.nodes.find((one) => one.name === node)?.excludePath;
+  const paths = world.spec.nodes.find((nodeSpec) => nodeSpec.name === node)?.excludePath;
   return {
     storage,
     mode: 'snapshot',
@@ -67,7 +67,7 @@ function vzdumpDefaults({ world, node, caller, params }: Call): unknown {
 }
 
 function version({ world, node }: Call): unknown {
-  return versionReply(world, world.spec.nodes.find((one) => one.name === node)?.version);
+  return versionReply(world, world.spec.nodes.find((nodeSpec) => nodeSpec.name === node)?.version);
 }
 
 function configNodes({ world }: Call): unknown {

@@ -5,10 +5,10 @@ import { checkCreate, privilegeOf, storedNet } from '../guests/create.ts';
 import { guestStatus } from '../guests/view.ts';
 import { interfaces } from '../guests/interfaces.ts';
 import { spawnReboot, spawnShutdown } from '../guests/power.ts';
-import { startAsked, stopAsked } from '../cluster/ha-asked.ts';
+import { requestStart, requestStop } from '../cluster/ha-asked.ts';
 import { managedAs } from '../cluster/ha-service.ts';
 import {
-  asAnswer,
+  asApiResult,
   changesOf,
   demandChangedBridges,
   demandDigest,
@@ -70,7 +70,7 @@ async function current({ world, node, params }: Call): Promise<unknown> {
 
 async function putConfig(call: Call): Promise<unknown> {
   const { world, node, params } = call;
-  await asAnswer(world.locks.under(CALL, node, params.vmid(), () => changeCt(call)));
+  await asApiResult(world.locks.under(CALL, node, params.vmid(), () => changeCt(call)));
   return null;
 }
 
@@ -107,7 +107,7 @@ function start(call: Call): unknown {
   refuseSkiplock(call);
   world.nodes.demandQuorum(node);
   if (world.guests.copy(node, vmid) !== undefined) throw new ApiError(500, `CT ${vmid} already running`);
-  return startAsked(world, { node, vmid, owner: caller.id, kind: 'lxc' }).upid;
+  return requestStart(world, { node, vmid, owner: caller.id, kind: 'lxc' }).upid;
 }
 
 function stop(call: Call): unknown {
@@ -115,7 +115,7 @@ function stop(call: Call): unknown {
   const vmid = params.vmid();
   refuseSkiplock(call);
   if (world.guests.copy(node, vmid) === undefined) throw new ApiError(500, `CT ${vmid} not running`);
-  return stopAsked(world, { node, vmid, owner: caller.id, kind: 'lxc', overrules: overruledBy(call) }).upid;
+  return requestStop(world, { node, vmid, owner: caller.id, kind: 'lxc', overrules: overruledBy(call) }).upid;
 }
 
 function shutdown({ world, caller, node, params }: Call): unknown {

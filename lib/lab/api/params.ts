@@ -63,7 +63,9 @@ export function verify(endpoint: string, given: ReadonlyMap<string, string>, maj
       errors[rule.name] = 'property is missing and it is not optional';
   for (const [name, value] of given) {
     const general = name.replace(/\d+$/, '[n]');
-    const rule = rules.find((one) => one.name === name) ?? rules.find((one) => one.name === general);
+    const rule =
+      rules.find((candidate) => candidate.name === name) ??
+      rules.find((candidate) => candidate.name === general);
     const problem =
       rule === undefined
         ? 'property is not defined in schema and the schema does not allow additional properties'

@@ -18,7 +18,9 @@ function listPools({ world, caller, node, params }: Call): unknown {
     caller.demand(`/pool/${id}`, 'Pool.Audit');
     if (!world.attached.hasPool(id)) throw new ApiError(500, `pool '${id}' does not exist`);
     const members = world.cfs.all().filter(({ vmid }) => world.attached.pools.get(vmid) === id);
-    return [{ poolid: id, members: members.map((one) => guestResource(world, node, one.node, one.vmid)) }];
+    return [
+      { poolid: id, members: members.map((member) => guestResource(world, node, member.node, member.vmid)) },
+    ];
   }
   return world.attached
     .allPools()

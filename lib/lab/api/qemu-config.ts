@@ -5,7 +5,7 @@ import type { Waiter } from '../guests/config-locks.ts';
 import { demandTags } from '../guests/tags.ts';
 import { demandKey } from '../guests/vm-rights.ts';
 import {
-  asAnswer,
+  asApiResult,
   changesOf,
   demandChangedBridges,
   demandDigest,
@@ -39,7 +39,7 @@ export function changeVm(call: Call): (waiter: Waiter) => Promise<void> {
         storedVmNet(value, () => core.newMac()),
       );
   return (waiter) =>
-    asAnswer(
+    asApiResult(
       locks.under(waiter, node, vmid, async () => {
         const { text, config } = guests.config(node, vmid, 'qemu');
         demandDigest(params, text);

@@ -1,4 +1,4 @@
-import { startAsked, stopAsked } from '../cluster/ha-asked.ts';
+import { requestStart, requestStop } from '../cluster/ha-asked.ts';
 import { managedAs } from '../cluster/ha-service.ts';
 import { CALL } from '../guests/config-locks.ts';
 import { configForApi, parseConfig } from '../guests/config.ts';
@@ -93,14 +93,14 @@ function start(call: Call): unknown {
   const { world, caller, node, params } = call;
   refuseSkiplock(call);
   world.nodes.demandQuorum(node);
-  return startAsked(world, { node, vmid: params.vmid(), owner: caller.id, kind: 'qemu' }).upid;
+  return requestStart(world, { node, vmid: params.vmid(), owner: caller.id, kind: 'qemu' }).upid;
 }
 
 function stop(call: Call): unknown {
   const { world, caller, node, params } = call;
   refuseSkiplock(call);
   const overrules = overruledBy(call);
-  return stopAsked(world, { node, vmid: params.vmid(), owner: caller.id, kind: 'qemu', overrules }).upid;
+  return requestStop(world, { node, vmid: params.vmid(), owner: caller.id, kind: 'qemu', overrules }).upid;
 }
 
 function shutdown(call: Call): unknown {

@@ -128,7 +128,7 @@ function log(call: Call): unknown {
  * How often Proxmox checks, once a second, whether a stopped worker has ended before it kills the worker (Proxmox's source; the
  * first check is measured).
  */
-const LOOKS = 5;
+const STOP_POLLS = 5;
 
 async function stop(call: Call): Promise<unknown> {
   const task = taskOf(call);
@@ -139,6 +139,6 @@ async function stop(call: Call): Promise<unknown> {
 
 export async function stopTask({ core, tasks }: World, task: Task): Promise<void> {
   tasks.abort(task);
-  for (let looks = 0; looks < LOOKS && tasks.isRunning(task); looks += 1) await core.sleep(1_000);
+  for (let looks = 0; looks < STOP_POLLS && tasks.isRunning(task); looks += 1) await core.sleep(1_000);
   tasks.kill(task);
 }

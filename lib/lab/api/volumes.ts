@@ -70,7 +70,7 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
       size: 4_082_397,
       ctime: 1_795_378_456,
     });
-  return entries.filter((one) => vmid === undefined || one['vmid'] === vmid);
+  return entries.filter((entry) => vmid === undefined || entry['vmid'] === vmid);
 }
 
 function formatOf({ volid }: Disk): string {
@@ -206,7 +206,7 @@ function demandProtectable({ world, caller }: Call, archive: Archive): void {
   const unlimited = caller.may(`/storage/${storage}`, 'Datastore.Allocate');
   const most = world.storages.find(storage)?.maxProtected ?? (unlimited ? -1 : 5);
   const has = world.storages.archives.filter(
-    (one) => one.storage === storage && one.vmid === vmid && one.protected,
+    (candidate) => candidate.storage === storage && candidate.vmid === vmid && candidate.protected,
   );
   if (most > -1 && most <= has.length)
     throw new ApiError(

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
 import { main, type Commands } from '../../cli/main.ts';
-import { show } from '../../cli/print.ts';
+import { printOut } from '../../cli/print.ts';
 import { EXIT, FailedError, type ExitCode } from '../../errors.ts';
 import { programIn } from '../control/greeting.ts';
-import { layExample } from '../control/inventory.ts';
-import { USUAL } from '../control/shape.ts';
+import { writeExample } from '../control/inventory.ts';
+import { DEFAULT_TOPOLOGY } from '../control/shape.ts';
 import type { RunningLab } from '../control/control.ts';
 import { openOperations } from '../../state/operations.ts';
 import { table } from '../../tell/tables.ts';
@@ -42,7 +42,7 @@ interface Stage {
 async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   const { io, runtime, signal } = stage.invocation;
   const scene = (text: string): void =>
-    show(io, `\n── ${text} ${'─'.repeat(Math.max(0, Math.min(io.columns, 100) - text.length - 4))}`);
+    printOut(io, `\n── ${text} ${'─'.repeat(Math.max(0, Math.min(io.columns, 100) - text.length - 4))}`);
   const run = async (...words: string[]): Promise<ExitCode> => {
     signal.throwIfAborted();
     io.out(`$ proxwarden ${words.join(' ')}`);
@@ -97,7 +97,7 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
       : violations.map((v) => `VIOLATION: ${v.text}`).join('\n'),
   );
   const typed = programIn(runtime.env);
-  show(io, `Play yourself: ${typed} lab up --background, and beside it ${typed} status --watch`);
+  printOut(io, `Play yourself: ${typed} lab up --background, and beside it ${typed} status --watch`);
   return violations.length === 0 ? EXIT.ok : EXIT.failed;
 }
 
@@ -138,7 +138,7 @@ export async function startLab(dir: string, root: string, { runtime }: Invocatio
   const first = Number.parseInt(runtime.randomHex(2), 16);
   for (let attempt = 0; ; attempt += 1) {
     const portBase = 20_000 + ((first + attempt) % 100) * 100;
-    layExample({ dir, portBase, shape: USUAL }, root);
+    writeExample({ dir, portBase, shape: DEFAULT_TOPOLOGY }, root);
     const file = join(dir, 'home.yaml');
     writeFileSync(
       file,

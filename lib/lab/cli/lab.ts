@@ -3,16 +3,16 @@ import { spawn } from 'node:child_process';
 import { openSync, readFileSync } from 'node:fs';
 import path, { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
-import { show } from '../../cli/print.ts';
+import { printOut } from '../../cli/print.ts';
 import { EXIT, FailedError, InputError, rethrowUnlessExpected, type ExitCode } from '../../errors.ts';
 import { connectLab } from '../control/client.ts';
 import { greeting } from '../control/greeting.ts';
-import { groundFor, type Ground } from '../control/inventory.ts';
+import { labSettingsFor, type LabSettings } from '../control/inventory.ts';
 import { LAB_VERBS, type LabReport } from '../control/protocol.ts';
-import { labFolder, labOf, readRunFile, refuseSecondLab } from '../control/runfile.ts';
-import { shapeOf } from '../control/shape.ts';
+import { labDirectory, labOf, readRunFile, refuseSecondLab } from '../control/runfile.ts';
+import { topologyFromFlags } from '../control/shape.ts';
 import { table } from '../../tell/tables.ts';
-import { makeFolder } from '../../folder.ts';
+import { createDirectory } from '../../folder.ts';
 import { toJson } from '../../tell/json.ts';
 import { formatStamp } from '../../units.ts';
 import type { CommonArgs } from '../../cli/folders.ts';
@@ -41,9 +41,9 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
     path.resolve(invocation.cwd, args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? EXAMPLE),
   );
   if (args.action === 'up') {
-    const shape = shapeOf(args);
+    const shape = topologyFromFlags(args);
     const fixed = args.inventory !== undefined;
-    const ground = groundFor(dir, { portBase: args.portBase, shape, fixed }, root);
+    const ground = labSettingsFor(dir, { portBase: args.portBase, shape, fixed }, root);
     if (args.background) return upInBackground(ground, args, invocation);
     const { labUp } = await import('../control/control.ts');
     const running = await labUp({
@@ -84,14 +84,14 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
   }
   if (args.name === undefined)
     throw new InputError(`\`lab ${args.action}\` what? Name a node, a guest or a storage`);
-  show(io, await client.perform(args.action, args.name));
+  printOut(io, await client.perform(args.action, args.name));
   return EXIT.ok;
 }
 
 const START_WITHIN_MS = 15_000;
 
 async function upInBackground(
-  ground: Ground,
+  ground: LabSettings,
   { speed, pve, startSeconds }: LabArgs,
   { io, runtime, signal, cwd }: Invocation,
 ): Promise<typeof EXIT.ok> {
@@ -100,8 +100,8 @@ async function upInBackground(
   const script = process.argv[1];
   if (script === undefined)
     throw new FailedError('the lab can only go to the background from the installed command');
-  makeFolder(labFolder(dir), 0o700);
-  const logFile = join(labFolder(dir), 'lab.log');
+  createDirectory(labDirectory(dir), 0o700);
+  const logFile = join(labDirectory(dir), 'lab.log');
   const log = openSync(logFile, 'w', 0o600);
   const up = ['lab', 'up', '--inventory', dir, '--speed', String(speed), '--pve', String(pve)];
   if (startSeconds !== undefined) up.push('--start-seconds', String(startSeconds));

@@ -57,7 +57,7 @@ export class Databases {
 
   /** The guests that the live database has missed, and that only an absent node's database has. */
   unseen(): { readonly node: string; readonly vmid: number }[] {
-    return this.#ahead().flatMap((one) => this.#onlyIn(one.files));
+    return this.#ahead().flatMap((database) => this.#onlyIn(database.files));
   }
 
   /** Whether the live database has missed a change that keeps a guest from starting at boot. */
@@ -66,7 +66,7 @@ export class Databases {
     return this.#ahead().some(
       ({ files, ha }) =>
         parseConfig(files.get(path) ?? '').values.get('onboot') !== '1' ||
-        ha.resources.some((one) => one.vmid === vmid && one.state !== 'ignored'),
+        ha.resources.some((resource) => resource.vmid === vmid && resource.state !== 'ignored'),
     );
   }
 
@@ -144,7 +144,7 @@ export class Databases {
   }
 
   #ahead(): Database[] {
-    return [...this.#own.values()].filter((one) => this.#isAhead(one));
+    return [...this.#own.values()].filter((database) => this.#isAhead(database));
   }
 
   #onlyIn(files: Database['files']): { readonly node: string; readonly vmid: number }[] {

@@ -9,7 +9,7 @@ const TASK_MS = 300;
  * Starts a guest as the API or the GUI asks. If the HA manager has an entry for the guest, the task only changes the wanted
  * state, and ends long before anything runs.
  */
-export function startAsked(world: World, order: Order): Task {
+export function requestStart(world: World, order: Order): Task {
   return asked(world, order, { verb: 'start', state: 'started' }, () => spawnStart(world, order));
 }
 
@@ -17,7 +17,7 @@ export function startAsked(world: World, order: Order): Task {
  * Stops a guest in the same way. With an inert entry, the task ends with OK and the container runs on (PROXMOX.md, “Keep a dead
  * node’s container from starting”).
  */
-export function stopAsked(world: World, order: Order): Task {
+export function requestStop(world: World, order: Order): Task {
   return asked(world, order, { verb: 'stop', state: 'stopped' }, () => spawnStop(world, order));
 }
 

@@ -13,32 +13,33 @@ const TIMES = {
 } as const;
 
 /** The CRM's state for an entry; null: the CRM has not looked at it yet, or ignores it. */
-export function crmState({ core, cfs, nodes, guests }: World, one: HaResource): string | null {
-  const owner = cfs.find(one.vmid);
+export function crmState({ core, cfs, nodes, guests }: World, resource: HaResource): string | null {
+  const owner = cfs.find(resource.vmid);
   const node = owner === null ? undefined : nodes.find(owner);
-  if (one.state === 'ignored' || owner === null || node === undefined) return null;
-  const age = core.since(one.since);
+  if (resource.state === 'ignored' || owner === null || node === undefined) return null;
+  const age = core.since(resource.since);
   const dead = !node.member;
-  if (dead && one.enrolledAlive && core.since(node.silentSince ?? core.now()) >= TIMES.fence) return 'fence';
+  if (dead && resource.enrolledAlive && core.since(node.silentSince ?? core.now()) >= TIMES.fence)
+    return 'fence';
   if (age < TIMES.round) return null;
-  if (one.state === 'started') return 'started';
-  const stopping = dead ? !one.enrolledAlive && age < TIMES.stopWait : !one.inert;
-  return stopping && (dead || guests.copy(owner, one.vmid) !== undefined) ? 'request_stop' : 'stopped';
+  if (resource.state === 'started') return 'started';
+  const stopping = dead ? !resource.enrolledAlive && age < TIMES.stopWait : !resource.inert;
+  return stopping && (dead || guests.copy(owner, resource.vmid) !== undefined) ? 'request_stop' : 'stopped';
 }
 
 /** The state of an entry as `ha-manager status` prints it. */
-export function serviceState(world: World, one: HaResource): string {
-  if (one.state === 'ignored') return 'ignored';
-  const crm = crmState(world, one);
-  const owner = world.cfs.find(one.vmid);
-  const running = owner !== null && world.guests.copy(owner, one.vmid) !== undefined;
+export function serviceState(world: World, resource: HaResource): string {
+  if (resource.state === 'ignored') return 'ignored';
+  const crm = crmState(world, resource);
+  const owner = world.cfs.find(resource.vmid);
+  const running = owner !== null && world.guests.copy(owner, resource.vmid) !== undefined;
   switch (crm) {
     case null:
       return 'queued';
     case 'started':
       return running ? 'started' : 'starting';
     case 'stopped':
-      return one.state;
+      return resource.state;
     default:
       return crm;
   }

@@ -77,7 +77,7 @@ export class Ha {
 
   dump(): HaFiles {
     return {
-      resources: [...this.resources.values()].map((one) => ({ ...one })),
+      resources: [...this.resources.values()].map((resource) => ({ ...resource })),
       groups: [...this.groups.values()],
       rules: [...this.rules.values()],
     };
@@ -86,10 +86,10 @@ export class Ha {
   /** Replaces all entries, groups and rules with those of a dump. */
   load({ resources, groups, rules }: HaFiles): void {
     for (const map of [this.resources, this.groups, this.rules]) map.clear();
-    for (const one of resources) this.resources.set(one.sid, { ...one });
-    for (const one of groups) this.groups.set(one.group, one);
-    for (const one of rules) this.rules.set(one.rule, one);
-    for (const one of this.resources.values()) this.schedule(one);
+    for (const resource of resources) this.resources.set(resource.sid, { ...resource });
+    for (const group of groups) this.groups.set(group.group, group);
+    for (const rule of rules) this.rules.set(rule.rule, rule);
+    for (const resource of this.resources.values()) this.schedule(resource);
   }
 
   /** The entry that keeps a vmid under HA. An ignored entry doesn't. */
@@ -156,7 +156,7 @@ export class Ha {
   /** Removes a deleted entry from the rules that name it, and removes rules that are then empty. */
   purge(sid: string): void {
     for (const rule of this.rules.values()) {
-      const resources = rule.resources.filter((one) => one !== sid);
+      const resources = rule.resources.filter((resource) => resource !== sid);
       if (resources.length === 0) this.rules.delete(rule.rule);
       else this.rules.set(rule.rule, { ...rule, resources });
     }
@@ -167,7 +167,8 @@ export class Ha {
     const group = resource.group === undefined ? undefined : this.groups.get(resource.group);
     if (group !== undefined) return { nodes: group.nodes, strict: group.restricted };
     const rule = [...this.rules.values()].find(
-      (one) => one.type === 'node-affinity' && !one.disabled && one.resources.includes(resource.sid),
+      (haRule) =>
+        haRule.type === 'node-affinity' && !haRule.disabled && haRule.resources.includes(resource.sid),
     );
     return rule ?? null;
   }
@@ -175,7 +176,7 @@ export class Ha {
   /** The rules that 9.x lists, and will create, for groups that have not been migrated yet. */
   groupsAsRules(): HaRule[] {
     return [...this.groups.values()].flatMap(({ group, nodes, restricted }) => {
-      const resources = [...this.resources.values()].filter((one) => one.group === group);
+      const resources = [...this.resources.values()].filter((resource) => resource.group === group);
       return resources.length === 0
         ? []
         : [

@@ -105,10 +105,10 @@ export class Membership {
    */
   clusterWrite(viewer: string): { readonly heldUntil: number | null; readonly quorate: boolean } {
     const node = this.get(viewer);
-    const leaving = this.all().filter((one) => one.member && !connected(one));
+    const leaving = this.all().filter((nodeState) => nodeState.member && !connected(nodeState));
     if (this.standalone || !node.member || leaving.length === 0)
       return { heldUntil: null, quorate: this.quorate(viewer) };
-    const staying = this.all().filter((one) => one.member && connected(one));
+    const staying = this.all().filter((nodeState) => nodeState.member && connected(nodeState));
     const [side, withDevice] = connected(node) ? [staying, true] : [[node], false];
     return {
       heldUntil: Math.max(...leaving.map(({ silentSince }) => (silentSince ?? this.core.now()) + this.loss)),

@@ -4,7 +4,7 @@ import { KINDS } from '../guests/kind.ts';
 import { majorOf } from '../release.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
-import { startAsked } from './ha-asked.ts';
+import { requestStart } from './ha-asked.ts';
 
 /** How often `startall` and the boot hold check for quorum, and how long the hold needs it without a break, in milliseconds. */
 const TIMES = { poll: 1_000, hold: 15_000 } as const;
@@ -50,7 +50,7 @@ function startAll(world: World, node: string): void {
       if (guests.copy(node, vmid) !== undefined) continue;
       worker.log(`Starting ${KINDS[guests.kindOf(vmid)].word} ${vmid}`);
       checker.autostarts({ node, vmid }, { outdated });
-      const task = startAsked(world, { node, vmid, owner: 'root@pam', who: 'autostart' });
+      const task = requestStart(world, { node, vmid, owner: 'root@pam', who: 'autostart' });
       await worker.wait((resume) => {
         task.ended.then(resume, resume);
         return () => undefined;

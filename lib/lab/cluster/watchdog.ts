@@ -10,7 +10,7 @@ const TIMES = {
 } as const;
 
 /** The status that a node's LRM last wrote to the cluster's file system. A silent node's status stays as it was. */
-export interface LrmWord {
+export interface LrmReport {
   readonly state: 'active' | 'wait_for_agent_lock';
   readonly mode: 'active' | 'shutdown' | 'restart';
   /** Seconds, by the node's clock. */
@@ -25,8 +25,8 @@ export class Watchdog {
   readonly #world: World;
   /** Nodes with an active LRM, and when each lost its last resource; null: it still has some. */
   readonly #armed = new Map<string, number | null>();
-  readonly #frozen = new Map<string, LrmWord>();
-  readonly #modes = new Map<string, LrmWord['mode']>();
+  readonly #frozen = new Map<string, LrmReport>();
+  readonly #modes = new Map<string, LrmReport['mode']>();
   readonly #resets = new Map<string, () => void>();
 
   constructor(world: World) {
@@ -39,7 +39,7 @@ export class Watchdog {
     return this.#isArmed(node);
   }
 
-  word(node: string): LrmWord {
+  word(node: string): LrmReport {
     this.look();
     return this.#frozen.get(node) ?? this.#live(node);
   }
@@ -51,7 +51,7 @@ export class Watchdog {
       if (power === 'off' || !corosync) continue;
       const quorate = nodes.quorate(name);
       const owns = [...ha.resources.values()].some(
-        (one) => one.state !== 'ignored' && !one.inert && cfs.find(one.vmid) === name,
+        (resource) => resource.state !== 'ignored' && !resource.inert && cfs.find(resource.vmid) === name,
       );
       // Without quorum the node hears of nothing new and can't take a lock.
       if (owns && quorate) this.#armed.set(name, null);
@@ -99,7 +99,7 @@ export class Watchdog {
     return idleSince === null || this.#world.core.since(idleSince) < TIMES.idle;
   }
 
-  #live(node: string): LrmWord {
+  #live(node: string): LrmReport {
     return {
       state: this.#isArmed(node) ? 'active' : 'wait_for_agent_lock',
       mode: this.#modes.get(node) ?? 'active',

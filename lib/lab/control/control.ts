@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { systemClock, type Clock } from '../../clock.ts';
 import { InputError } from '../../errors.ts';
-import { makeFolder } from '../../folder.ts';
+import { createDirectory } from '../../folder.ts';
 import { labCertificate } from '../sockets/certificate.ts';
 import { startControl } from './endpoint.ts';
 import type { LabReport } from './protocol.ts';
@@ -17,15 +17,15 @@ import {
   sshPort,
 } from './example.ts';
 import { openLabs } from '../neighbours.ts';
-import { USUAL, type Shape } from './shape.ts';
+import { DEFAULT_TOPOLOGY, type Topology } from './shape.ts';
 import { startPlugs } from '../sockets/plugs.ts';
 import { writeSsh } from './ssh-program.ts';
 import {
   claimRunFile,
-  labFolder,
+  labDirectory,
   labToken,
-  makeLabFolder,
-  practiceFolder,
+  createLabDirectory,
+  practiceDirectory,
   refuseSecondLab,
   releaseRunFile,
 } from './runfile.ts';
@@ -46,7 +46,7 @@ export interface LabUpOptions {
   /** All fixed ports follow from this one, see `examplePorts`. */
   readonly portBase: number;
   /** Default: the usual shape. */
-  readonly shape?: Shape;
+  readonly shape?: Topology;
   /** The simulated version of Proxmox VE. Default: the lab's. */
   readonly pve?: 8 | 9;
   /** How long a container takes to start. Default: as on an idle node. */
@@ -76,7 +76,7 @@ export interface RunningLab {
  */
 export async function labUp(options: LabUpOptions): Promise<RunningLab> {
   const dir = resolve(options.dir);
-  const { speed, portBase, shape = USUAL, startSeconds } = options;
+  const { speed, portBase, shape = DEFAULT_TOPOLOGY, startSeconds } = options;
   if (!(speed > 0 && Number.isFinite(speed)))
     throw new InputError(`the lab's speed must be above 0, not ${speed}`);
   if (startSeconds !== undefined && !(startSeconds >= 0 && startSeconds <= MOST_START_SECONDS))
@@ -85,12 +85,12 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
     );
   const { api, ...others } = examplePorts(portBase, shape);
   const ports = { ...api, ...others };
-  const folder = await makeLabFolder(dir);
+  const folder = await createLabDirectory(dir);
   await refuseSecondLab(dir);
   // The world begins anew, so the remembered state of the last one is useless, and so is a token that `init` made there.
   await rm(join(folder, 'state'), { recursive: true, force: true });
-  await rm(practiceFolder(dir), { recursive: true, force: true });
-  makeFolder(labFolder(practiceFolder(dir)), 0o700);
+  await rm(practiceDirectory(dir), { recursive: true, force: true });
+  createDirectory(labDirectory(practiceDirectory(dir)), 0o700);
   await writeSsh(folder, sshPort(portBase));
 
   const clock = options.clock ?? systemClock;
@@ -98,9 +98,9 @@ export async function labUp(options: LabUpOptions): Promise<RunningLab> {
   const { pve } = options;
   const tls = await labCertificate(folder, systemClock.now());
   const { fingerprint256: fingerprint } = new X509Certificate(tls.cert);
-  const worlds = exampleWorlds({ portBase, secret, shape }).map((one): WorldSpec => {
+  const worlds = exampleWorlds({ portBase, secret, shape }).map((worldSpec): WorldSpec => {
     const example = {
-      ...one,
+      ...worldSpec,
       ...(pve === undefined ? {} : { pve }),
       ...(startSeconds === undefined ? {} : { startSeconds }),
     };

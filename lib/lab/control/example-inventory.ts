@@ -7,7 +7,14 @@ import {
   type ExampleName,
   type ExamplePorts,
 } from './example.ts';
-import { flagsOf, inWords, isPair, nodeNames, USUAL, type Shape } from './shape.ts';
+import {
+  topologyFlags,
+  describeTopology,
+  isPair,
+  nodeNames,
+  DEFAULT_TOPOLOGY,
+  type Topology,
+} from './shape.ts';
 
 const HOST = '127.0.0.1';
 /** In the order of the inventory file. */
@@ -18,15 +25,19 @@ type ContainerName = (typeof NAMES)[number];
  * Returns the YAML for a cluster of that shape, or for one stand-alone node of it. The committed inventory/example/home.yaml is
  * the usual one for port base 18000.
  */
-export function exampleInventory(portBase: number, shape: Shape = USUAL, alone?: string): string {
+export function exampleInventory(
+  portBase: number,
+  shape: Topology = DEFAULT_TOPOLOGY,
+  alone?: string,
+): string {
   const ports = examplePorts(portBase, shape);
   const nodes = Object.entries(ports.api).filter(([name]) => alone === undefined || name === alone);
   const backups = shape.pbs ? 'backup server' : 'NAS';
   const plug = (node: string): string => `http://${HOST}:${ports.plugs}/plug/${node}/relay`;
   return `# yaml-language-server: $schema=../schema.json
 #
-# The inventory of the simulated ${alone === undefined ? 'cluster' : `node ${alone}`}: ${inWords(shape)}, four containers${alone === undefined ? ', a virtual machine' : ''}, one ${backups} for the backups.
-# Start ${alone === undefined ? 'the cluster' : 'all nodes'} with \`proxwarden lab up${flagsOf(shape)}\`, then use this folder with \`--inventory\`. It is a real
+# The inventory of the simulated ${alone === undefined ? 'cluster' : `node ${alone}`}: ${describeTopology(shape)}, four containers${alone === undefined ? ', a virtual machine' : ''}, one ${backups} for the backups.
+# Start ${alone === undefined ? 'the cluster' : 'all nodes'} with \`proxwarden lab up${topologyFlags(shape)}\`, then use this folder with \`--inventory\`. It is a real
 # inventory: yours looks the same, with your own addresses. A change to it is made by pull request.
 
 # One file describes one cluster (or one node that isn't in a cluster).
@@ -92,7 +103,7 @@ containers:${containers(ports, shape, alone)}${alone === undefined ? guests(port
 }
 
 /** The virtual machine's part of the inventory. */
-function guests(ports: ExamplePorts, shape: Shape): string {
+function guests(ports: ExamplePorts, shape: Topology): string {
   return `
 # Containers and virtual machines can both stand under \`guests\`, which means the same as \`containers\`.
 guests:
@@ -106,7 +117,7 @@ guests:
 `;
 }
 
-function targetsOf(name: ExampleName, shape: Shape, alone: string | undefined): string {
+function targetsOf(name: ExampleName, shape: Topology, alone: string | undefined): string {
   const place = placeOf(name, shape);
   // Of two nodes, only home is left after a failover.
   const isLeft = alone === undefined && nodeNames(shape).length === 2;
@@ -125,7 +136,7 @@ lowerVotes: after-fence
 }
 
 /** The containers' part of the inventory, with the nodes that each may move to. */
-function containers(ports: ExamplePorts, shape: Shape, alone: string | undefined): string {
+function containers(ports: ExamplePorts, shape: Topology, alone: string | undefined): string {
   const targets = (name: ContainerName): string => targetsOf(name, shape, alone);
   const entries: Readonly<Record<ContainerName, string>> = {
     dns: `  # The name server. First in line when several guests have to be moved.

@@ -2,7 +2,7 @@
 import { InputError } from '../../errors.ts';
 import { DRILL_POOL, grantsFor, privilegesOf } from '../../roles.ts';
 import type { ContainerSpec, ServiceSpec, StorageSpec, VmSpec, WorldSpec } from '../spec.ts';
-import { nodeNames, USUAL, type Shape } from './shape.ts';
+import { nodeNames, DEFAULT_TOPOLOGY, type Topology } from './shape.ts';
 
 /** The loopback ports of the example. All follow from one base. */
 export interface ExamplePorts {
@@ -31,7 +31,7 @@ const MIB_PER_SECOND = 50;
 const HOUR_SECONDS = 3600;
 
 /** Returns the ports for a base. Throws InputError if the base leaves no room for them. */
-export function examplePorts(portBase: number, shape: Shape = USUAL): ExamplePorts {
+export function examplePorts(portBase: number, shape: Topology = DEFAULT_TOPOLOGY): ExamplePorts {
   if (!Number.isInteger(portBase) || portBase < 1024 || portBase > 65_400) {
     throw new InputError(`the lab's port base must be a whole number from 1024 to 65400, not ${portBase}`);
   }
@@ -81,7 +81,7 @@ export type ExampleName = keyof typeof HOMES;
 
 export function placeOf(
   name: ExampleName,
-  shape: Shape,
+  shape: Topology,
 ): { readonly vmid: number; readonly home: string; readonly targets: readonly string[] } {
   const { vmid, home, targets } = HOMES[name];
   const nodes = nodeNames(shape);
@@ -95,12 +95,12 @@ export function placeOf(
 interface Wanted {
   readonly portBase: number;
   readonly secret: string;
-  readonly shape?: Shape;
+  readonly shape?: Topology;
 }
 
 /** Returns a single world for the cluster, or one for each stand-alone node. */
 export function exampleWorlds(wanted: Wanted): WorldSpec[] {
-  const { shape = USUAL } = wanted;
+  const { shape = DEFAULT_TOPOLOGY } = wanted;
   return shape.standalone
     ? nodeNames(shape).map((alone) => exampleWorld({ ...wanted, alone }))
     : [exampleWorld(wanted)];
@@ -111,7 +111,7 @@ export function exampleWorlds(wanted: Wanted): WorldSpec[] {
  * `secret` is the API token's. The token has exactly the privileges that ProxWarden needs.
  */
 export function exampleWorld(wanted: Wanted & { readonly alone?: string }): WorldSpec {
-  const { portBase, secret, shape = USUAL, alone } = wanted;
+  const { portBase, secret, shape = DEFAULT_TOPOLOGY, alone } = wanted;
   const ports = examplePorts(portBase);
   const here = (node: string): boolean => alone === undefined || node === alone;
   const http = (port: number): ServiceSpec => ({ kind: 'http', host: HOST, port });
@@ -127,11 +127,11 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
     .map(([name, diskMiB, services, own]) => {
       const place = placeOf(name, shape);
       const ip = ownAddress(portBase, place.vmid);
-      const one = container(name, place, diskMiB);
-      if (ip === null) return { ...one, services };
+      const guest = container(name, place, diskMiB);
+      if (ip === null) return { ...guest, services };
       // There are two routers, because one canary would not be enough.
       const gateway = ownAddress(portBase, name === 'web' || name === 'wiki' ? 2 : 1) ?? ip;
-      return { ...one, ip: `${ip}/24`, gateway, services: [...services, { ...own, host: ip }] };
+      return { ...guest, ip: `${ip}/24`, gateway, services: [...services, { ...own, host: ip }] };
     })
     .filter(({ node }) => here(node))
     // ProxWarden starts the containers of stand-alone nodes (autostart: proxwarden).
@@ -200,7 +200,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
   };
 }
 
-export function backupStorage({ pbs }: Shape): string {
+export function backupStorage({ pbs }: Topology): string {
   return pbs ? 'pbs' : 'nas';
 }
 

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { DEFAULT_PVE, type Major } from '../release.ts';
 import { EXAMPLE_PASSWORD, examplePorts } from './example.ts';
-import type { Ground } from './inventory.ts';
-import { labFolder, practiceFolder } from './runfile.ts';
-import { inWords, isPair, type Shape } from './shape.ts';
+import type { LabSettings } from './inventory.ts';
+import { labDirectory, practiceDirectory } from './runfile.ts';
+import { describeTopology, isPair, type Topology } from './shape.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -16,7 +16,7 @@ export function programIn(env: Env): string {
 }
 
 export function greeting(
-  { dir, portBase, shape }: Ground,
+  { dir, portBase, shape }: LabSettings,
   {
     pid,
     cwd,
@@ -37,20 +37,20 @@ export function greeting(
   const tries = toTry(shape);
   const width = Math.max(...tries.map(([command]) => command.length));
   return [
-    `the lab is up (pid ${pid}): ${inWords(shape, ` of Proxmox VE ${pve === 8 ? '8.4' : '9.1'}`)}`,
+    `the lab is up (pid ${pid}): ${describeTopology(shape, ` of Proxmox VE ${pve === 8 ? '8.4' : '9.1'}`)}`,
     `  API    ${endpoints.join(' ')}`,
-    `  token  ${join(labFolder(dir), 'token')}`,
+    `  token  ${join(labDirectory(dir), 'token')}`,
     holds
       ? 'it runs here until Ctrl-C ends it; in another terminal, all commands use it after'
       : 'all commands use it after',
     // The lab's ssh gives root on the nodes.
-    `  export PROXWARDEN_INVENTORY=${quoted(dir)}${isPair(shape) ? ` PATH=${quoted(join(labFolder(dir), 'bin'))}:"$PATH"` : ''}`,
+    `  export PROXWARDEN_INVENTORY=${quoted(dir)}${isPair(shape) ? ` PATH=${quoted(join(labDirectory(dir), 'bin'))}:"$PATH"` : ''}`,
     'then try',
     ...tries.map(([command, what]) => `  ${programIn(env)} ${command.padEnd(width)}  ${what}`),
     '',
     'to practise the set-up of a cluster of your own, type',
     // Every command that `init` names then means the same inventory.
-    `  export PROXWARDEN_INVENTORY=${near(practiceFolder(dir), cwd)}`,
+    `  export PROXWARDEN_INVENTORY=${near(practiceDirectory(dir), cwd)}`,
     `  ${programIn(env)} init`,
     'and have at hand',
     ...forInit(dir, endpoints[0] ?? ''),
@@ -59,7 +59,7 @@ export function greeting(
 
 /** The answers that only the lab knows. Its nodes have no shell in which somebody could look at the certificate. */
 function forInit(dir: string, endpoint: string): string[] {
-  const { fingerprint256 } = new X509Certificate(readFileSync(join(labFolder(dir), 'ca.pem')));
+  const { fingerprint256 } = new X509Certificate(readFileSync(join(labDirectory(dir), 'ca.pem')));
   return [
     `  address of a node    ${new URL(endpoint).host}`,
     // The halves are the same as in the question of `init`.
@@ -79,7 +79,7 @@ function quoted(path: string): string {
   return /^[\w@%+:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
-function toTry(shape: Shape): (readonly [command: string, what: string])[] {
+function toTry(shape: Topology): (readonly [command: string, what: string])[] {
   const { standalone, qdevice } = shape;
   return [
     ['doctor', 'what would happen if a node died now'],

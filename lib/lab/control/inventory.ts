@@ -2,27 +2,27 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { InputError, messageOf } from '../../errors.ts';
-import { makeFolder } from '../../folder.ts';
+import { createDirectory } from '../../folder.ts';
 import { exampleInventory } from './example-inventory.ts';
 import { examplePorts, FIRST_API } from './example.ts';
-import { flagsOf, nodeNames, shapeIn, USUAL, type Shape } from './shape.ts';
+import { topologyFlags, nodeNames, topologyIn, DEFAULT_TOPOLOGY, type Topology } from './shape.ts';
 
 const LAB_TOKEN = 'file:.lab/token';
 const PORT_BASE = 18_000;
 
 /** The settings of a lab, as its inventory gives them. */
-export interface Ground {
+export interface LabSettings {
   readonly dir: string;
   readonly portBase: number;
-  readonly shape: Shape;
+  readonly shape: Topology;
 }
 
 /**
  * Writes the example's inventory and hooks into `dir`. `root` is the folder of ProxWarden itself, where the hooks come from.
  * Throws the system's error.
  */
-export function layExample({ dir, portBase, shape }: Ground, root: string): void {
-  makeFolder(dir);
+export function writeExample({ dir, portBase, shape }: LabSettings, root: string): void {
+  createDirectory(dir);
   cpSync(join(root, 'inventory', 'example', 'hooks'), join(dir, 'hooks'), { recursive: true });
   const files = shape.standalone ? nodeNames(shape) : [undefined];
   for (const alone of files)
@@ -34,17 +34,17 @@ export function layExample({ dir, portBase, shape }: Ground, root: string): void
  * inventory of another shape stays as it is, and the wanted one goes beside it, unless the user chose `dir` for this lab
  * (`fixed`). Throws InputError for an inventory that is not the lab's, or that differs from what is wanted.
  */
-export function groundFor(
+export function labSettingsFor(
   dir: string,
-  wanted: { readonly portBase: number | undefined; readonly shape: Shape | null; readonly fixed: boolean },
+  wanted: { readonly portBase: number | undefined; readonly shape: Topology | null; readonly fixed: boolean },
   root: string,
-): Ground {
+): LabSettings {
   const texts = textsIn(dir);
   if (texts.length === 0) {
-    const ground = { dir, portBase: wanted.portBase ?? PORT_BASE, shape: wanted.shape ?? USUAL };
+    const ground = { dir, portBase: wanted.portBase ?? PORT_BASE, shape: wanted.shape ?? DEFAULT_TOPOLOGY };
     examplePorts(ground.portBase);
     try {
-      layExample(ground, root);
+      writeExample(ground, root);
     } catch (error) {
       throw new InputError(`the lab's inventory can't be written to ${dir}: ${messageOf(error)}`, {
         hint: 'name another folder with --inventory',
@@ -54,17 +54,17 @@ export function groundFor(
     return ground;
   }
   // The lab's files would lie beside a real inventory, and commands would then keep their state there.
-  const text = texts.find((one) => one.includes(LAB_TOKEN));
+  const text = texts.find((candidate) => candidate.includes(LAB_TOKEN));
   if (text === undefined)
     throw new InputError(`${dir} is not an inventory for the lab: no file in it uses ${LAB_TOKEN}`, {
       hint: '`proxwarden lab up --inventory FOLDER` makes one in a new folder',
     });
-  const shape = shapeIn(text);
-  const flags = flagsOf(wanted.shape ?? shape);
-  if (flags !== flagsOf(shape)) {
+  const shape = topologyIn(text);
+  const flags = topologyFlags(wanted.shape ?? shape);
+  if (flags !== topologyFlags(shape)) {
     const beside = join(dirname(dir), `example${flags.replaceAll(/ -*/g, '-')}`);
-    if (!wanted.fixed && beside !== dir) return groundFor(beside, { ...wanted, fixed: true }, root);
-    throw new InputError(`the inventory in ${dir} was made by \`proxwarden lab up${flagsOf(shape)}\``, {
+    if (!wanted.fixed && beside !== dir) return labSettingsFor(beside, { ...wanted, fixed: true }, root);
+    throw new InputError(`the inventory in ${dir} was made by \`proxwarden lab up${topologyFlags(shape)}\``, {
       hint: `\`proxwarden lab up${flags} --inventory FOLDER\` makes one in a new folder`,
     });
   }

@@ -1,7 +1,7 @@
 /** The nodes' end of the lab's ssh: reads the scripts that lib/shell/scripts.ts sends, and prints the same output as a genuine node. */
 import { systemClock, type Clock } from '../../clock.ts';
 import { InputError } from '../../errors.ts';
-import type { CopyQuestion, ShellOrder, ShellResult } from '../../model/runtime.ts';
+import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { LabUnreachable, type LabControl } from '../types.ts';
 
 /** How long the script watches a pct before it stops waiting for it. */
@@ -58,7 +58,7 @@ function printed(result: ShellResult): string {
 }
 
 /** Parses `'sh' '-c' 'SCRIPT' 'proxwarden-KIND' 'NODE' 'ROOT' …`; null: it is another command. */
-export function readOrder(command: string): { readonly node: string; readonly order: ShellOrder } | null {
+export function readOrder(command: string): { readonly node: string; readonly order: ShellCommand } | null {
   const words = [...command.matchAll(/'([^']*(?:'\\''[^']*)*)'(?: |$)/g)].map(([, word = '']) =>
     word.replaceAll("'\\''", "'"),
   );
@@ -67,7 +67,7 @@ export function readOrder(command: string): { readonly node: string; readonly or
   return node === undefined || order === null ? null : { node, order };
 }
 
-function orderOf(kind: string, args: readonly string[]): ShellOrder | null {
+function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
   const [first = '', second = '', third = '', fourth = ''] = args;
   const vmid = Number(first);
   switch (kind) {
@@ -114,7 +114,7 @@ function orderOf(kind: string, args: readonly string[]): ShellOrder | null {
   }
 }
 
-function questionOf([how, ...rest]: readonly string[]): CopyQuestion {
+function questionOf([how, ...rest]: readonly string[]): InGuestProbe {
   const [host = '', port, name = '', send = ''] = rest;
   if (how === 'tcp' || how === 'tls' || how === 'udp') return { how, host, port: Number(port), name, send };
   if (how === 'ping') return { how, host };

@@ -22,7 +22,7 @@ export const RunFile = z.object({
 export type RunFile = z.infer<typeof RunFile>;
 
 /** The lab folder of an inventory folder. */
-export function labFolder(dir: string): string {
+export function labDirectory(dir: string): string {
   return join(dir, '.lab');
 }
 
@@ -30,23 +30,23 @@ export function labFolder(dir: string): string {
  * The folder for the inventory that a person writes with `init` to practise. It has a lab folder of its own, for its token and
  * state: nothing of a lab gets among those of a real cluster.
  */
-export function practiceFolder(dir: string): string {
-  return join(labFolder(dir), 'mine');
+export function practiceDirectory(dir: string): string {
+  return join(labDirectory(dir), 'mine');
 }
 
 /** The inventory folder of the lab to which `dir` belongs: a person may have chosen the one to practise in. */
 export function labOf(dir: string): string {
   const lab = dirname(dirname(dir));
-  return practiceFolder(lab) === dir ? lab : dir;
+  return practiceDirectory(lab) === dir ? lab : dir;
 }
 
 function runFilePath(dir: string): string {
-  return join(labFolder(dir), 'run.json');
+  return join(labDirectory(dir), 'run.json');
 }
 
 /** Creates the lab folder, readable only by its owner. Throws InputError if the inventory folder doesn't exist. */
-export async function makeLabFolder(dir: string): Promise<string> {
-  const folder = labFolder(dir);
+export async function createLabDirectory(dir: string): Promise<string> {
+  const folder = labDirectory(dir);
   try {
     if (!(await stat(dir)).isDirectory()) throw new InputError(`${dir} is not a folder`);
     await mkdir(folder, { mode: 0o700 });

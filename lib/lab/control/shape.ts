@@ -1,7 +1,7 @@
 /** The hardware that the lab simulates: the flags of `lab up`, which its inventory also names in that command. */
 import { InputError } from '../../errors.ts';
 
-export interface Shape {
+export interface Topology {
   readonly nodes: number;
   /** Each node is alone, without a cluster. */
   readonly standalone: boolean;
@@ -11,16 +11,23 @@ export interface Shape {
   readonly pbs: boolean;
 }
 
-export const USUAL: Shape = { nodes: 3, standalone: false, qdevice: false, pbs: false };
-const MOST_NODES = 8;
+export const DEFAULT_TOPOLOGY: Topology = { nodes: 3, standalone: false, qdevice: false, pbs: false };
+const MAX_NODES = 8;
 
 /** The shape that the typed flags describe; null: no flag was typed. Throws InputError for impossible combinations. */
-export function shapeOf(typed: { readonly [Key in keyof Shape]: Shape[Key] | undefined }): Shape | null {
+export function topologyFromFlags(typed: {
+  readonly [Key in keyof Topology]: Topology[Key] | undefined;
+}): Topology | null {
   const { nodes, standalone = false, qdevice = false, pbs = false } = typed;
   if (nodes === undefined && !standalone && !qdevice && !pbs) return null;
-  const shape = { nodes: nodes ?? (standalone || qdevice ? 2 : USUAL.nodes), standalone, qdevice, pbs };
-  if (!Number.isInteger(shape.nodes) || shape.nodes < 2 || shape.nodes > MOST_NODES)
-    throw new InputError(`the lab has 2 to ${MOST_NODES} nodes, not ${shape.nodes}`);
+  const shape = {
+    nodes: nodes ?? (standalone || qdevice ? 2 : DEFAULT_TOPOLOGY.nodes),
+    standalone,
+    qdevice,
+    pbs,
+  };
+  if (!Number.isInteger(shape.nodes) || shape.nodes < 2 || shape.nodes > MAX_NODES)
+    throw new InputError(`the lab has 2 to ${MAX_NODES} nodes, not ${shape.nodes}`);
   if (qdevice && standalone)
     throw new InputError('a QDevice votes in a cluster, and stand-alone nodes have none', {
       hint: 'leave out --standalone or --qdevice',
@@ -33,8 +40,8 @@ export function shapeOf(typed: { readonly [Key in keyof Shape]: Shape[Key] | und
 }
 
 /** ` --nodes 2 --qdevice`; empty for the usual shape. */
-export function flagsOf({ nodes, standalone, qdevice, pbs }: Shape): string {
-  const usual = standalone || qdevice ? 2 : USUAL.nodes;
+export function topologyFlags({ nodes, standalone, qdevice, pbs }: Topology): string {
+  const usual = standalone || qdevice ? 2 : DEFAULT_TOPOLOGY.nodes;
   return [
     nodes === usual ? '' : ` --nodes ${nodes}`,
     standalone ? ' --standalone' : '',
@@ -44,33 +51,33 @@ export function flagsOf({ nodes, standalone, qdevice, pbs }: Shape): string {
 }
 
 /** Whether the lab has two nodes and no third vote, so that one node has no quorum when the other dies. */
-export function isPair({ nodes, standalone, qdevice }: Shape): boolean {
+export function isPair({ nodes, standalone, qdevice }: Topology): boolean {
   return nodes === 2 && !standalone && !qdevice;
 }
 
 /** The shape of an inventory that the lab has written: its first lines name the command. */
-export function shapeIn(inventory: string): Shape {
+export function topologyIn(inventory: string): Topology {
   const flags = /`proxwarden lab up( --[^`]*)`/.exec(inventory)?.[1] ?? '';
   const nodes = /--nodes (\d+)/.exec(flags)?.[1];
   const has = (flag: string): boolean => flags.includes(`--${flag}`);
   return (
-    shapeOf({
+    topologyFromFlags({
       nodes: nodes === undefined ? undefined : Number(nodes),
       standalone: has('standalone'),
       qdevice: has('qdevice'),
       pbs: has('pbs'),
-    }) ?? USUAL
+    }) ?? DEFAULT_TOPOLOGY
   );
 }
 
 const NUMBERS = ['two', 'three', 'four', 'five', 'six', 'seven', 'eight'];
 
 /** `two nodes and a QDevice`; `of`: the software that the nodes run. */
-export function inWords({ nodes, standalone, qdevice }: Shape, of = ''): string {
+export function describeTopology({ nodes, standalone, qdevice }: Topology, of = ''): string {
   const count = NUMBERS[nodes - 2] ?? String(nodes);
   return `${count} ${standalone ? 'stand-alone ' : ''}nodes${of}${qdevice ? ' and a QDevice' : ''}`;
 }
 
-export function nodeNames({ nodes }: Shape): string[] {
+export function nodeNames({ nodes }: Topology): string[] {
   return Array.from({ length: nodes }, (_, index) => `pve${index + 1}`);
 }

@@ -87,7 +87,11 @@ export function formatConfig(config: GuestConfig): string {
     ...keys.map((key) => `${key}: ${config.values.get(key) ?? ''}`),
     ...environment.map((value) => `${ENVIRONMENT}: ${value}`),
     ...(config.pending === undefined || config.pending.size === 0 ? [] : formatPending(config.pending)),
-    ...[...(config.snapshots ?? [])].flatMap(([name, one]) => ['', `[${name}]`, formatConfig(one).trimEnd()]),
+    ...[...(config.snapshots ?? [])].flatMap(([name, guestConfig]) => [
+      '',
+      `[${name}]`,
+      formatConfig(guestConfig).trimEnd(),
+    ]),
     '',
   ].join('\n');
 }

@@ -5,7 +5,7 @@ import type { Disk } from '../storage/storage.ts';
 import type { Ended } from './programs.ts';
 
 /** A running copy of a guest. It depends on its node and its disk, not on its config, which can be moved away while the copy runs. */
-export interface Copy {
+export interface LabCopy {
   readonly node: string;
   readonly vmid: number;
   readonly kind: Kind;
@@ -32,7 +32,7 @@ export interface Copy {
 }
 
 /** The network link of a copy. It is up if any card is still connected, because one is enough to disturb others (recorded on 9.1). */
-export function linkOf(config: GuestConfig): Pick<Copy, 'mac' | 'linkDown'> {
+export function linkOf(config: GuestConfig): Pick<LabCopy, 'mac' | 'linkDown'> {
   const nets = netKeys(config).map((key) => parseProperties(config.values.get(key) ?? ''));
   return {
     mac: nets[0] === undefined ? null : macIn(nets[0]),
@@ -41,6 +41,6 @@ export function linkOf(config: GuestConfig): Pick<Copy, 'mac' | 'linkDown'> {
 }
 
 /** The identity that an original shares with every copy restored from it. */
-export function identityOf(copy: Copy): string {
+export function identityOf(copy: LabCopy): string {
   return copy.mac ?? copy.disk?.content.identity ?? `${copy.node}/${copy.vmid}`;
 }

@@ -5,7 +5,7 @@ import type { World } from '../world.ts';
 import { changedConfig, netKeys, type GuestConfig } from './config.ts';
 import { checkArchiveAccess, demandBridges, normalised, takenBy } from './create.ts';
 import { configPath } from './kind.ts';
-import { rightsFor } from './pool-rights.ts';
+import { poolPrivilegesFor } from './pool-rights.ts';
 import { demandTags } from './tags.ts';
 import { isDrive } from './vm-disks.ts';
 import { demandKey } from './vm-rights.ts';
@@ -44,7 +44,7 @@ export function checkRestoreVm(world: World, caller: Caller, node: string, param
   const archive = params.must('archive');
   const force = params.flag('force');
   nodes.demandQuorum(node);
-  const { pool, inPool, demand } = rightsFor(world, caller, vmid, params);
+  const { pool, inPool, demand } = poolPrivilegesFor(world, caller, vmid, params);
   const here = cfs.read(node, vmid, 'qemu') !== null;
   const mayCreate =
     inPool('VM.Allocate') ||

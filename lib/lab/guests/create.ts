@@ -4,7 +4,7 @@ import { changedConfig, formatNet, netKeys, parseConfig, parseProperties } from 
 import type { GuestConfig } from './config.ts';
 import { ApiError, denied, parameterError } from '../api/http.ts';
 import { KINDS } from './kind.ts';
-import { rightsFor } from './pool-rights.ts';
+import { poolPrivilegesFor } from './pool-rights.ts';
 import { checkGivenMounts, givenMounts } from './restore-disks.ts';
 import { demandTags } from './tags.ts';
 import type { Params } from '../api/params.ts';
@@ -60,7 +60,7 @@ export function checkCreate(world: World, caller: Caller, node: string, params: 
     if (guests.config(node, vmid, 'lxc').config.values.get('protection') === '1')
       throw new ApiError(500, `unable to restore CT ${vmid} - protection mode enabled`);
   }
-  const { pool, inPool, demand } = rightsFor(world, caller, vmid, params);
+  const { pool, inPool, demand } = poolPrivilegesFor(world, caller, vmid, params);
   const mayCreate =
     inPool('VM.Allocate') ||
     caller.may(`/vms/${vmid}`, 'VM.Allocate') ||

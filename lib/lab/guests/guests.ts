@@ -9,14 +9,14 @@ import type { RunningCopy } from '../types.ts';
 import { Starts } from './starts.ts';
 import { bootDisk, volumeIn } from './vm-disks.ts';
 import type { World } from '../world.ts';
-import { type Copy, linkOf, identityOf } from './copy.ts';
+import { type LabCopy, linkOf, identityOf } from './copy.ts';
 
 const FIRST_WRITE_MS = 1_000;
 
 interface Beginning {
   /** Default: now. */
   readonly at?: number;
-  readonly state?: Copy['state'];
+  readonly state?: LabCopy['state'];
   /** A hibernated system goes on where it stopped. */
   readonly resumed?: boolean;
 }
@@ -24,7 +24,7 @@ interface Beginning {
 /** The guests' configs, and the copies that run on each node. */
 export class Guests {
   readonly #world: World;
-  readonly #copies = new Map<string, Copy>();
+  readonly #copies = new Map<string, LabCopy>();
   readonly #broken = new Set<string>();
   /** Network namespaces of VMs, by node and vmid. They stay after the VM has ended. */
   readonly namespaces = new Set<string>();
@@ -35,11 +35,11 @@ export class Guests {
     this.starts = new Starts(world);
   }
 
-  copies(): readonly Copy[] {
+  copies(): readonly LabCopy[] {
     return [...this.#copies.values()];
   }
 
-  copy(node: string, vmid: number): Copy | undefined {
+  copy(node: string, vmid: number): LabCopy | undefined {
     return this.#copies.get(`${node}/${vmid}`);
   }
 
@@ -90,7 +90,7 @@ export class Guests {
 
   /** How long a clean shutdown of a guest takes, if its specification says so. Copies have another vmid, and so no such value. */
   shutdownMs(vmid: number): number | undefined {
-    const seconds = guestsOf(this.#world.spec).find((one) => one.vmid === vmid)?.shutdownSeconds;
+    const seconds = guestsOf(this.#world.spec).find((guest) => guest.vmid === vmid)?.shutdownSeconds;
     return seconds === undefined ? undefined : seconds * 1000;
   }
 
@@ -126,7 +126,7 @@ export class Guests {
   }
 
   /** Adds or replaces a copy as it is given, for a guest that does not boot, such as a migrated VM. */
-  put(copy: Copy): void {
+  put(copy: LabCopy): void {
     this.#world.statd.note();
     this.#copies.set(`${copy.node}/${copy.vmid}`, copy);
     this.changed();
@@ -141,7 +141,7 @@ export class Guests {
   }
 
   /** Reports a booting copy: now, and again when its services answer. */
-  #announce(copy: Copy | undefined): void {
+  #announce(copy: LabCopy | undefined): void {
     const { core } = this.#world;
     this.changed();
     core.after(FIRST_WRITE_MS, () => this.stall());
@@ -172,7 +172,7 @@ export class Guests {
   }
 
   /** Pauses or resumes a VM's guest. Its process stays the same. */
-  setState(node: string, vmid: number, state: Copy['state'], how: string): void {
+  setState(node: string, vmid: number, state: LabCopy['state'], how: string): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined || copy.state === state) return;
     this.#world.statd.note();
@@ -193,7 +193,7 @@ export class Guests {
   }
 
   /** Takes a VM's network cards off their bridges, as root does. */
-  setApart(copy: Copy): void {
+  setApart(copy: LabCopy): void {
     if (copy.apart === true) return;
     this.#copies.set(`${copy.node}/${copy.vmid}`, { ...copy, apart: true });
     this.namespaces.add(`${copy.node}/${copy.vmid}`);
@@ -210,12 +210,12 @@ export class Guests {
   }
 
   /** Whether a copy's system is up. */
-  isBooted({ state, hangs, bootedAt, disk }: Copy): boolean {
+  isBooted({ state, hangs, bootedAt, disk }: LabCopy): boolean {
     const seconds = disk?.content.system?.bootSeconds ?? 0;
     return state === 'running' && !hangs && this.#world.core.since(bootedAt) >= seconds * 1000;
   }
 
-  agentAnswers(copy: Copy): boolean {
+  agentAnswers(copy: LabCopy): boolean {
     return copy.disk?.content.system?.agent === true && this.isBooted(copy);
   }
 
@@ -232,7 +232,8 @@ export class Guests {
   nodeLost(node: string): void {
     for (const copy of this.copies()) if (copy.node === node) this.#copies.delete(`${node}/${copy.vmid}`);
     this.starts.nodeLost(node);
-    for (const one of this.namespaces) if (one.startsWith(`${node}/`)) this.namespaces.delete(one);
+    for (const namespace of this.namespaces)
+      if (namespace.startsWith(`${node}/`)) this.namespaces.delete(namespace);
     this.changed();
   }
 

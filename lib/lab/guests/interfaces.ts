@@ -29,7 +29,8 @@ export function interfaces({ world, node, params }: Call): unknown {
 function interfaceOf(world: World, net: ReadonlyMap<string, string>): unknown {
   const hwaddr = (net.get('hwaddr') ?? '').toLowerCase();
   const addresses = net.get('link_down') === '1' ? [] : addressesOf(world, net);
-  const first = (type: string): string | undefined => addresses.find((one) => one.type === type)?.cidr;
+  const first = (type: string): string | undefined =>
+    addresses.find((address) => address.type === type)?.cidr;
   const [inet, inet6] = [first('inet'), first('inet6')];
   return {
     name: net.get('name') ?? 'eth0',
@@ -58,6 +59,7 @@ function addressesOf(
 
 /** The address that DHCP gives to a MAC, on whichever copy the MAC is. */
 function leaseOf(world: World, mac: string): string | undefined {
-  return world.spec.containers.find((one) => (one.mac ?? macOf(one.vmid)).toUpperCase() === mac.toUpperCase())
-    ?.lease;
+  return world.spec.containers.find(
+    (guest) => (guest.mac ?? macOf(guest.vmid)).toUpperCase() === mac.toUpperCase(),
+  )?.lease;
 }

@@ -6,7 +6,7 @@ import { TaskFailure, type Worker } from '../tasks.ts';
 import type { Disk } from '../storage/storage.ts';
 import { throughput } from '../storage/vzdump-write.ts';
 import type { World } from '../world.ts';
-import type { Copy } from './copy.ts';
+import type { LabCopy } from './copy.ts';
 import { KINDS, type Kind } from './kind.ts';
 import { spawnStart } from './power.ts';
 import { mountsOf } from './restore-disks.ts';
@@ -104,7 +104,7 @@ async function migrate(world: World, worker: Worker, migration: Migration): Prom
 async function startIncoming(
   world: World,
   worker: Worker,
-  source: Copy,
+  source: LabCopy,
   { to, copyMs }: { to: string; copyMs: number },
 ): Promise<void> {
   const { guests, tasks, core } = world;
@@ -119,7 +119,7 @@ async function startIncoming(
   await worker.sleep(TIMES.incomingStart);
 }
 
-function switchOver({ guests }: World, source: Copy, to: string): void {
+function switchOver({ guests }: World, source: LabCopy, to: string): void {
   const { node: from, vmid } = source;
   const incoming = guests.copy(to, vmid);
   if (incoming === undefined) return;

@@ -8,7 +8,7 @@ import type { World } from '../world.ts';
 import type { GuestConfig } from './config.ts';
 import { demandBridges, normalised, takenBy } from './create.ts';
 import { NOT_CONFIG, storedVmNet } from './create-vm.ts';
-import { rightsFor } from './pool-rights.ts';
+import { poolPrivilegesFor } from './pool-rights.ts';
 import { demandTags } from './tags.ts';
 import { isDrive } from './vm-disks.ts';
 import { demandKey } from './vm-rights.ts';
@@ -31,7 +31,7 @@ export function checkNewVm(world: World, caller: Caller, node: string, params: P
   const { cfs, nodes, storages } = world;
   const vmid = params.vmid();
   nodes.demandQuorum(node);
-  const { pool, demand } = rightsFor(world, caller, vmid, params);
+  const { pool, demand } = poolPrivilegesFor(world, caller, vmid, params);
   demand('VM.Allocate');
   const given = new Map(params.entries().filter(([key]) => !NOT_CONFIG.has(key)));
   for (const [key, value] of given) {

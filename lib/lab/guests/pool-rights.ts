@@ -5,7 +5,7 @@ import type { Params } from '../api/params.ts';
 import type { World } from '../world.ts';
 
 /** The pool for the new guest, whose privileges count like those for the guest itself. */
-export function rightsFor(
+export function poolPrivilegesFor(
   world: World,
   caller: Caller,
   vmid: number,

@@ -4,9 +4,9 @@ import type { World } from '../world.ts';
 import { KINDS, type Kind } from './kind.ts';
 import { containers } from './run-ct.ts';
 import { vms } from './run-vm.ts';
-import type { Patience, Place, Runner, Stop } from './runner.ts';
+import type { ShutdownTimeout, Place, PowerDriver, Stop } from './runner.ts';
 
-const RUNNERS: Readonly<Record<Kind, Runner>> = { lxc: containers, qemu: vms };
+const RUNNERS: Readonly<Record<Kind, PowerDriver>> = { lxc: containers, qemu: vms };
 
 export interface Order extends Stop {
   /** `root@pam`, or a token. */
@@ -31,13 +31,13 @@ export function spawnStop(world: World, order: Order): Task {
   );
 }
 
-export function spawnShutdown(world: World, order: Order, patience: Patience = {}): Task {
+export function spawnShutdown(world: World, order: Order, patience: ShutdownTimeout = {}): Task {
   return spawn(world, order, 'shutdown', (runner, worker) =>
     runner.shutdown(world, worker, order, order.owner, patience),
   );
 }
 
-export function spawnReboot(world: World, order: Order, patience: Patience = {}): Task {
+export function spawnReboot(world: World, order: Order, patience: ShutdownTimeout = {}): Task {
   return spawn(world, order, 'reboot', async (runner, worker) => {
     await runner.shutdown(world, worker, order, order.owner, patience);
     await runner.start(world, worker, order, order.owner);
@@ -55,7 +55,7 @@ function spawn(
   { guests, tasks }: World,
   { node, vmid, owner, kind = guests.kindOf(vmid) }: Order,
   verb: string,
-  work: (runner: Runner, worker: Worker) => Promise<void>,
+  work: (runner: PowerDriver, worker: Worker) => Promise<void>,
 ): Task {
   const type = `${KINDS[kind].tasks}${verb}`;
   return tasks.spawn(node, type, String(vmid), owner, (worker) => work(RUNNERS[kind], worker));

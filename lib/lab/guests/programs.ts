@@ -34,15 +34,17 @@ export function runProgram(command: readonly string[], inside: Inside): Ended | 
     }
     case 'wget': {
       const [, host = '', port = '80'] =
-        args.map((one) => /^https?:\/\/([^/:]+)(?::(\d+))?/.exec(one)).find((one) => one !== null) ?? [];
+        args
+          .map((arg) => /^https?:\/\/([^/:]+)(?::(\d+))?/.exec(arg))
+          .find((regExpExecArray) => regExpExecArray !== null) ?? [];
       const service = serviceAt(inside, host, port);
       if (typeof service === 'string')
         return ended(1, '', `can't connect to remote host (${host}): ${service}\n`);
-      const showsHead = args.some((one) => /^-[a-z]*S/.test(one));
+      const showsHead = args.some((arg) => /^-[a-z]*S/.test(arg));
       return ended(0, service.body ?? '', showsHead ? '  HTTP/1.1 200 OK\n' : '');
     }
     case 'nc': {
-      const [host = '', port = ''] = args.filter((one) => !one.startsWith('-')).slice(-2);
+      const [host = '', port = ''] = args.filter((arg) => !arg.startsWith('-')).slice(-2);
       const service = serviceAt(inside, host, port);
       return typeof service === 'string'
         ? ended(1, '', `nc: ${host} (${host}:${port}): ${service}\n`)
@@ -55,7 +57,7 @@ export function runProgram(command: readonly string[], inside: Inside): Ended | 
 
 /** The service at an address, or the error. Without a link, the guest still reaches its own addresses, but no others. */
 function serviceAt({ services, linkDown }: Inside, host: string, port: string): ServiceSpec | string {
-  const isOwn = /^(127\.|localhost$|::1$)/.test(host) || services.some((one) => one.host === host);
+  const isOwn = /^(127\.|localhost$|::1$)/.test(host) || services.some((service) => service.host === host);
   if (!isOwn) return linkDown ? 'No route to host' : 'Connection refused';
-  return services.find((one) => one.port === Number(port)) ?? 'Connection refused';
+  return services.find((service) => service.port === Number(port)) ?? 'Connection refused';
 }

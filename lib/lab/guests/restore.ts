@@ -36,13 +36,13 @@ export async function runRestore(
   await guests.write(node, vmid, changedConfig(old ?? EMPTY, new Map([['lock', 'create']])), pid);
   worker.log(`recovering backed-up configuration from '${request.archive}'`);
   await worker.sleep(300).catch(async () => {
-    await takeBack(world, request, old, pid);
+    await rollback(world, request, old, pid);
     throw failed('received interrupt');
   });
   const archive = storages.archive(request.archive, node);
   if (archive === undefined) {
     // The error comes before anything is destroyed, so the old container survives.
-    await takeBack(world, request, old, pid);
+    await rollback(world, request, old, pid);
     throw failed(`volume '${request.archive}' does not exist`);
   }
   const from = storages.demand(archive.storage, node);
@@ -53,7 +53,7 @@ export async function runRestore(
   if (trouble !== null) {
     for (const line of storages.servers.distrust(from)) worker.log(line);
     worker.log(`Error: ${trouble}`);
-    await takeBack(world, request, old, pid);
+    await rollback(world, request, old, pid);
     throw failed(`command '${configCommand(from, archive)}' failed: exit code 255`);
   }
   const disks: Disk[] = [];
@@ -248,7 +248,7 @@ function skipRawLines(worker: Worker, { values }: GuestConfig): void {
 }
 
 /** Restores the old config, since nothing has been destroyed yet. */
-async function takeBack(
+async function rollback(
   world: World,
   request: CreateRequest,
   old: GuestConfig | null,

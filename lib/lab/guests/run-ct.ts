@@ -1,12 +1,12 @@
 /** Starts and stops a container inside a worker, with Proxmox's checks and timing. */
 import { parseProperties, type GuestConfig } from './config.ts';
-import { demandBridgesHere, endShutdowns, type Runner } from './runner.ts';
+import { demandBridgesHere, endShutdowns, type PowerDriver } from './runner.ts';
 import { TaskFailure } from '../tasks.ts';
 
 /** Measured on the genuine cluster, in milliseconds. */
 const TIMES = { stop: 1_900, shutdown: 3_000 } as const;
 
-export const containers: Runner = {
+export const containers: PowerDriver = {
   start(world, worker, { node, vmid }, who) {
     const { guests, storages } = world;
     return world.locks.under(worker, node, vmid, async () => {

@@ -2,7 +2,7 @@
 import { withPending, type GuestConfig } from './config.ts';
 import { withoutState } from './hibernation.ts';
 import { demandMachine } from './machines.ts';
-import { demandBridgesHere, endShutdowns, type Runner } from './runner.ts';
+import { demandBridgesHere, endShutdowns, type PowerDriver } from './runner.ts';
 import { drivesOf, isCloudInit, volumeIn } from './vm-disks.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { World } from '../world.ts';
@@ -18,7 +18,7 @@ const TIMES = {
   hungShutdown: 10_000,
 } as const;
 
-export const vms: Runner = {
+export const vms: PowerDriver = {
   start(world, worker, { node, vmid }, who) {
     const { guests } = world;
     return world.locks.under(worker, node, vmid, async () => {

@@ -10,7 +10,7 @@ export interface Place {
 }
 
 /** `seconds`: how long to wait for the guest before it is stopped, unless `force` is false. Default: that of its kind. */
-export interface Patience {
+export interface ShutdownTimeout {
   readonly seconds?: number | undefined;
   readonly force?: boolean;
 }
@@ -21,10 +21,10 @@ export interface Stop extends Place {
 }
 
 /** Starts and stops guests of one kind inside a worker. Each function rejects with TaskFailure. */
-export interface Runner {
+export interface PowerDriver {
   start(world: World, worker: Worker, place: Place, who: string): Promise<void>;
   stop(world: World, worker: Worker, place: Stop, who: string): Promise<void>;
-  shutdown(world: World, worker: Worker, place: Place, who: string, patience: Patience): Promise<void>;
+  shutdown(world: World, worker: Worker, place: Place, who: string, patience: ShutdownTimeout): Promise<void>;
 }
 
 /** Ends the guest's running shutdowns that a stop overrules. */

@@ -1,6 +1,6 @@
 /** Root's shell on a node of the lab: the effect of the scripts in lib/shell/scripts.ts. */
 import { createHash } from 'node:crypto';
-import type { CopyQuestion, ShellOrder, ShellResult } from '../../model/runtime.ts';
+import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { stopTask } from '../api/tasks.ts';
 import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
 import { parseConfig } from './config.ts';
@@ -19,7 +19,7 @@ const LEFT_BY_RESTORE: Readonly<Record<Kind, (text: string) => boolean>> = {
 /** Boot times that differ by no more than this belong to the same boot. */
 const SAME_BOOT_MS = 10_000;
 
-export type QuickOrder = Exclude<ShellOrder, { kind: 'pct' }>;
+export type QuickOrder = Exclude<ShellCommand, { kind: 'pct' }>;
 export type QuickResult = Exclude<ShellResult, { kind: 'begun' }>;
 
 /**
@@ -101,7 +101,7 @@ export async function carryOutOrder(world: World, node: string, order: QuickOrde
         world.tasks.list().some((t) => t.node === node && t.id === String(vmid) && world.tasks.isRunning(t))
       )
         return refuse(`the restore of ${nameOfGuest(vmid)} is still at work on ${node}`);
-      for (const disk of world.storages.disks.filter((one) => one.vmid === vmid))
+      for (const disk of world.storages.disks.filter((candidate) => candidate.vmid === vmid))
         world.storages.removeDisk(disk.volid, node);
       const left = nameOfGuest(vmid);
       cfs.remove(node, vmid);
@@ -216,7 +216,7 @@ function withOnboot(text: string, { onboot, note }: Extract<QuickOrder, { kind: 
 }
 
 /** The answer in the format of lib/shell/ask-copy.ts. */
-function answerOf(ask: CopyQuestion, services: readonly ServiceSpec[]): string {
+function answerOf(ask: InGuestProbe, services: readonly ServiceSpec[]): string {
   if (ask.how === 'exec') return `closed there is no ${ask.path}`;
   if (ask.how === 'ping') return 'open';
   const service = services.find(({ port }) => port === ask.port);

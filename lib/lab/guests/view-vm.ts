@@ -1,7 +1,7 @@
 /** A virtual machine in its node's list, and the further fields of status/current. Measured on 9.2. */
 import { parseConfig, parseProperties } from './config.ts';
 import { newestMachine, qemuOf } from './machines.ts';
-import type { Copy } from './copy.ts';
+import type { LabCopy } from './copy.ts';
 import { guestFigures, NO_PRESSURE } from './view.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
@@ -60,7 +60,7 @@ export function vmDetails(world: World, node: string, vmid: number): Record<stri
 }
 
 /** A system that boots reads its disks. */
-function readBytes({ core }: World, { bootedAt, disk }: Copy): number {
+function readBytes({ core }: World, { bootedAt, disk }: LabCopy): number {
   const { bootSeconds = 0 } = disk?.content.system ?? {};
   return Math.min(core.since(bootedAt), bootSeconds * 1000) * BOOT_RATE;
 }

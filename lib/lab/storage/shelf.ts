@@ -2,7 +2,7 @@
 import type { Archive } from './storage.ts';
 
 /** Archives by the name of the storage behind them (`StorageSpec.export`). */
-export type Shelves = Map<string, Archive[]>;
+export type SharedArchives = Map<string, Archive[]>;
 
 /** The same archive under this lab's name for the storage. Changes to it are visible to all labs. */
 export function asSeen(archive: Archive, storage: string): Archive {

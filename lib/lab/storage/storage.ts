@@ -6,7 +6,7 @@ import { ApiError } from '../api/http.ts';
 import { BackupServers, repository } from './backup-server.ts';
 import type { Kind } from '../guests/kind.ts';
 import { type ChunkTrouble } from './pbs.ts';
-import { asSeen, type Shelves } from './shelf.ts';
+import { asSeen, type SharedArchives } from './shelf.ts';
 import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
 
 /** The content of a disk besides bytes: the identity of its container, and the services of that container. */
@@ -67,7 +67,7 @@ export class Storages {
   readonly #full = new Set<string>();
   /** When each lost storage went away, by `storage` or `storage@node`. */
   readonly #unmounted = new Map<string, number>();
-  readonly #shelves: Shelves;
+  readonly #shelves: SharedArchives;
   readonly servers: BackupServers;
   /** Nodes that read every archive wrongly because of a bad memory module. */
   readonly #misreading = new Set<string>();
@@ -80,7 +80,7 @@ export class Storages {
   readonly harmed: { readonly node: string; readonly storage: string; readonly vmid: number }[] = [];
   #archives: Archive[] = [];
 
-  constructor(core: Core, spec: WorldSpec, shelves: Shelves) {
+  constructor(core: Core, spec: WorldSpec, shelves: SharedArchives) {
     this.#core = core;
     this.#specs = spec.storages;
     this.#shelves = shelves;
@@ -156,7 +156,7 @@ export class Storages {
   }
 
   verify(volid: string, result: 'ok' | 'failed'): void {
-    const archive = this.archives.find((one) => one.volid === volid);
+    const archive = this.archives.find((candidate) => candidate.volid === volid);
     const storage = archive === undefined ? undefined : this.find(archive.storage);
     if (archive === undefined || storage === undefined || !isPbs(storage))
       throw new InputError(`${volid} is not on a backup server, and nothing else verifies backups`);
@@ -166,7 +166,7 @@ export class Storages {
 
   /** Loses or damages a chunk of a backup on its server. Throws if the backup is not on a backup server. */
   spoilChunk(volid: string, trouble: ChunkTrouble): void {
-    const archive = this.archives.find((one) => one.volid === volid);
+    const archive = this.archives.find((candidate) => candidate.volid === volid);
     if (archive === undefined || !isSnapshot(archive))
       throw new InputError(`${volid} is not on a backup server`);
     archive.chunk = trouble;
@@ -175,7 +175,7 @@ export class Storages {
 
   /** All lines of a backup's notes; empty if the backup doesn't exist. */
   notesOf(volid: string): string {
-    return this.archives.find((one) => one.volid === volid)?.notes ?? '';
+    return this.archives.find((archive) => archive.volid === volid)?.notes ?? '';
   }
 
   misread(node: string, wrongly: boolean): void {
@@ -258,7 +258,7 @@ export class Storages {
   /** Removes a disk. Returns false if it didn't exist. */
   removeDisk(volid: string, node: string): boolean {
     const disk = this.disk(volid, node);
-    this.disks = this.disks.filter((one) => one !== disk);
+    this.disks = this.disks.filter((candidate) => candidate !== disk);
     return disk !== undefined;
   }
 
@@ -280,7 +280,9 @@ export class Storages {
   }
 
   archive(volid: string, node: string): Archive | undefined {
-    return this.archives.find((one) => one.volid === volid && (one.node === null || one.node === node));
+    return this.archives.find(
+      (archive) => archive.volid === volid && (archive.node === null || archive.node === node),
+    );
   }
 
   addArchive(archive: Archive): void {
@@ -290,10 +292,12 @@ export class Storages {
 
   removeArchive(archive: Archive): void {
     const { storage } = archive;
-    this.#archives = this.#archives.filter((one) => one !== archive);
+    this.#archives = this.#archives.filter((candidate) => candidate !== archive);
     const name = this.find(storage)?.export;
     if (name === undefined) return;
-    const others = this.#shelf(name).filter((one) => asSeen(one, storage).volid !== archive.volid);
+    const others = this.#shelf(name).filter(
+      (candidate) => asSeen(candidate, storage).volid !== archive.volid,
+    );
     this.#shelves.set(name, others);
   }
 

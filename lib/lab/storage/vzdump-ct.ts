@@ -2,13 +2,20 @@ import { hasSnapshots, isPbs } from './types.ts';
 import { parseProperties } from '../guests/config.ts';
 import { TaskAborted } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
-import { BackupFailure, tempFolder, throughput, unlock, writeFile, writeSnapshot } from './vzdump-write.ts';
+import {
+  BackupFailure,
+  tempDirectory,
+  throughput,
+  unlock,
+  writeFile,
+  writeSnapshot,
+} from './vzdump-write.ts';
 import { createSnapshot, hasBackupSnapshot, removeSnapshot } from './vzdump-snapshot.ts';
 import type { BackupOf } from './vzdump.ts';
 import type { World } from '../world.ts';
 
 /** Backs up one container. */
-export async function saveContainer(
+export async function backUpLxc(
   world: World,
   worker: Worker,
   { node, vmid, at, storage, request }: BackupOf,
@@ -60,7 +67,7 @@ export async function saveContainer(
       guests.ended(node, vmid, 'stopped for its backup');
       stopped = true;
     }
-    const dump = tempFolder(storages, storage, vmid, at);
+    const dump = tempDirectory(storages, storage, vmid, at);
     if (mode === 'suspend') {
       const root = `/proc/${guests.copy(node, vmid)?.pid ?? 0}/root/`;
       worker.log(`INFO: starting first sync ${root} to ${dump}`);

@@ -18,7 +18,7 @@ const SHUTDOWN_MS = 3_000;
 /** How long `mode: stop` waits for a guest that doesn't shut down (`stopwait`; Proxmox's source). */
 const STOP_WAIT_MS = 600_000;
 
-export async function saveVm(world: World, worker: Worker, backup: BackupOf): Promise<void> {
+export async function backUpVm(world: World, worker: Worker, backup: BackupOf): Promise<void> {
   const { cfs, guests, spec } = world;
   const { node, vmid, at, storage, request } = backup;
   const before = guests.workerConfig(node, vmid, 'qemu');

@@ -41,7 +41,7 @@ export const EXTENSIONS: Readonly<Record<string, string>> = {
 };
 
 /** The folder into which mode suspend copies the data. */
-export function tempFolder(storages: Storages, storage: StorageSpec, vmid: number, at: number): string {
+export function tempDirectory(storages: Storages, storage: StorageSpec, vmid: number, at: number): string {
   return isPbs(storage)
     ? `/var/tmp/vzdumptmp1_${vmid}`
     : `${storages.pathOf(`${storage.id}:backup/vzdump-lxc-${vmid}-${archiveStamp(at)}`)}.tmp`;
@@ -51,7 +51,12 @@ export function tempFolder(storages: Storages, storage: StorageSpec, vmid: numbe
  * Throws if the guest has as many backups as the storage's retention keeps and the call has `remove=0`: Proxmox then refuses
  * another one (its source; unmeasured).
  */
-export function demandRoom({ storages }: World, storage: StorageSpec, vmid: number, remove: boolean): void {
+export function demandBackupSlot(
+  { storages }: World,
+  storage: StorageSpec,
+  vmid: number,
+  remove: boolean,
+): void {
   const most = retention(storage);
   if (most === null || remove || unprotected(storages, storage, vmid).length < most) return;
   throw new BackupFailure(
@@ -61,7 +66,10 @@ export function demandRoom({ storages }: World, storage: StorageSpec, vmid: numb
 
 function unprotected({ archives }: Storages, storage: StorageSpec, vmid: number): Archive[] {
   return archives
-    .filter((one) => one.storage === storage.id && one.vmid === vmid && !one.protected && !one.unfinished)
+    .filter(
+      (archive) =>
+        archive.storage === storage.id && archive.vmid === vmid && !archive.protected && !archive.unfinished,
+    )
     .toSorted((a, b) => b.at - a.at);
 }
 
@@ -96,9 +104,11 @@ export async function writeSnapshot(world: World, worker: Worker, job: WriteJob)
   const volid = archiveVolid(storage, { kind: 'lxc', vmid }, at, '');
   worker.log(`INFO: creating Proxmox Backup Server archive '${volid.slice(volid.indexOf(':backup/') + 8)}'`);
   const previous = storages.archives
-    .filter((one) => one.storage === storage.id && one.vmid === vmid && !one.unfinished)
+    .filter(
+      (candidate) => candidate.storage === storage.id && candidate.vmid === vmid && !candidate.unfinished,
+    )
     .toSorted((a, b) => b.at - a.at)[0];
-  const from = mode === 'suspend' ? tempFolder(storages, storage, vmid, at) : '/mnt/vzsnap0';
+  const from = mode === 'suspend' ? tempDirectory(storages, storage, vmid, at) : '/mnt/vzsnap0';
   const command = `command '${backupCommand(storage, { vmid, from, at }, true)}'`;
   const failed = (why: string): BackupFailure => {
     worker.log(`INFO: Error: ${why}`);

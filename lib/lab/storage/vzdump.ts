@@ -4,9 +4,9 @@ import { TaskAborted, TaskFailure } from '../tasks.ts';
 import type { Task, Worker } from '../tasks.ts';
 import type { Caller } from '../api/auth.ts';
 import type { StorageSpec } from '../spec.ts';
-import { saveContainer } from './vzdump-ct.ts';
-import { saveVm } from './vzdump-vm.ts';
-import { BackupFailure, demandRoom } from './vzdump-write.ts';
+import { backUpLxc } from './vzdump-ct.ts';
+import { backUpVm } from './vzdump-vm.ts';
+import { BackupFailure, demandBackupSlot } from './vzdump-write.ts';
 import { VzdumpLock } from './vzdump-lock.ts';
 import type { World } from '../world.ts';
 
@@ -100,10 +100,10 @@ export class Vzdump {
       const at = Math.floor(core.now() / 1000) * 1000;
       try {
         if (owner === null) throw new BackupFailure(`unable to find VM '${vmid}'`);
-        demandRoom(this.#world, storage, vmid, request.remove);
+        demandBackupSlot(this.#world, storage, vmid, request.remove);
         worker.log(`INFO: Starting Backup of VM ${vmid} (${guests.kindOf(vmid)})`);
         worker.log(`INFO: Backup started at ${logStamp(at)}`);
-        const save = { lxc: saveContainer, qemu: saveVm }[guests.kindOf(vmid)];
+        const save = { lxc: backUpLxc, qemu: backUpVm }[guests.kindOf(vmid)];
         await save(this.#world, worker, { node, vmid, at, storage, request });
         worker.log(`INFO: Finished Backup of VM ${vmid} (${clockOf(core.since(at))})`);
         worker.log(`INFO: Backup finished at ${logStamp(core.now())}`);

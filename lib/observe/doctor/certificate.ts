@@ -1,14 +1,14 @@
 /** Reads the certificate that an endpoint shows, whoever signed it. Nothing is sent over that connection. */
-import type { Certificate } from '../../decide/doctor/facts.ts';
+import type { CertificateFacts } from '../../decide/doctor/facts.ts';
 import { FailedError } from '../../errors.ts';
 import type { Runtime } from '../../model/runtime.ts';
 
 /** Null when there is no certificate to see. Rejects only when `signal` aborts. */
-export async function certificateOf(
+export async function tryReadCertificate(
   endpoint: string,
   runtime: Pick<Runtime, 'certificate'>,
   signal?: AbortSignal,
-): Promise<Certificate | null> {
+): Promise<CertificateFacts | null> {
   try {
     const { sha256, validTo } = await runtime.certificate(endpoint, { signal });
     const expires = Date.parse(validTo);

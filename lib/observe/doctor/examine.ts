@@ -2,72 +2,76 @@
 import type {
   ClusterFacts,
   EndpointFacts,
-  Facts,
+  DoctorFacts,
   NodeFacts,
-  RunnerFacts,
+  HostFacts,
 } from '../../decide/doctor/facts.ts';
-import { containerIn } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { Cluster, Inventory } from '../../model/inventory.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { State } from '../../model/state.ts';
-import { wakingPlugs } from '../../fence/after-cut.ts';
-import { withGuests, type AsksGuests } from '../ask-guests.ts';
+import { plugsThatPowerOnAfterOutage } from '../../fence/after-cut.ts';
+import { withGuestProbes, type GuestProbeApi } from '../ask-guests.ts';
 import { observe } from '../observe.ts';
 import { addFences } from '../fences.ts';
 import { backupDirectories } from '../backup-directories.ts';
 import { clusterView } from '../view.ts';
-import { tryStorages } from './reach.ts';
-import { lastSaved } from './saved.ts';
-import { greetShells } from './shells.ts';
-import { devicesSeen, thirdVote } from './third-vote.ts';
-import { certificateOf } from './certificate.ts';
+import { verifyStorageAccess } from './reach.ts';
+import { lastBackupResults } from './saved.ts';
+import { checkRootShells } from './shells.ts';
+import { readQdeviceByNode, summarizeQdevice } from './third-vote.ts';
+import { tryReadCertificate } from './certificate.ts';
 import { hostIn } from '../../url.ts';
 
 /** A cluster's API, or why there is no token to ask it with. */
-export type Access =
-  | { readonly api: PveReads & AsksGuests; readonly tokenId: string }
+export type ClusterAccess =
+  | { readonly api: PveReads & GuestProbeApi; readonly tokenId: string }
   | { readonly problem: NonNullable<ClusterFacts['credentialProblem']> };
 
 export interface ExamineInput {
   readonly inventory: Inventory;
   readonly state: State;
-  readonly drilled?: Facts['drilled'];
-  readonly drilling?: Facts['drilling'];
-  readonly standbys?: Facts['standbys'];
-  readonly journals?: Facts['journals'];
+  readonly drilled?: DoctorFacts['drilled'];
+  readonly drilling?: DoctorFacts['drilling'];
+  readonly standbys?: DoctorFacts['standbys'];
+  readonly journals?: DoctorFacts['journals'];
   /** By cluster. Clusters without an entry are not looked at. */
-  readonly access: ReadonlyMap<string, Access>;
-  readonly runner: RunnerFacts;
+  readonly access: ReadonlyMap<string, ClusterAccess>;
+  readonly runner: HostFacts;
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
   readonly only?: ReadonlySet<string> | undefined;
 }
 
-const READ_MS = 10_000;
+const READ_TIMEOUT_MS = 10_000;
 
-export async function examine(input: ExamineInput): Promise<Facts> {
+export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
   const { inventory, state, access, runner, signal } = input;
   const apis = new Map(
-    [...access].flatMap(([name, one]) => ('api' in one ? [[name, one.api] as const] : [])),
+    [...access].flatMap(([name, clusterAccess]) =>
+      'api' in clusterAccess ? [[name, clusterAccess.api] as const] : [],
+    ),
   );
-  const runtime = withGuests(input.runtime, {
+  const runtime = withGuestProbes(input.runtime, {
     apis,
-    containers: inventory.containers,
+    guests: inventory.guests,
     state: { read: () => state },
   });
-  const names = Object.values(inventory.containers)
+  const names = Object.values(inventory.guests)
     .filter((c) => access.has(c.cluster) && c.mode !== 'off' && (input.only?.has(c.name) ?? true))
     .map((c) => c.name);
   const only = new Set(names);
   const [observation, clusters] = await Promise.all([
     observe({ inventory, state, apis, runtime, signal, only, focus: only }),
     Promise.all(
-      [...access].map(async ([name, one]) => {
+      [...access].map(async ([name, clusterAccess]) => {
         const cluster = inventory.clusters[name];
-        return cluster === undefined ? [] : [[name, await clusterFacts(cluster, one, input)] as const];
+        return cluster === undefined
+          ? []
+          : [[name, await clusterFacts(cluster, clusterAccess, input)] as const];
       }),
     ),
   ]);
@@ -79,9 +83,9 @@ export async function examine(input: ExamineInput): Promise<Facts> {
       const view = (observation.clusters[name] ??= await clusterView(deps));
       // Reads also the fences of living nodes: a plug that doesn't answer now won't do so when it is needed.
       await addFences(view, Object.keys(cluster.nodes), state, deps);
-      const ofContainers = Object.values(inventory.containers).filter((c) => only.has(c.name));
-      const wanted = new Map(ofContainers.map((c) => [containerIn(c, name).backup.storage, c.vmid]));
-      await tryStorages(view, wanted, api, { signal, timeoutMs: READ_MS });
+      const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
+      const wanted = new Map(selected.map((c) => [guestForCluster(c, name).backup.storage, c.vmid]));
+      await verifyStorageAccess(view, wanted, api, { signal, timeoutMs: READ_TIMEOUT_MS });
     }),
   );
   return {
@@ -105,7 +109,7 @@ export async function examine(input: ExamineInput): Promise<Facts> {
 }
 
 /** The facts of a cluster that can't be asked. */
-const NOTHING = {
+const EMPTY_FACTS = {
   credentialProblem: null,
   tokenId: null,
   token: null,
@@ -120,26 +124,33 @@ const NOTHING = {
   unread: [],
 } as const satisfies Omit<ClusterFacts, 'endpoints'>;
 
-async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInput): Promise<ClusterFacts> {
+async function clusterFacts(
+  cluster: Cluster,
+  access: ClusterAccess,
+  input: ExamineInput,
+): Promise<ClusterFacts> {
   if ('problem' in access) {
-    const unasked = { ok: false, node: null, failure: null, error: null };
+    const notQueried = { ok: false, node: null, failure: null, error: null };
     const endpoints = await Promise.all(
       cluster.endpoints.map(async (endpoint) => ({
-        ...unasked,
+        ...notQueried,
         endpoint,
-        certificate: await certificateOf(endpoint, input.runtime, input.signal),
+        certificate: await tryReadCertificate(endpoint, input.runtime, input.signal),
       })),
     );
-    return { ...NOTHING, endpoints, credentialProblem: access.problem };
+    return { ...EMPTY_FACTS, endpoints, credentialProblem: access.problem };
   }
   const { api, tokenId } = access;
   const { inspect } = api;
   const unread: string[] = [];
-  const options: CallOptions = { signal: input.signal, timeoutMs: Math.min(cluster.timeoutMs, READ_MS) };
+  const options: CallOptions = {
+    signal: input.signal,
+    timeoutMs: Math.min(cluster.timeoutMs, READ_TIMEOUT_MS),
+  };
   const seen = await Promise.all(
     cluster.endpoints.map(async (endpoint) => ({
       view: await api.endpointView(endpoint, options),
-      certificate: await certificateOf(endpoint, input.runtime, input.signal),
+      certificate: await tryReadCertificate(endpoint, input.runtime, input.signal),
     })),
   );
   const chosen = seen.find(({ view }) => view.ok && view.quorate) ?? seen.find(({ view }) => view.ok);
@@ -155,10 +166,10 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
     // The token is good but may not see the cluster. It may still see which rights it lacks.
     const refused = endpoints.some((e) => e.failure === 'auth');
     return {
-      ...NOTHING,
+      ...EMPTY_FACTS,
       endpoints,
       tokenId,
-      privileges: refused ? await quietly(inspect.privileges(options), options) : null,
+      privileges: refused ? await orNull(inspect.privileges(options), options) : null,
     };
   }
   api.useEndpoint(chosen.view.endpoint);
@@ -179,7 +190,7 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
   const [token, nodes, privileges, jobs, storages, votes, devices, replicated, tags, shells, waking, saved] =
     await Promise.all([
       // Some tokens may not read their own entry. That is no finding.
-      name === '' ? null : quietly(inspect.token(user, name, options), options),
+      name === '' ? null : orNull(inspect.token(user, name, options), options),
       Promise.all(chosen.view.nodes.map((node) => nodeFacts(input, api, node, read))),
       read('privileges', inspect.privileges(options)),
       read('scheduled backups', inspect.backupJobs(options)),
@@ -187,14 +198,14 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
       standalone ? {} : read('votes', inspect.votes(options)),
       standalone
         ? new Map()
-        : devicesSeen(
+        : readQdeviceByNode(
             api,
             seen.map(({ view }) => view),
             options,
           ),
-      quietly(inspect.replicated(options), options),
-      quietly(inspect.tagAccess(options), options),
-      greetShells({
+      orNull(inspect.replicated(options), options),
+      orNull(inspect.tagAccess(options), options),
+      checkRootShells({
         cluster,
         nodes: chosen.view.nodes
           .filter((node) => node.online)
@@ -206,8 +217,8 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
         signal: input.signal,
       }),
       // If the other nodes have quorum, a node that gets power again and boots alone does no harm.
-      chosen.view.nodes.length > 2 ? {} : wakingOf(cluster, input),
-      lastSaved(
+      chosen.view.nodes.length > 2 ? {} : readPowerOnSettings(cluster, input),
+      lastBackupResults(
         api,
         chosen.view.nodes.flatMap((node) => (node.online ? [node.name] : [])),
         options,
@@ -227,7 +238,7 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
     jobs,
     storages,
     votes,
-    ...thirdVote(devices, shells),
+    ...summarizeQdevice(devices, shells),
     replicated,
     tags,
     shells,
@@ -238,12 +249,12 @@ async function clusterFacts(cluster: Cluster, access: Access, input: ExamineInpu
   };
 }
 
-async function wakingOf(
+async function readPowerOnSettings(
   { nodes }: Cluster,
   { runtime, signal }: ExamineInput,
 ): Promise<Record<string, string[]>> {
   const each = Object.entries(nodes).map(
-    async ([name, { fence }]) => [name, await wakingPlugs(fence, runtime, signal)] as const,
+    async ([name, { fence }]) => [name, await plugsThatPowerOnAfterOutage(fence, runtime, signal)] as const,
   );
   return Object.fromEntries(await Promise.all(each));
 }
@@ -255,7 +266,7 @@ async function nodeFacts(
   read: <T>(what: string, call: Promise<T>) => Promise<T | null>,
 ): Promise<NodeFacts> {
   if (!online) return { name, ip, clockOffsetMs: null, version: null };
-  const options: CallOptions = { signal, timeoutMs: READ_MS };
+  const options: CallOptions = { signal, timeoutMs: READ_TIMEOUT_MS };
   const clock = async (): Promise<number> => {
     const before = runtime.clock.now();
     const time = await api.inspect.nodeTime(name, options);
@@ -271,7 +282,7 @@ async function nodeFacts(
   return { name, ip, clockOffsetMs, version };
 }
 
-async function quietly<T>(call: Promise<T>, { signal }: CallOptions): Promise<T | null> {
+async function orNull<T>(call: Promise<T>, { signal }: CallOptions): Promise<T | null> {
   try {
     return await call;
   } catch (error) {

@@ -8,16 +8,16 @@ import type { PveApi } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
 
 /** Marks storages in the view as not active if they can't be listed. `vmid`: only its backups are listed, to keep answers small. */
-export async function tryStorages(
+export async function verifyStorageAccess(
   view: ClusterView,
   wanted: ReadonlyMap<string, number>,
   api: Pick<PveApi, 'backups'>,
   options: CallOptions,
 ): Promise<void> {
-  const answers = new Set(view.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
+  const responding = new Set(view.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
   await Promise.all(
     view.storages
-      .filter((s) => s.active && s.content.includes('backup') && answers.has(s.node))
+      .filter((s) => s.active && s.content.includes('backup') && responding.has(s.node))
       .map(async (storage) => {
         const vmid = wanted.get(storage.storage);
         if (vmid === undefined) return;

@@ -1,18 +1,18 @@
 /** The machine that ProxWarden runs on. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { RunnerFacts } from '../../decide/doctor/facts.ts';
+import type { HostFacts } from '../../decide/doctor/facts.ts';
 import { messageOf } from '../../errors.ts';
-import { fitnessAt } from '../../state/folder/place.ts';
-import { ownAddresses } from './runner.ts';
+import { fileSystemSupportAt } from '../../state/folder/place.ts';
+import { hostAddresses } from './runner.ts';
 
 /** Facts about this machine's user, and whether the state folder can be written (nothing is written). */
-export function runnerFacts(stateDir: string): RunnerFacts {
+export function runnerFacts(stateDir: string): HostFacts {
   return {
-    ...ownAddresses(),
+    ...hostAddresses(),
     stateDir,
     stateProblem: stateProblem(stateDir),
-    stateFs: fitnessAt(stateDir),
+    stateFs: fileSystemSupportAt(stateDir),
   };
 }
 

@@ -2,12 +2,12 @@
 import { networkInterfaces } from 'node:os';
 
 /** The machine's own addresses, and those of its network cards (upper case, with colons). */
-export function ownAddresses(): { readonly addresses: readonly string[]; readonly macs: readonly string[] } {
-  const own = Object.values(networkInterfaces())
+export function hostAddresses(): { readonly addresses: readonly string[]; readonly macs: readonly string[] } {
+  const external = Object.values(networkInterfaces())
     .flatMap((list) => list ?? [])
-    .filter((one) => !one.internal);
+    .filter((networkInterfaceInfo) => !networkInterfaceInfo.internal);
   return {
-    addresses: [...new Set(own.map((one) => one.address))],
-    macs: [...new Set(own.map((one) => one.mac.toUpperCase()))],
+    addresses: [...new Set(external.map((networkInterfaceInfo) => networkInterfaceInfo.address))],
+    macs: [...new Set(external.map((networkInterfaceInfo) => networkInterfaceInfo.mac.toUpperCase()))],
   };
 }

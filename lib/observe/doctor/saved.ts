@@ -1,5 +1,5 @@
 /** Finds out how the last backup of each guest went, from the logs of the newest tasks on each node. Reads only. */
-import type { Saved } from '../../decide/doctor/facts.ts';
+import type { LastBackupResult } from '../../decide/doctor/facts.ts';
 import { rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
@@ -7,17 +7,19 @@ import type { CallOptions } from '../../pve/transport.ts';
 const UNITS: Readonly<Record<string, number>> = { B: 1, KB: 2 ** 10, MB: 2 ** 20, GB: 2 ** 30, TB: 2 ** 40 };
 
 /** The result of each guest's last backup. A node whose tasks can't be read adds nothing. */
-export async function lastSaved(
+export async function lastBackupResults(
   api: Pick<PveReads, 'inspect' | 'taskLog'>,
   nodes: readonly string[],
   options: CallOptions,
-): Promise<Saved[]> {
+): Promise<LastBackupResult[]> {
   const each = nodes.map(async (node) => {
     try {
       const tasks = await api.inspect.backupTasks(node, options);
       const logs = await Promise.all(tasks.map((upid) => api.taskLog(upid, options)));
-      const all = logs.flatMap((lines) => savedIn(node, lines).toReversed());
-      return all.filter((one, index) => all.findIndex(({ vmid }) => vmid === one.vmid) === index);
+      const all = logs.flatMap((lines) => parseBackupResults(node, lines).toReversed());
+      return all.filter(
+        (lastBackupResult, index) => all.findIndex(({ vmid }) => vmid === lastBackupResult.vmid) === index,
+      );
     } catch (error) {
       rethrowUnlessRequestFailed(error, options.signal);
       return [];
@@ -27,8 +29,8 @@ export async function lastSaved(
 }
 
 /** The guests whose backups succeeded, in the log's order. */
-export function savedIn(node: string, lines: readonly string[]): Saved[] {
-  const found: Saved[] = [];
+export function parseBackupResults(node: string, lines: readonly string[]): LastBackupResult[] {
+  const found: LastBackupResult[] = [];
   let [ran, mode, bytes]: [boolean, string, number | null] = [true, '', null];
   for (const line of lines) {
     if (line.startsWith('INFO: Starting Backup of VM ')) [ran, mode, bytes] = [true, '', null];

@@ -2,10 +2,10 @@
 import type { ClusterFacts } from '../../decide/doctor/facts.ts';
 import { HOLD_INSTALLED } from '../../model/boot-hold.ts';
 import type { Cluster } from '../../model/inventory.ts';
-import { DEAF } from '../../model/left-alone.ts';
+import { QDEVICE_STOPPED_MARKER } from '../../model/left-alone.ts';
 import type { Runtime } from '../../model/runtime.ts';
 
-interface Greeting {
+interface ShellCheckInput {
   readonly cluster: Cluster;
   /** Nodes that are online, and the addresses at which ssh reaches them. */
   readonly nodes: readonly { readonly name: string; readonly host: string }[];
@@ -14,12 +14,12 @@ interface Greeting {
 }
 
 /** Null: the inventory names no shell. */
-export async function greetShells({
+export async function checkRootShells({
   cluster,
   nodes,
   runtime,
   signal,
-}: Greeting): Promise<ClusterFacts['shells']> {
+}: ShellCheckInput): Promise<ClusterFacts['shells']> {
   const { shell } = cluster;
   if (shell === null) return null;
   return Promise.all(
@@ -34,7 +34,7 @@ export async function greetShells({
             why: result.exitCode === 0 ? null : result.output,
             hint: null,
             twoNode: result.exitCode === 0 && result.output.includes('two_node: 1'),
-            isDeaf: result.exitCode === 0 && result.output.includes(DEAF),
+            isDeaf: result.exitCode === 0 && result.output.includes(QDEVICE_STOPPED_MARKER),
             ...(result.exitCode === 0 ? { hasHold: result.output.includes(HOLD_INSTALLED) } : {}),
           };
         case 'not-sent':

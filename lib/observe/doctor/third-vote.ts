@@ -5,18 +5,18 @@ import type { EndpointView } from '../../model/observation.ts';
 import type { PveReads } from '../../pve/api.ts';
 import type { CallOptions } from '../../pve/transport.ts';
 
-type Device = ClusterFacts['qdevice'];
+type QdeviceStatus = ClusterFacts['qdevice'];
 
 /** The QDevice by node, for nodes that answer. */
-export async function devicesSeen(
+export async function readQdeviceByNode(
   { inspect }: Pick<PveReads, 'inspect'>,
   endpoints: readonly EndpointView[],
   options: CallOptions,
-): Promise<ReadonlyMap<string, Device>> {
-  const asked = endpoints.flatMap(({ ok, node, endpoint }) =>
+): Promise<ReadonlyMap<string, QdeviceStatus>> {
+  const reachable = endpoints.flatMap(({ ok, node, endpoint }) =>
     ok && node !== null ? [{ node, endpoint }] : [],
   );
-  const seen = asked.map(async ({ node, endpoint }): Promise<[string, Device]> => {
+  const seen = reachable.map(async ({ node, endpoint }): Promise<[string, QdeviceStatus]> => {
     try {
       return [node, await inspect.qdevice({ ...options, endpoint })];
     } catch (error) {
@@ -28,17 +28,17 @@ export async function devicesSeen(
 }
 
 /** Combines the answers of the nodes. A root shell knows about a QDevice even if no node can reach it. */
-export function thirdVote(
-  seen: ReadonlyMap<string, Device>,
+export function summarizeQdevice(
+  seen: ReadonlyMap<string, QdeviceStatus>,
   shells: ClusterFacts['shells'],
 ): Pick<ClusterFacts, 'qdevice' | 'deaf'> {
   const devices = [...seen.values()];
-  const heard = devices.find((device) => device !== null && device !== 'unread');
-  const ended = shells?.filter((shell) => shell.isDeaf === true).map(({ node }) => node) ?? [];
-  const silent =
-    heard === undefined ? [] : [...seen].flatMap(([node, device]) => (device === null ? [node] : []));
-  const deaf = [...new Set([...silent, ...ended])].toSorted();
-  if (heard !== undefined) return { qdevice: heard, deaf };
+  const reported = devices.find((device) => device !== null && device !== 'unread');
+  const daemonStopped = shells?.filter((shell) => shell.isDeaf === true).map(({ node }) => node) ?? [];
+  const notReporting =
+    reported === undefined ? [] : [...seen].flatMap(([node, device]) => (device === null ? [node] : []));
+  const deaf = [...new Set([...notReporting, ...daemonStopped])].toSorted();
+  if (reported !== undefined) return { qdevice: reported, deaf };
   if (deaf.length > 0) return { qdevice: { state: 'no node asks it', host: '' }, deaf };
   return { qdevice: devices.includes('unread') ? 'unread' : null, deaf };
 }

@@ -1,23 +1,27 @@
 /** The agent probe: whether the system in a virtual machine is up, as its guest agent says through the cluster's API. */
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { GuestProbe } from '../../model/probe.ts';
-import { isAgentSilent } from '../../pve/agent.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
+import { isAgentUnresponsive } from '../../pve/agent.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /** Rejects with ProbeError. Only if the node itself says that the agent is silent, that speaks against the machine. */
 export async function agentAttempt(
   spec: GuestProbe,
-  { deps, signal, alive, waits }: Attempt,
-): Promise<Outcome> {
+  { deps, signal, markAlive, setWaitReason }: Attempt,
+): Promise<AttemptOutcome> {
   if (deps.pingAgent === undefined) throw new ProbeError('no cluster can be asked from here', false, true);
-  waits('no node has said whether its guest agent answers');
+  setWaitReason('no node has said whether its guest agent answers');
   try {
     await deps.pingAgent(spec, signal);
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    const isSilent = isAgentSilent(error);
-    throw new ProbeError(isSilent ? 'the guest agent does not answer' : messageOf(error), false, !isSilent);
+    const isUnresponsive = isAgentUnresponsive(error);
+    throw new ProbeError(
+      isUnresponsive ? 'the guest agent does not answer' : messageOf(error),
+      false,
+      !isUnresponsive,
+    );
   }
-  alive();
+  markAlive();
   return { ok: true };
 }

@@ -2,7 +2,7 @@
 import type { Clock } from '../../clock.ts';
 import type { GuestProbe } from '../../model/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import type { addressesOf } from './lookup.ts';
+import type { lookUpAddresses } from './lookup.ts';
 
 export interface ProbeDeps {
   readonly clock: Clock;
@@ -21,14 +21,14 @@ export interface Attempt {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   /** Call this at the first sign of life from the probed address, even if the attempt fails later. */
-  readonly alive: () => void;
+  readonly markAlive: () => void;
   /** Called with a sentence while the attempt waits for something on this side. If it ends then, it has asked nobody. */
-  readonly waits: (why: string | undefined) => void;
+  readonly setWaitReason: (why: string | undefined) => void;
   /** Looks a name up, and reports meanwhile that it waits. */
-  readonly lookUp: typeof addressesOf;
+  readonly lookUp: typeof lookUpAddresses;
 }
 
-export interface Outcome {
+export interface AttemptOutcome {
   readonly ok: boolean;
   /** The attempt failed, but says nothing about the service. */
   readonly unknown?: boolean | undefined;

@@ -5,15 +5,15 @@ import type { ProbeSpec } from '../../model/probe.ts';
 import { messageOf } from '../../errors.ts';
 import { plainText } from '../../text.ts';
 import { formatDuration } from '../../units.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
-import { codeOf, connectionFailure, nameFailure } from './reasons.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
+import { networkErrorCode, connectionFailure, nameFailure } from './reasons.ts';
 import { tcpAttempt } from './tcp.ts';
 
 /** Asks once, by UDP (TCP when the answer is too long for it). Rejects with ProbeError. */
 export async function dnsAttempt(
   spec: Extract<ProbeSpec, { kind: 'dns' }>,
   attempt: Attempt,
-): Promise<Outcome> {
+): Promise<AttemptOutcome> {
   const address = await serverAddress(spec.server, attempt);
   const { signal, timeoutMs } = attempt;
   const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
@@ -23,11 +23,11 @@ export async function dnsAttempt(
   try {
     if (signal.aborted) throw new ProbeError(`no answer within ${formatDuration(timeoutMs)}`, false);
     await resolver.resolve(spec.name, spec.type);
-    attempt.alive();
+    attempt.markAlive();
     return { ok: true };
   } catch (error) {
-    if (codeOf(error) !== 'ECONNREFUSED') throw dnsFailure(error, spec, timeoutMs);
-    return await unreached(address, spec.port, attempt);
+    if (networkErrorCode(error) !== 'ECONNREFUSED') throw dnsFailure(error, spec, timeoutMs);
+    return await classifyRefusal(address, spec.port, attempt);
   } finally {
     signal.removeEventListener('abort', cancel);
   }
@@ -44,7 +44,7 @@ async function serverAddress(server: string, attempt: Attempt): Promise<string> 
 }
 
 function dnsFailure(error: unknown, spec: { name: string; type: string }, timeoutMs: number): ProbeError {
-  const code = codeOf(error);
+  const code = networkErrorCode(error);
   const name = plainText(spec.name);
   switch (code ?? '') {
     case 'ENOTFOUND':
@@ -75,7 +75,7 @@ function dnsFailure(error: unknown, spec: { name: string; type: string }, timeou
  * Tells a living host without a DNS server from one that cannot be reached at all: the resolver says ECONNREFUSED for both. The
  * difference decides whether a node may count as dead, and a TCP connection to the same port shows it.
  */
-async function unreached(address: string, port: number, attempt: Attempt): Promise<Outcome> {
+async function classifyRefusal(address: string, port: number, attempt: Attempt): Promise<AttemptOutcome> {
   await tcpAttempt({ host: address, port }, attempt);
   return { ok: false, reason: 'connection refused' };
 }

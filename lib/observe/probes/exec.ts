@@ -2,7 +2,7 @@
 import type { ProbeSpec } from '../../model/probe.ts';
 import { redact } from '../../redact.ts';
 import { plainText } from '../../text.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /**
  * Runs the plugin. A warning counts as ok: the service answers, and being slow is no reason to move a container. Only the exit
@@ -12,7 +12,7 @@ import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
 export async function execAttempt(
   spec: Extract<ProbeSpec, { kind: 'exec' }>,
   attempt: Attempt,
-): Promise<Outcome> {
+): Promise<AttemptOutcome> {
   const { deps, signal, timeoutMs } = attempt;
   const result = await deps.exec({
     file: spec.path,
@@ -26,7 +26,7 @@ export async function execAttempt(
   if (result.exitCode === null) throw new ProbeError(result.failure ?? 'it gave no exit code', false, true);
   const line = firstLine(result.stdout) || firstLine(result.stderr);
   const ok = result.exitCode === 0 || result.exitCode === 1;
-  if (ok) attempt.alive();
+  if (ok) attempt.markAlive();
   if (result.exitCode === 0 && line === '') return { ok };
   const unknown = !ok && result.exitCode !== 2;
   return { ok, unknown, reason: `exit ${result.exitCode}${line === '' ? '' : `: ${line}`}` };

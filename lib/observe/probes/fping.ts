@@ -6,28 +6,28 @@ import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
 import { execFile } from '../../system/exec.ts';
 import { plainText } from '../../text.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
-import { noAnswer, routeFailure } from './reasons.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
+import { timeoutFailure, routeFailure } from './reasons.ts';
 
 /** How long attempts are collected before they are sent. */
-const GATHER_MS = 5;
+const BATCH_WINDOW_MS = 5;
 /** The time between two packets of a process: the least that fping allows ordinary users. */
 const INTERVAL_MS = 1;
 /** Every address of a process is asked within this part of its timeout. More processes would cost more. */
-const SENDING_PART = 0.1;
+const SEND_TIME_SHARE = 0.1;
 
 /** How many pings run at the same time. Without fping it is much less, since each is a process. */
 export const FPING_SLOTS = 1_024;
 
-const found = new Map<string, string | undefined>();
+const fpingPaths = new Map<string, string | undefined>();
 
 /** The fping in a search path, if there is one. It is looked for only once. */
-export function fpingOn(path: string): string | undefined {
-  if (!found.has(path)) {
+export function findFping(path: string): string | undefined {
+  if (!fpingPaths.has(path)) {
     const files = path.split(':').flatMap((folder) => (folder === '' ? [] : [join(folder, 'fping')]));
-    found.set(path, files.find(isExecutable));
+    fpingPaths.set(path, files.find(isExecutable));
   }
-  return found.get(path);
+  return fpingPaths.get(path);
 }
 
 function isExecutable(file: string): boolean {
@@ -44,46 +44,50 @@ function isExecutable(file: string): boolean {
  * Sends one echo request to a numeric address. Rejects with ProbeError when there is no reply. Null: fping has ended without
  * any result (it may not open sockets, or is too old), so another way is needed.
  */
-export function askFping(program: string, address: string, attempt: Attempt): Promise<Outcome | null> {
+export function pingWithFping(
+  program: string,
+  address: string,
+  attempt: Attempt,
+): Promise<AttemptOutcome | null> {
   return new Promise((resolve, reject) => {
     const { timeoutMs, deps, signal } = attempt;
     // The name look-up may have taken too long.
-    if (signal.aborted) return reject(noAnswer(timeoutMs));
+    if (signal.aborted) return reject(timeoutFailure(timeoutMs));
     const key = JSON.stringify([program, deps.path, timeoutMs, address.includes(':')]);
-    let round = gathering.get(key);
-    if (round === undefined) {
-      round = new Round(program, deps.path, timeoutMs);
-      gathering.set(key, round);
-      const due = round;
-      setTimeout(() => send(key, due), GATHER_MS);
+    let batch = pendingBatches.get(key);
+    if (batch === undefined) {
+      batch = new Batch(program, deps.path, timeoutMs);
+      pendingBatches.set(key, batch);
+      const due = batch;
+      setTimeout(() => send(key, due), BATCH_WINDOW_MS);
     }
-    round.add(address, { attempt, resolve, reject });
-    if (round.isFull) send(key, round);
+    batch.add(address, { attempt, resolve, reject });
+    if (batch.isFull) send(key, batch);
   });
 }
 
 /** Rounds that have not been sent yet, by the settings that their attempts share. */
-const gathering = new Map<string, Round>();
+const pendingBatches = new Map<string, Batch>();
 
-function send(key: string, round: Round): void {
-  if (gathering.get(key) !== round) return;
-  gathering.delete(key);
-  round.start();
+function send(key: string, batch: Batch): void {
+  if (pendingBatches.get(key) !== batch) return;
+  pendingBatches.delete(key);
+  batch.start();
 }
 
-interface Asker {
+interface Waiter {
   readonly attempt: Attempt;
-  readonly resolve: (outcome: Outcome | null) => void;
+  readonly resolve: (outcome: AttemptOutcome | null) => void;
   readonly reject: (error: ProbeError) => void;
 }
 
 /** An fping process, and the attempts that wait for it. */
-class Round {
+class Batch {
   readonly #program: string;
   readonly #path: string;
   readonly #timeoutMs: number;
   /** The attempts by address. An address is asked once, however many attempts need it. */
-  readonly #askers = new Map<string, Set<Asker>>();
+  readonly #askers = new Map<string, Set<Waiter>>();
   /** Aborts the process when no attempt waits for it any more. */
   #done: AbortController | undefined;
 
@@ -94,16 +98,16 @@ class Round {
   }
 
   get isFull(): boolean {
-    return this.#askers.size >= Math.floor((this.#timeoutMs * SENDING_PART) / INTERVAL_MS);
+    return this.#askers.size >= Math.floor((this.#timeoutMs * SEND_TIME_SHARE) / INTERVAL_MS);
   }
 
-  add(address: string, asker: Asker): void {
-    const { signal } = asker.attempt;
+  add(address: string, waiter: Waiter): void {
+    const { signal } = waiter.attempt;
     const all = this.#askers.get(address);
-    if (all === undefined) this.#askers.set(address, new Set([asker]));
-    else all.add(asker);
+    if (all === undefined) this.#askers.set(address, new Set([waiter]));
+    else all.add(waiter);
     // The listener is never removed: the signal belongs to the attempt, and goes with it.
-    signal.addEventListener('abort', () => this.#forget(address, asker), { once: true });
+    signal.addEventListener('abort', () => this.#forget(address, waiter), { once: true });
   }
 
   start(): void {
@@ -132,7 +136,7 @@ class Round {
   #reply(line: string): void {
     const [, address = '', time] = /^(\S+) is alive(?:.* \(([\d.e+-]+) ms\))?/.exec(line) ?? [];
     for (const { attempt, resolve } of this.#settle(address)) {
-      attempt.alive();
+      attempt.markAlive();
       resolve({ ok: true, latencyMs: time === undefined ? undefined : Number(time) });
     }
   }
@@ -156,25 +160,25 @@ class Round {
 
   /** Ends the round. Silence says something about a host only if it has lasted for the whole timeout. */
   #end(started: number): void {
-    const silent = performance.now() - started >= this.#timeoutMs;
+    const timedOut = performance.now() - started >= this.#timeoutMs;
     for (const address of this.#askers.keys())
       for (const { resolve, reject } of this.#settle(address))
-        if (silent) reject(noAnswer(this.#timeoutMs));
+        if (timedOut) reject(timeoutFailure(this.#timeoutMs));
         else resolve(null);
   }
 
   /** Takes out the attempts that have asked for `address`, since they need not wait any longer. */
-  #settle(address: string): Iterable<Asker> {
-    const askers = this.#askers.get(address) ?? [];
+  #settle(address: string): Iterable<Waiter> {
+    const waiters = this.#askers.get(address) ?? [];
     this.#askers.delete(address);
     if (this.#askers.size === 0) this.#done?.abort();
-    return askers;
+    return waiters;
   }
 
-  #forget(address: string, asker: Asker): void {
+  #forget(address: string, waiter: Waiter): void {
     const all = this.#askers.get(address);
-    if (all?.delete(asker) !== true) return;
-    asker.reject(noAnswer(this.#timeoutMs));
+    if (all?.delete(waiter) !== true) return;
+    waiter.reject(timeoutFailure(this.#timeoutMs));
     if (all.size === 0) this.#settle(address);
   }
 }

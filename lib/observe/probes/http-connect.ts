@@ -6,7 +6,7 @@ import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { messageOf } from '../../errors.ts';
 import type { Tls } from '../../model/references.ts';
-import { certificateOptions, strangeness } from '../../system/certificate.ts';
+import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
 import { plainText, roughSpanText } from '../../text.ts';
 import { ProbeError, type Attempt } from './attempt.ts';
 import { socketLookup } from './lookup.ts';
@@ -16,10 +16,10 @@ import { hostIn } from '../../url.ts';
  * Connects to the origin of `url`, and checks the certificate as `tls` says. The connection ends with the attempt, connected or
  * not. Rejects with ProbeError or the socket's error.
  */
-export function connectTo(url: URL, tls: Tls, attempt: Attempt): Promise<Socket> {
+export function connectForProbe(url: URL, tls: Tls, attempt: Attempt): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const host = hostIn(url);
-    const socket = open(url, host, authorityOf(tls), attempt);
+    const socket = openSocket(url, host, caOptions(tls), attempt);
     const abort = (): void => {
       socket.destroy();
     };
@@ -37,21 +37,21 @@ export function connectTo(url: URL, tls: Tls, attempt: Attempt): Promise<Socket>
       if (!ready) reject(new ProbeError('connection closed before an answer', false));
     });
     socket.once('connect', () => {
-      attempt.alive();
+      attempt.markAlive();
       if (!('authorized' in socket)) done();
     });
     if (!('authorized' in socket)) return;
     socket.once('secureConnect', () => {
-      const flaw = certificateFlaw(socket, host, tls, attempt.deps.clock.now());
-      if (flaw === undefined) return done();
+      const problem = certificateProblem(socket, host, tls, attempt.deps.clock.now());
+      if (problem === undefined) return done();
       socket.destroy();
-      reject(new ProbeError(flaw, true, false, 'other'));
+      reject(new ProbeError(problem, true, false, 'other'));
     });
   });
 }
 
 /** If the file can't be read here, that says nothing about the service. */
-function authorityOf(tls: Tls): Pick<ConnectionOptions, 'ca'> {
+function caOptions(tls: Tls): Pick<ConnectionOptions, 'ca'> {
   try {
     const { ca } = certificateOptions(tls);
     return ca === undefined ? {} : { ca };
@@ -60,7 +60,7 @@ function authorityOf(tls: Tls): Pick<ConnectionOptions, 'ca'> {
   }
 }
 
-function open(
+function openSocket(
   url: URL,
   host: string,
   authority: Pick<ConnectionOptions, 'ca'>,
@@ -75,15 +75,15 @@ function open(
     ...(isIP(host) === 0 ? { servername: host } : {}),
     ...authority,
     ALPNProtocols: ['http/1.1'],
-    // certificateFlaw checks the certificate while it can still be read. Node would destroy the socket first.
+    // certificateProblem checks the certificate while it can still be read. Node would destroy the socket first.
     rejectUnauthorized: false,
   });
 }
 
 /** The problem with the server's certificate, or undefined. `now` is epoch milliseconds. */
-function certificateFlaw(socket: TLSSocket, host: string, tls: Tls, now: number): string | undefined {
+function certificateProblem(socket: TLSSocket, host: string, tls: Tls, now: number): string | undefined {
   if (tls.kind === 'insecure') return undefined;
-  if (tls.kind === 'fingerprint') return strangeness(socket, tls) ?? undefined;
+  if (tls.kind === 'fingerprint') return fingerprintMismatch(socket, tls) ?? undefined;
   // This includes the check of the name, since no session is ever resumed here.
   if (socket.authorized) return undefined;
   const certificate = socket.getPeerCertificate();

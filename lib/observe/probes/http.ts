@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 import type { ProbeSpec } from '../../model/probe.ts';
 import type { Tls } from '../../model/references.ts';
 import { plainText } from '../../text.ts';
-import type { Attempt, Outcome } from './attempt.ts';
-import { connectTo } from './http-connect.ts';
+import type { Attempt, AttemptOutcome } from './attempt.ts';
+import { connectForProbe } from './http-connect.ts';
 import { connectionFailure } from './reasons.ts';
 
 type HttpSpec = Extract<ProbeSpec, { kind: 'http' }>;
@@ -17,14 +17,14 @@ const BODY_LIMIT_BYTES = 1024 * 1024;
  * Makes one request on a connection of its own, with Node's own client. undici, which speaks to the clusters, is made for
  * lasting connections, and takes half as long again for a single request. Rejects with ProbeError.
  */
-export async function httpAttempt(spec: HttpSpec, attempt: Attempt): Promise<Outcome> {
+export async function httpAttempt(spec: HttpSpec, attempt: Attempt): Promise<AttemptOutcome> {
   const url = new URL(spec.url);
   let socket: Socket | undefined;
   try {
-    socket = await connectTo(url, tlsOf(spec), attempt);
-    const response = await ask(url, spec.method, socket);
-    attempt.alive();
-    return await judge(spec, response);
+    socket = await connectForProbe(url, tlsOf(spec), attempt);
+    const response = await sendRequest(url, spec.method, socket);
+    attempt.markAlive();
+    return await evaluateResponse(spec, response);
   } catch (error) {
     throw connectionFailure(error, url.hostname);
   } finally {
@@ -37,9 +37,9 @@ function tlsOf({ tls, insecure }: HttpSpec): Tls {
   return tls ?? { kind: insecure ? 'insecure' : 'system' };
 }
 
-function ask(url: URL, method: HttpSpec['method'], socket: Socket): Promise<IncomingMessage> {
+function sendRequest(url: URL, method: HttpSpec['method'], socket: Socket): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const asked = request({
+    const outgoing = request({
       method,
       path: `${url.pathname}${url.search}`,
       headers: { host: url.host, 'user-agent': 'proxwarden', accept: '*/*', connection: 'close' },
@@ -47,15 +47,15 @@ function ask(url: URL, method: HttpSpec['method'], socket: Socket): Promise<Inco
       // Set whatever NODE_OPTIONS says, so that an answer that is not HTTP is not accepted as such.
       insecureHTTPParser: false,
     });
-    asked.once('response', resolve);
+    outgoing.once('response', resolve);
     // The server changes the protocol without being asked.
-    asked.once('upgrade', (response) => resolve(response));
-    asked.on('error', reject);
-    asked.end();
+    outgoing.once('upgrade', (response) => resolve(response));
+    outgoing.on('error', reject);
+    outgoing.end();
   });
 }
 
-async function judge(spec: HttpSpec, response: IncomingMessage): Promise<Outcome> {
+async function evaluateResponse(spec: HttpSpec, response: IncomingMessage): Promise<AttemptOutcome> {
   const { statusCode = 0 } = response;
   // Destroying the socket makes the body fail. Without a listener that would be an uncaught error.
   response.on('error', () => undefined);

@@ -8,27 +8,27 @@ import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
 import { beginWait } from '../../waits.ts';
 
-const underWay = new Map<string, Promise<readonly LookupAddress[]>>();
+const pendingLookups = new Map<string, Promise<readonly LookupAddress[]>>();
 
 /** All addresses of `name`. Rejects with the system's error (ENOTFOUND, EAI_AGAIN). It cannot be cancelled. */
-export async function addressesOf(name: string): Promise<readonly LookupAddress[]> {
+export async function lookUpAddresses(name: string): Promise<readonly LookupAddress[]> {
   const family = isIP(name);
   if (family !== 0) return [{ address: name, family }];
-  let pending = underWay.get(name);
+  let pending = pendingLookups.get(name);
   if (pending === undefined) {
-    pending = find(name).finally(() => underWay.delete(name));
-    underWay.set(name, pending);
+    pending = resolveName(name).finally(() => pendingLookups.delete(name));
+    pendingLookups.set(name, pending);
   }
   return pending;
 }
 
-async function find(name: string): Promise<readonly LookupAddress[]> {
-  const known = inHosts(await hostsFile(), name);
+async function resolveName(name: string): Promise<readonly LookupAddress[]> {
+  const known = findInHostsFile(await hostsFile(), name);
   if (known.length > 0) return known;
-  const found = beginWait(`the name server to find ${name}`, 'cause');
+  const endWait = beginWait(`the name server to find ${name}`, 'cause');
   return new Promise((resolve, reject) => {
     systemLookup(name, { all: true }, (error, addresses) => {
-      found();
+      endWait();
       if (error === null) resolve(addresses);
       else reject(error);
     });
@@ -45,7 +45,7 @@ async function hostsFile(): Promise<string> {
 }
 
 /** The addresses of `name` in the text of a hosts file. */
-export function inHosts(text: string, name: string): LookupAddress[] {
+export function findInHostsFile(text: string, name: string): LookupAddress[] {
   const wanted = name.toLowerCase().replace(/\.$/, '');
   return text.split('\n').flatMap((line) => {
     const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
@@ -55,23 +55,27 @@ export function inHosts(text: string, name: string): LookupAddress[] {
 }
 
 /** A look-up in the form that net.connect and tls.connect take. */
-export function socketLookup(lookUp: typeof addressesOf): LookupFunction {
-  return (name, options, callback) => void answer(lookUp, name, options, callback);
+export function socketLookup(lookUp: typeof lookUpAddresses): LookupFunction {
+  return (name, options, callback) => void lookUpForSocket(lookUp, name, options, callback);
 }
 
-async function answer(lookUp: typeof addressesOf, name: string, ...rest: LookupTail): Promise<void> {
+async function lookUpForSocket(
+  lookUp: typeof lookUpAddresses,
+  name: string,
+  ...rest: LookupTail
+): Promise<void> {
   const [options, callback] = rest;
-  let fitting: LookupAddress[];
+  let matching: LookupAddress[];
   try {
     const all = await lookUp(name);
-    fitting = all.filter(({ family }) => wantsFamily(options.family, family));
+    matching = all.filter(({ family }) => wantsFamily(options.family, family));
   } catch (error) {
     callback(error instanceof Error ? error : new Error(String(error)), '', 0);
     return;
   }
-  const [first] = fitting;
+  const [first] = matching;
   if (first === undefined) callback(Object.assign(new Error('no address'), { code: 'ENOTFOUND' }), '', 0);
-  else if (options.all === true) callback(null, fitting);
+  else if (options.all === true) callback(null, matching);
   else callback(null, first.address, first.family);
 }
 

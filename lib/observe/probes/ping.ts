@@ -4,37 +4,37 @@ import type { ProbeSpec } from '../../model/probe.ts';
 import type { ExecResult } from '../../model/runtime.ts';
 import { execFile } from '../../system/exec.ts';
 import { plainText } from '../../text.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
-import { askFping, fpingOn } from './fping.ts';
-import { connectionFailure, nameFailure, noAnswer, routeFailure } from './reasons.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
+import { pingWithFping, findFping } from './fping.ts';
+import { connectionFailure, nameFailure, timeoutFailure, routeFailure } from './reasons.ts';
 
 /** Limits the processes of ping that run in place of an fping which can't be used: by then many more attempts are under way. */
-const insteadOfFping = pLimit(64);
+const fallbackLimit = pLimit(64);
 
 /** Sends one echo request. Rejects with ProbeError when there is no reply. */
 export async function pingAttempt(
   spec: Extract<ProbeSpec, { kind: 'ping' }>,
   attempt: Attempt,
-): Promise<Outcome> {
+): Promise<AttemptOutcome> {
   const { deps, timeoutMs } = attempt;
   const address = await addressOf(spec.host, attempt);
-  const fping = fpingOn(deps.path);
+  const fping = findFping(deps.path);
   if (fping === undefined) return pingAddress(address, attempt);
-  const outcome = await askFping(fping, address, attempt);
+  const outcome = await pingWithFping(fping, address, attempt);
   if (outcome !== null) return outcome;
-  attempt.waits('not asked in time: fping does not work, and there are too many to ping');
+  attempt.setWaitReason('not asked in time: fping does not work, and there are too many to ping');
   const tooLate = deps.clock.now() + timeoutMs / 2;
-  return insteadOfFping(() => {
+  return fallbackLimit(() => {
     // With less time than that, silence says nothing.
-    if (deps.clock.now() < tooLate) attempt.waits(undefined);
+    if (deps.clock.now() < tooLate) attempt.setWaitReason(undefined);
     return pingAddress(address, attempt);
   });
 }
 
 /** Pings with the system's own ping. */
-async function pingAddress(address: string, attempt: Attempt): Promise<Outcome> {
+async function pingAddress(address: string, attempt: Attempt): Promise<AttemptOutcome> {
   const { deps, signal, timeoutMs } = attempt;
-  if (signal.aborted) throw noAnswer(timeoutMs);
+  if (signal.aborted) throw timeoutFailure(timeoutMs);
   // Whole seconds, since busybox knows no others; the deadline ends it earlier. `--`: a host is never an option.
   const args = ['-n', '-c', '1', '-W', String(Math.max(1, Math.ceil(timeoutMs / 1000))), '--', address];
   const env = { PATH: deps.path, LC_ALL: 'C' };
@@ -44,17 +44,17 @@ async function pingAddress(address: string, attempt: Attempt): Promise<Outcome> 
 }
 
 /** Reads ping's output (iputils or busybox, LC_ALL=C) as an outcome; throws ProbeError when there was no reply. */
-function pingOutcome(ping: ExecResult, attempt: Attempt): Outcome {
+function pingOutcome(ping: ExecResult, attempt: Attempt): AttemptOutcome {
   if (ping.exitCode === 0) {
-    attempt.alive();
+    attempt.markAlive();
     const time = /\btime[=<]([\d.]+) ?ms/.exec(ping.stdout)?.[1];
     return { ok: true, latencyMs: time === undefined ? undefined : Number(time) };
   }
   if (ping.notFound === true) throw new ProbeError('ping not found (install iputils-ping)', false, true);
-  const said = `${ping.stdout}\n${ping.stderr}`;
-  const failure = routeFailure(said);
+  const output = `${ping.stdout}\n${ping.stderr}`;
+  const failure = routeFailure(output);
   if (failure !== undefined) throw failure;
-  if (ping.exitCode === 1) throw noAnswer(attempt.timeoutMs);
+  if (ping.exitCode === 1) throw timeoutFailure(attempt.timeoutMs);
   const line = ping.stderr.split('\n').find((each) => each.trim() !== '') ?? '';
   throw new ProbeError(
     `ping failed: ${plainText(line) || (ping.failure ?? `exit ${ping.exitCode ?? '?'}`)}`,

@@ -6,34 +6,34 @@ import { formatDuration } from '../../units.ts';
 import { ProbeError } from './attempt.ts';
 
 /** The `code` of an error of Node or undici. It looks through aggregates (several addresses) and causes. */
-export function codeOf(error: unknown): string | undefined {
+export function networkErrorCode(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   if ('code' in error && typeof error.code === 'string' && !(error instanceof AggregateError))
     return error.code;
-  return codeOf(error instanceof AggregateError ? decisive(error) : error.cause);
+  return networkErrorCode(error instanceof AggregateError ? mostSignificant(error) : error.cause);
 }
 
 /** Chooses the most telling error when a name has several addresses: a refusal is an answer, a timeout is not. */
-function decisive(error: AggregateError): unknown {
+function mostSignificant(error: AggregateError): unknown {
   const errors: unknown[] = error.errors;
-  return errors.find((each) => codeOf(each) === 'ECONNREFUSED') ?? errors[0];
+  return errors.find((each) => networkErrorCode(each) === 'ECONNREFUSED') ?? errors[0];
 }
 
 /** The address that an error of a connection is about, if it says so. */
 function addressOf(error: unknown): string | undefined {
-  if (error instanceof AggregateError) return addressOf(decisive(error));
+  if (error instanceof AggregateError) return addressOf(mostSignificant(error));
   if (!(error instanceof Error)) return undefined;
   if ('address' in error && typeof error.address === 'string') return error.address;
   return addressOf(error.cause);
 }
 
 /** Codes for a host that the network has looked for and not found. */
-const SILENT: Readonly<Record<string, string>> = {
+const UNREACHABLE_CODES: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'no route to host',
   EHOSTDOWN: 'no route to host',
 };
 /** Codes for a request that never left this machine. */
-const NOT_SENT: Readonly<Record<string, string>> = {
+const LOCAL_FAILURE_CODES: Readonly<Record<string, string>> = {
   ENETUNREACH: 'network unreachable',
   ENETDOWN: 'network is down',
   EADDRNOTAVAIL: 'network unreachable',
@@ -49,10 +49,10 @@ const NOT_SENT: Readonly<Record<string, string>> = {
  */
 export function connectionFailure(error: unknown, host: string): ProbeError {
   if (error instanceof ProbeError) return error;
-  const code = codeOf(error) ?? '';
-  const silent = SILENT[code];
-  if (silent !== undefined) return new ProbeError(silent, false);
-  const notSent = NOT_SENT[code];
+  const code = networkErrorCode(error) ?? '';
+  const unreachable = UNREACHABLE_CODES[code];
+  if (unreachable !== undefined) return new ProbeError(unreachable, false);
+  const notSent = LOCAL_FAILURE_CODES[code];
   if (notSent !== undefined) return new ProbeError(notSent, false, true);
   switch (code) {
     case 'ECONNREFUSED':
@@ -73,14 +73,14 @@ export function connectionFailure(error: unknown, host: string): ProbeError {
 }
 
 /** The error that ping or fping passes on from a router or from our own kernel, if it is one: the host itself has given no sign. */
-export function routeFailure(said: string): ProbeError | undefined {
-  if (/host unreachable|no route to host/i.test(said)) return new ProbeError('no route to host', false);
-  if (/net(work)? (is )?unreachable/i.test(said)) return new ProbeError('network unreachable', false, true);
+export function routeFailure(output: string): ProbeError | undefined {
+  if (/host unreachable|no route to host/i.test(output)) return new ProbeError('no route to host', false);
+  if (/net(work)? (is )?unreachable/i.test(output)) return new ProbeError('network unreachable', false, true);
   return undefined;
 }
 
 /** The error for a host that was asked, and was silent for the whole timeout. */
-export function noAnswer(timeoutMs: number): ProbeError {
+export function timeoutFailure(timeoutMs: number): ProbeError {
   return new ProbeError(`no answer within ${formatDuration(timeoutMs)}`, false);
 }
 

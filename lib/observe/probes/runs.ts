@@ -1,24 +1,24 @@
 /** The probe for a guest that can't be asked in any other way: whether it runs, as its node says through the cluster's API. */
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
 import type { GuestProbe } from '../../model/probe.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /** States in which QEMU is there, but no system works in it. */
-const AT_A_STAND: Readonly<Record<string, string>> = {
+const HALTED_STATES: Readonly<Record<string, string>> = {
   paused: 'it is paused',
   prelaunch: 'its QEMU has been started without its system, as for a backup',
   'io-error': 'it stands still, since its disk is full or gone',
 };
 /** Proxmox VE holds the guest for a moment, to save its memory or to move it to another node. */
-const HELD = /migrate$|^(?:save|restore)-vm$/;
+const TRANSIENT_STATE = /migrate$|^(?:save|restore)-vm$/;
 
 /** Rejects with ProbeError. Only the node's own word speaks against the guest. */
 export async function runsAttempt(
   spec: GuestProbe,
-  { deps, signal, alive, waits }: Attempt,
-): Promise<Outcome> {
+  { deps, signal, markAlive, setWaitReason }: Attempt,
+): Promise<AttemptOutcome> {
   if (deps.stateOf === undefined) throw new ProbeError('no cluster can be asked from here', false, true);
-  waits('no node has said whether it runs');
+  setWaitReason('no node has said whether it runs');
   let state: string;
   try {
     state = await deps.stateOf(spec, signal);
@@ -28,7 +28,7 @@ export async function runsAttempt(
   }
   // A system that has gone to sleep by itself is well.
   if (state !== 'running' && state !== 'suspended')
-    throw new ProbeError(AT_A_STAND[state] ?? `it is ${state}`, false, HELD.test(state));
-  alive();
+    throw new ProbeError(HALTED_STATES[state] ?? `it is ${state}`, false, TRANSIENT_STATE.test(state));
+  markAlive();
   return { ok: true, reason: 'it runs' };
 }

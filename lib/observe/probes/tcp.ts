@@ -1,11 +1,14 @@
 /** The tcp probe: the port accepts a connection. Nothing is sent. */
 import { connect } from 'node:net';
-import type { Attempt, Outcome } from './attempt.ts';
+import type { Attempt, AttemptOutcome } from './attempt.ts';
 import { socketLookup } from './lookup.ts';
 import { connectionFailure } from './reasons.ts';
 
 /** Connects to `host:port` and closes. Rejects with ProbeError. */
-export function tcpAttempt(target: { host: string; port: number }, attempt: Attempt): Promise<Outcome> {
+export function tcpAttempt(
+  target: { host: string; port: number },
+  attempt: Attempt,
+): Promise<AttemptOutcome> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: target.host, port: target.port, lookup: socketLookup(attempt.lookUp) });
     const abort = (): void => {
@@ -14,7 +17,7 @@ export function tcpAttempt(target: { host: string; port: number }, attempt: Atte
     if (attempt.signal.aborted) abort();
     attempt.signal.addEventListener('abort', abort, { once: true });
     socket.once('connect', () => {
-      attempt.alive();
+      attempt.markAlive();
       socket.destroy();
       resolve({ ok: true });
     });

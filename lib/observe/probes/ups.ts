@@ -1,20 +1,20 @@
 /** The ups probe, for canaries: reads a UPS's state from its NUT server (networkupstools.org, “Network protocol”). */
 import { connect } from 'node:net';
 import { plainText } from '../../text.ts';
-import { ProbeError, type Attempt, type Outcome } from './attempt.ts';
+import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { socketLookup } from './lookup.ts';
 import { connectionFailure } from './reasons.ts';
 
 /** In characters. An answer is one short line. */
-const ANSWER_MAX = 1000;
+const MAX_RESPONSE_LENGTH = 1000;
 /** The server's answer when it has lost the UPS. The server lives, and so does the network to it. */
-const LOST = /^ERR (DATA-STALE|DRIVER-NOT-CONNECTED)\r?$/;
+const UPS_LOST = /^ERR (DATA-STALE|DRIVER-NOT-CONNECTED)\r?$/;
 
 /** Whether the UPS has no mains power, or is so empty that it shuts its machines down. */
 function isOnBattery(status: string): boolean {
-  const words = new Set(status.split(/\s+/));
+  const statusFlags = new Set(status.split(/\s+/));
   // A UPS that calibrates itself drains its battery on purpose, and would go back to mains at once.
-  return words.has('FSD') || (words.has('OB') && !words.has('CAL'));
+  return statusFlags.has('FSD') || (statusFlags.has('OB') && !statusFlags.has('CAL'));
 }
 
 interface Target {
@@ -24,7 +24,7 @@ interface Target {
 }
 
 /** Asks for the UPS's status. The result is ok as long as the server answers; `onBattery` says the rest. Rejects with ProbeError. */
-export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promise<Outcome> {
+export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promise<AttemptOutcome> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, lookup: socketLookup(attempt.lookUp) });
     const abort = (): void => void socket.destroy();
@@ -33,15 +33,15 @@ export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promi
     let said = '';
     socket.setEncoding('utf8');
     socket.once('connect', () => {
-      attempt.alive();
+      attempt.markAlive();
       socket.write(`GET VAR ${ups} ups.status\n`);
     });
     socket.on('data', (text: string) => {
       said += text;
-      if (!said.includes('\n') && said.length <= ANSWER_MAX) return;
+      if (!said.includes('\n') && said.length <= MAX_RESPONSE_LENGTH) return;
       socket.destroy();
       const [line = ''] = said.split('\n');
-      if (LOST.test(line)) {
+      if (UPS_LOST.test(line)) {
         resolve({ ok: true, reason: `not heard by its NUT server (${line.trim()})`, said: 'other' });
         return;
       }

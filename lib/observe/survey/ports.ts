@@ -1,15 +1,15 @@
 /** Proposes checks for a host from the ports that answer: a small list of well-known ones, never a scan of all. */
 import type pLimit from 'p-limit';
-import { AGENT } from '../../inventory/draft/build.ts';
+import { AGENT_CHECK } from '../../inventory/draft/build.ts';
 import type { ProposedCheck } from '../../inventory/draft/draft.ts';
 import { joinHostPort } from '../../inventory/addresses.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 
-type Kind = 'dns' | 'http' | 'https' | 'tcp';
+type PortKind = 'dns' | 'http' | 'https' | 'tcp';
 
 /** Ports that show best that a service works come first. ssh is last: it proves that the machine runs, not its service. */
-const WELL_KNOWN: readonly (readonly [port: number, kind: Kind, what: string])[] = [
+const WELL_KNOWN_PORTS: readonly (readonly [port: number, kind: PortKind, what: string])[] = [
   [53, 'dns', 'name server'],
   [443, 'https', 'web'],
   [80, 'http', 'web'],
@@ -44,12 +44,12 @@ const WELL_KNOWN: readonly (readonly [port: number, kind: Kind, what: string])[]
 const SSH = 22;
 
 /** With each further check there is one more reason to move a healthy container. */
-const MOST_CHECKS = 4;
-const CONNECT_MS = 1_000;
-const ANSWER_MS = 3_000;
+const MAX_CHECKS = 4;
+const CONNECT_TIMEOUT_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 3_000;
 
 /** Names that a name server may know by itself come first, then those that it has to ask others for. */
-const QUESTIONS = [
+const DNS_QUERIES = [
   ['localhost', 'A'],
   ['.', 'NS'],
   ['example.org', 'A'],
@@ -72,26 +72,28 @@ export interface PortsDeps {
  */
 export async function proposeChecks(
   host: string,
-  more: readonly number[],
+  extraPorts: readonly number[],
   deps: PortsDeps,
 ): Promise<ProposedCheck[]> {
-  const known = WELL_KNOWN.map(([port]) => port);
+  const known = WELL_KNOWN_PORTS.map(([port]) => port);
   // Unknown ports are asked whether they speak http; if not, they get a tcp check.
   const wanted = [
-    ...more.filter((port) => !known.includes(port)).map((port) => [port, 'http', ''] as const),
-    ...WELL_KNOWN.toSorted(([a], [b]) => Number(more.includes(b)) - Number(more.includes(a))),
+    ...extraPorts.filter((port) => !known.includes(port)).map((port) => [port, 'http', ''] as const),
+    ...WELL_KNOWN_PORTS.toSorted(
+      ([a], [b]) => Number(extraPorts.includes(b)) - Number(extraPorts.includes(a)),
+    ),
   ];
   const open = await Promise.all(
     [...wanted.map(([port]) => port), SSH].map(async (port) =>
       (await isOpen(host, port, deps)) ? port : null,
     ),
   );
-  const best = wanted.filter(([port]) => open.includes(port)).slice(0, MOST_CHECKS);
+  const best = wanted.filter(([port]) => open.includes(port)).slice(0, MAX_CHECKS);
   const checks = await Promise.all(
     best.map(([port, kind, what]) => deps.limit(() => proposal(host, port, kind, what, deps))),
   );
   if (checks.length > 0) return checks;
-  if (deps.hasAgent === true) return [AGENT];
+  if (deps.hasAgent === true) return [AGENT_CHECK];
   if (open.includes(SSH))
     return [
       {
@@ -105,7 +107,7 @@ export async function proposeChecks(
 
 /** Proposes a ping, or `otherwise`, when no port answers. */
 async function pingProposal(host: string, { runtime, signal, otherwise }: PortsDeps): Promise<ProposedCheck> {
-  const common = { label: `ping ${host}`, timeoutMs: ANSWER_MS, attempts: 2 } as const;
+  const common = { label: `ping ${host}`, timeoutMs: RESPONSE_TIMEOUT_MS, attempts: 2 } as const;
   const { ok, reason } = await runtime.probe({ kind: 'ping', host, ...common }, signal);
   if (!ok && otherwise !== undefined) return otherwise;
   return {
@@ -118,14 +120,14 @@ async function pingProposal(host: string, { runtime, signal, otherwise }: PortsD
 
 async function isOpen(host: string, port: number, { runtime, signal, limit }: PortsDeps): Promise<boolean> {
   const label = joinHostPort({ host, port });
-  const spec: ProbeSpec = { kind: 'tcp', host, port, label, timeoutMs: CONNECT_MS, attempts: 1 };
+  const spec: ProbeSpec = { kind: 'tcp', host, port, label, timeoutMs: CONNECT_TIMEOUT_MS, attempts: 1 };
   return limit(async () => (await runtime.probe(spec, signal)).ok);
 }
 
 async function proposal(
   host: string,
   port: number,
-  kind: Kind,
+  kind: PortKind,
   what: string,
   deps: PortsDeps,
 ): Promise<ProposedCheck> {
@@ -146,9 +148,9 @@ async function dnsProposal(
   port: number,
   { runtime, signal }: PortsDeps,
 ): Promise<ProposedCheck> {
-  for (const [name, type] of QUESTIONS) {
+  for (const [name, type] of DNS_QUERIES) {
     const label = `dns ${host}`;
-    const common = { label, timeoutMs: ANSWER_MS, attempts: 1 } as const;
+    const common = { label, timeoutMs: RESPONSE_TIMEOUT_MS, attempts: 1 } as const;
     const answer = await runtime.probe({ kind: 'dns', server: host, port, name, type, ...common }, signal);
     if (!answer.ok) continue;
     const check = { server: host, name, ...(type === 'A' ? {} : { type }) };
@@ -176,7 +178,7 @@ async function httpProposal(
       status: [[200, 399]],
       insecure: true,
       label: `http ${url}`,
-      timeoutMs: ANSWER_MS,
+      timeoutMs: RESPONSE_TIMEOUT_MS,
       attempts: 1,
     },
     signal,

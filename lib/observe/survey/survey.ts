@@ -1,14 +1,14 @@
 /** Looks at a cluster that is not in an inventory yet: its nodes, storages, guests, and what answers on them. */
-import { haSid, kindOnly, wordFor } from '../../model/guest-kind.ts';
-import { containerIssues, UNREAD } from '../../decide/target/container-issues.ts';
+import { haSid, storedKind, guestNoun } from '../../model/guest-kind.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/container-issues.ts';
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
 import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { parseLineage, TAG } from '../../model/lineage.ts';
+import { parseLineage, PROXWARDEN_TAG } from '../../model/lineage.ts';
 import { parseHost } from '../../inventory/addresses.ts';
-import { RUNS, usableAddresses, whyLeftOut } from '../../inventory/draft/build.ts';
-import { withMoved } from '../../inventory/draft/copies.ts';
-import type { DraftCanary, Surveyed, SurveyedGuest } from '../../inventory/draft/draft.ts';
+import { RUNS_CHECK, usableAddresses, exclusionReason } from '../../inventory/draft/build.ts';
+import { withMovedGuests } from '../../inventory/draft/copies.ts';
+import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../../inventory/draft/draft.ts';
 import type { GuestView, ProbeResult } from '../../model/observation.ts';
 import type { ProbeSpec } from '../../model/probe.ts';
 import type { PveReads } from '../../pve/api.ts';
@@ -19,9 +19,9 @@ import { counted, plainText } from '../../text.ts';
 import { proposeChecks } from './ports.ts';
 
 /** Parallel requests to the API. */
-const REQUESTS = 8;
+const MAX_PARALLEL_REQUESTS = 8;
 /** Parallel connections to guests: quick, and no flood. */
-const CONNECTIONS = 32;
+const MAX_PARALLEL_CONNECTIONS = 32;
 const GATEWAYS_MAX = 3;
 
 export interface SurveyDeps {
@@ -37,22 +37,24 @@ export interface SurveyDeps {
 }
 
 /** Reads everything. Throws PveError when the cluster's own lists can't be read; other missing parts are in `problems`. */
-export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Promise<Surveyed> {
+export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Promise<SurveyedCluster> {
   const { api, signal } = deps;
   const problems: string[] = [];
   const { guests, storages } = await api.resources({ signal });
-  const looked = guests.filter(({ vmid }) => deps.except?.has(vmid) !== true);
+  const candidates = guests.filter(({ vmid }) => deps.except?.has(vmid) !== true);
   const managed = await optional(() => managedByHa(deps), problems, signal);
-  const two = names.cluster !== null && names.nodes.length === 2;
-  const device = two ? await optional(() => api.inspect.qdevice({ signal }), problems, signal) : undefined;
-  const read = withMoved(await readGuests(looked, managed ?? new Set(), deps)).filter(
+  const isTwoNode = names.cluster !== null && names.nodes.length === 2;
+  const device = isTwoNode
+    ? await optional(() => api.inspect.qdevice({ signal }), problems, signal)
+    : undefined;
+  const read = withMovedGuests(await readGuests(candidates, managed ?? new Set(), deps)).filter(
     ({ vmid }) => deps.except?.has(vmid) !== true,
   );
-  const kept = read.filter((guest) => whyLeftOut(guest) === null);
-  const running = kept.filter((guest) => guest.running);
+  const included = read.filter((guest) => exclusionReason(guest) === null);
+  const running = included.filter((guest) => guest.running);
   if (deps.ports !== null && running.length > 0)
-    deps.progress(`looking at some well-known ports of ${counted(running.length, wordFor(running))} …`);
-  const canaries = await findCanaries(kept, storages, deps, problems);
+    deps.progress(`looking at some well-known ports of ${counted(running.length, guestNoun(running))} …`);
+  const canaries = await findCanaries(included, storages, deps, problems);
   return {
     cluster: names.cluster,
     nodes: names.nodes,
@@ -89,7 +91,7 @@ async function readGuests(
   managed: ReadonlySet<string>,
   deps: SurveyDeps,
 ): Promise<SurveyedGuest[]> {
-  const limit = pLimit(REQUESTS);
+  const limit = pLimit(MAX_PARALLEL_REQUESTS);
   return Promise.all(guests.map((guest) => limit(() => readGuest(guest, managed.has(haSid(guest)), deps))));
 }
 
@@ -97,7 +99,7 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
   const { vmid, node, tags, template } = guest;
   const base = {
     vmid,
-    ...kindOnly(guest),
+    ...storedKind(guest),
     node,
     hostname: plainText(guest.name),
     running: guest.status === 'running',
@@ -117,30 +119,30 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
     const dynamic = networks.some((network) => network.dynamic);
     const lineage = parseLineage(facts.description);
     const fixed = networks.flatMap(({ addresses }) => addresses);
-    const told = !base.running
+    const reported = !base.running
       ? { addresses: [] }
       : guest.type === 'qemu'
-        ? await agentOf(guest, facts, deps)
-        : { addresses: dynamic || fixed.length === 0 ? await leases(guest, deps) : [] };
+        ? await agentAddresses(guest, facts, deps)
+        : { addresses: dynamic || fixed.length === 0 ? await leasedAddresses(guest, deps) : [] };
     return {
       ...base,
       hostname: facts.hostname === '' ? base.hostname : plainText(facts.hostname),
       // If the token may not set the tag, only the notes show that this is a copy of ours.
-      tags: lineage === null ? tags : [...new Set([...tags, TAG])],
+      tags: lineage === null ? tags : [...new Set([...tags, PROXWARDEN_TAG])],
       // A line found elsewhere than it says belongs to somebody's restore of our copy.
       lineage: lineage?.vmid === vmid && lineage.node === node ? lineage : null,
       template: template || facts.template,
       lock: base.lock ?? (facts.lock === null ? null : plainText(facts.lock)),
       problem: null,
       onboot: facts.onboot,
-      ...told,
-      addresses: [...new Set([...fixed, ...told.addresses])],
+      ...reported,
+      addresses: [...new Set([...fixed, ...reported.addresses])],
       dynamic,
       gateways: networks.flatMap(({ gateways }) => gateways),
-      obstacles: containerIssues(
+      obstacles: guestIssues(
         { vmid, failover: { restoreVia: 'api', acceptLoss: [], restoreStorage: '', mountStorage: {} } },
         facts.config,
-        UNREAD,
+        UNKNOWN_PRIVILEGES,
       ).map(({ what, fix }) =>
         guest.type === 'qemu' && fix !== null ? plainText(`${what}: ${fix}`, 380) : plainText(what, 200),
       ),
@@ -152,7 +154,7 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
 }
 
 /** The addresses that a guest got from the network; empty if the node doesn't say. */
-async function leases(guest: GuestView, { api, signal }: SurveyDeps): Promise<string[]> {
+async function leasedAddresses(guest: GuestView, { api, signal }: SurveyDeps): Promise<string[]> {
   try {
     return await api.survey.addresses(guest.node, { ...guest, macs: [] }, { signal });
   } catch (error) {
@@ -162,7 +164,7 @@ async function leases(guest: GuestView, { api, signal }: SurveyDeps): Promise<st
 }
 
 /** Asks the guest agent of a virtual machine for its addresses. Only the agent and a cloud-init drive know them. */
-async function agentOf(
+async function agentAddresses(
   guest: GuestView,
   { macs, config }: Pick<ConfigFacts, 'macs' | 'config'>,
   { api, signal }: SurveyDeps,
@@ -180,13 +182,13 @@ async function agentOf(
 async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): Promise<SurveyedGuest[]> {
   const { ports, runtime, signal } = deps;
   if (ports === null) return [...guests];
-  const limit = pLimit(CONNECTIONS);
+  const limit = pLimit(MAX_PARALLEL_CONNECTIONS);
   return Promise.all(
     guests.map(async (guest) => {
       const [address] = usableAddresses(guest);
-      if (address === undefined || !guest.running || whyLeftOut(guest) !== null) return guest;
+      if (address === undefined || !guest.running || exclusionReason(guest) !== null) return guest;
       const hasAgent = guest.silentAgent === null;
-      const otherwise = guest.type === 'qemu' ? RUNS : undefined;
+      const otherwise = guest.type === 'qemu' ? RUNS_CHECK : undefined;
       return {
         ...guest,
         checks: await proposeChecks(address, ports, { runtime, signal, limit, hasAgent, otherwise }),
@@ -207,10 +209,10 @@ async function findCanaries(
 ): Promise<DraftCanary[]> {
   const wanted = new Map<string, { spec: ProbeSpec; note: string }>();
   // A guest may be down itself, so it can't be a canary.
-  const own = new Set(guests.flatMap((guest) => guest.addresses));
+  const guestAddresses = new Set(guests.flatMap((guest) => guest.addresses));
   const common = { timeoutMs: 3_000, attempts: 2 } as const;
   const gateways = [...new Set(guests.flatMap((guest) => guest.gateways))].filter(
-    (host) => isIP(host) !== 0 && !own.has(host),
+    (host) => isIP(host) !== 0 && !guestAddresses.has(host),
   );
   for (const host of gateways.slice(0, GATEWAYS_MAX))
     wanted.set(`ping:${host}`, {
@@ -226,7 +228,8 @@ async function findCanaries(
   for (const { storage, type, server } of servers ?? []) {
     const port = STORAGE_PORTS[type];
     const host = parseHost(server);
-    if (port === undefined || host === undefined || own.has(host) || !forBackups.has(storage)) continue;
+    if (port === undefined || host === undefined || guestAddresses.has(host) || !forBackups.has(storage))
+      continue;
     const written = `tcp:${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
     wanted.set(written, {
       spec: { kind: 'tcp', host, port, label: written, ...common },

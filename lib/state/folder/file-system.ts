@@ -4,9 +4,9 @@
  * read; and a reader sees everything that was written before.
  */
 import type { Mount } from './mounts.ts';
-import { own } from '../../lists.ts';
+import { getOwn } from '../../lists.ts';
 
-export type Fitness =
+export type FileSystemSupport =
   /** A disk of this machine. */
   | { readonly kind: 'own' }
   /** Runners on several machines may share it. */
@@ -19,7 +19,7 @@ export type Fitness =
   | { readonly kind: 'cluster' }
   | { readonly kind: 'refused'; readonly why: string };
 
-const OWN = new Set(
+const LOCAL = new Set(
   'ext2 ext3 ext4 xfs btrfs zfs f2fs bcachefs jfs reiserfs nilfs2 ubifs ecryptfs apfs hfs'.split(' '),
 );
 const SHARED = new Set(['nfs', 'nfs4', 'ceph', 'gfs2', 'ocfs2']);
@@ -50,15 +50,15 @@ const REFUSED: Readonly<Record<string, string>> = {
 };
 
 /** Judges the mount of a state folder (null: not known), which is not pmxcfs. Pure. */
-export function fitnessOf(mount: Mount | null): Fitness {
+export function fileSystemSupportOf(mount: Mount | null): FileSystemSupport {
   if (mount === null) return { kind: 'unknown' };
   const { type, options } = mount;
-  const why = own(REFUSED, type);
+  const why = getOwn(REFUSED, type);
   if (why !== undefined) return { kind: 'refused', why };
   // The lock needs close-to-open consistency there.
   if (/^nfs4?$/.test(type) && options.includes('nocto'))
     return { kind: 'refused', why: `it is mounted with nocto: ${CACHED}` };
-  if (OWN.has(type)) return { kind: 'own' };
+  if (LOCAL.has(type)) return { kind: 'own' };
   if (SHARED.has(type)) return { kind: 'shared' };
   return { kind: VOLATILE.has(type) ? 'volatile' : 'unknown' };
 }

@@ -18,7 +18,7 @@ const NOBODY = 65_534;
  * The user and group that own a folder, or will: a missing folder is made for the owner of the one above. null: root, or an
  * unknown owner.
  */
-export function ownerOf(folder: string): { readonly uid: number; readonly gid: number } | null {
+export function directoryOwner(folder: string): { readonly uid: number; readonly gid: number } | null {
   let found: Stats | undefined;
   try {
     found = statSync(folder, { throwIfNoEntry: false });
@@ -26,14 +26,14 @@ export function ownerOf(folder: string): { readonly uid: number; readonly gid: n
     // If the folder can't be examined, the code that opens it refuses it with an explanation.
     return null;
   }
-  if (found === undefined) return dirname(folder) === folder ? null : ownerOf(dirname(folder));
+  if (found === undefined) return dirname(folder) === folder ? null : directoryOwner(dirname(folder));
   return found.uid === 0 || found.uid === NOBODY ? null : found;
 }
 
 /** Makes root the owner of the state folder from now on, as with `sudo -u`. Other users stay who they are. */
-export function actAsOwner(folder: string): void {
+export function becomeOwner(folder: string): void {
   if (process.geteuid?.() !== 0) return;
-  const owner = ownerOf(folder);
+  const owner = directoryOwner(folder);
   if (owner === null) return;
   try {
     process.initgroups?.(owner.uid, owner.gid);
@@ -51,8 +51,8 @@ export function actAsOwner(folder: string): void {
  * The same for this work alone: afterwards root is root again, and can install. Processes that the work starts belong to root,
  * since only the effective user changes.
  */
-export async function asOwner<T>(folder: string, work: () => Promise<T>): Promise<T> {
-  const owner = process.geteuid?.() === 0 ? ownerOf(folder) : null;
+export async function runAsOwner<T>(folder: string, work: () => Promise<T>): Promise<T> {
+  const owner = process.geteuid?.() === 0 ? directoryOwner(folder) : null;
   if (owner === null) return work();
   process.setegid?.(owner.gid);
   process.seteuid?.(owner.uid);

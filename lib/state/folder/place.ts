@@ -9,14 +9,14 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { FailedError, InputError } from '../../errors.ts';
 import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 import { errnoOf } from '../durable.ts';
-import { fitnessOf, type Fitness } from './file-system.ts';
+import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
 
 /** Our folder there: the state folder is this one or below it. */
-const OURS = `${CLUSTER_FS}/proxwarden`;
-const OURS_LOCAL = '/var/lib/proxwarden';
+const CLUSTER_STATE_ROOT = `${CLUSTER_FS}/proxwarden`;
+const LOCAL_STATE_ROOT = '/var/lib/proxwarden';
 
-export interface Place {
+export interface StateLocation {
   /** The state folder, absolute and without symbolic links. */
   readonly dir: string;
   /** The folder for files that only this machine's runs use; `dir` itself unless that is on pmxcfs. */
@@ -24,16 +24,16 @@ export interface Place {
 }
 
 /** How well a state folder's file system suits it; `type`: its name, null if not known. The folder need not exist yet. */
-export function fitnessAt(dir: string): Fitness & { readonly type: string | null } {
-  const { dir: real } = placeOf(dir);
+export function fileSystemSupportAt(dir: string): FileSystemSupport & { readonly type: string | null } {
+  const { dir: real } = stateLocation(dir);
   if (isOnClusterFs(real)) return { kind: 'cluster', type: 'pmxcfs' };
   const mount = mountOf(real, readMounts());
-  return { ...fitnessOf(mount), type: mount?.type ?? null };
+  return { ...fileSystemSupportOf(mount), type: mount?.type ?? null };
 }
 
 /** Throws InputError when the state folder `dir` is on a file system that is known to be unsuitable. */
-export function assertFit(dir: string): void {
-  const found = fitnessAt(dir);
+export function assertSupportedFileSystem(dir: string): void {
+  const found = fileSystemSupportAt(dir);
   if (found.kind === 'refused')
     throw new InputError(
       `the state folder ${dir} is on ${found.type ?? 'a file system'}, where it is not safe: ${found.why}; name a folder on a disk of this machine with --state`,
@@ -42,19 +42,24 @@ export function assertFit(dir: string): void {
 }
 
 /** The place of the state folder `dir`, which need not exist yet. */
-export function placeOf(dir: string): Place {
-  const real = realOf(resolve(dir));
-  return { dir: real, local: isWithin(real, OURS) ? `${OURS_LOCAL}${real.slice(OURS.length)}` : real };
+export function stateLocation(dir: string): StateLocation {
+  const real = realPath(resolve(dir));
+  return {
+    dir: real,
+    local: isWithin(real, CLUSTER_STATE_ROOT)
+      ? `${LOCAL_STATE_ROOT}${real.slice(CLUSTER_STATE_ROOT.length)}`
+      : real,
+  };
 }
 
 /**
  * Throws when the state folder has to be on pmxcfs but can't be: InputError for a wrong user or path, FailedError when pmxcfs
  * is not there (files below its mount point would keep it from being mounted again).
  */
-export function assertOnClusterFs({ dir }: Place): void {
-  if (!isWithin(dir, OURS))
+export function assertOnClusterFs({ dir }: StateLocation): void {
+  if (!isWithin(dir, CLUSTER_STATE_ROOT))
     throw new InputError(
-      `the state folder ${dir} is among Proxmox VE's own files; name ${OURS}, or a folder below it, with --state`,
+      `the state folder ${dir} is among Proxmox VE's own files; name ${CLUSTER_STATE_ROOT}, or a folder below it, with --state`,
     );
   if (process.getuid?.() !== 0)
     throw new InputError(
@@ -71,14 +76,14 @@ function isWithin(path: string, folder: string): boolean {
 }
 
 /** The path without symbolic links. Parts that don't exist yet have none. */
-function realOf(path: string): string {
+function realPath(path: string): string {
   try {
     return realpathSync(path);
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
     // If the folder can't be examined, the code that opens it refuses it with an explanation.
     return errnoOf(error) === 'ENOENT' && dirname(path) !== path
-      ? join(realOf(dirname(path)), basename(path))
+      ? join(realPath(dirname(path)), basename(path))
       : path;
   }
 }

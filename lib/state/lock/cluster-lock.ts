@@ -17,13 +17,13 @@ import type { Clock } from '../../clock.ts';
 import { LockedError } from '../../errors.ts';
 import { CLUSTER_FS } from '../folder/pmxcfs.ts';
 import { errnoOf, fileFailure } from '../durable.ts';
-import type { Busy, Held, Lock } from './held.ts';
+import type { BusyLock, HeldLock, Lock } from './held.ts';
 
 /** After this time pmxcfs gives the lock to others. The holder changes nothing more after half of it. */
 const EXPIRY_MS = 120_000;
-const MINE_MS = EXPIRY_MS / 2;
+const SAFE_HOLD_MS = EXPIRY_MS / 2;
 /** How often we ask whether the lock has expired, which sends a message to all nodes. Looking whether it exists sends none. */
-const ASK_MS = 1_000;
+const EXPIRY_REQUEST_MS = 1_000;
 const POLL_MS = 100;
 
 /** The lock of the state folder `dir` on pmxcfs. */
@@ -36,41 +36,41 @@ export function clusterLock(dir: string, clock: Pick<Clock, 'now'>): Lock {
 export function lockAt(
   path: string,
   clock: Pick<Clock, 'now'>,
-  ask: (path: string) => void = askForExpiry,
+  requestExpiry: (path: string) => void = askForExpiry,
 ): Lock {
   let asked = 0;
   let polls = 0;
   return {
     pollMs: POLL_MS,
     timeoutMs: 30_000,
-    tryTake() {
+    tryAcquire() {
       polls += 1;
       const takenAt = clock.now();
       try {
-        if (make(path)) return held(path, clock, takenAt);
-        if (polls * POLL_MS - asked >= ASK_MS) {
+        if (createLockDirectory(path)) return heldLock(path, clock, takenAt);
+        if (polls * POLL_MS - asked >= EXPIRY_REQUEST_MS) {
           asked = polls * POLL_MS;
-          ask(path);
+          requestExpiry(path);
         }
       } catch (error) {
         throw fileFailure(path, `take the lock ${path}`, error);
       }
-      return busy(path);
+      return busyLock(path);
     },
   };
 }
 
 /** Makes the lock's folder. False: it exists. */
-function make(path: string): boolean {
-  const made = makeHere(path);
+function createLockDirectory(path: string): boolean {
+  const made = tryMkdir(path);
   if (made !== null) return made;
   // Nothing has ever been locked in this cluster.
-  makeHere(dirname(path));
-  return makeHere(path) ?? false;
+  tryMkdir(dirname(path));
+  return tryMkdir(path) ?? false;
 }
 
 /** Makes the folder. False: it exists; null: its parent doesn't. */
-function makeHere(path: string): boolean | null {
+function tryMkdir(path: string): boolean | null {
   try {
     mkdirSync(path);
     return true;
@@ -90,12 +90,12 @@ function askForExpiry(path: string): void {
   }
 }
 
-function held(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Held {
-  const made = madeAt(path);
+function heldLock(path: string, clock: Pick<Clock, 'now'>, takenAt: number): HeldLock {
+  const made = createdAt(path);
   const assertHeld = (): void => {
     const age = clock.now() - takenAt;
     // After the clock has gone back, it doesn't say how old the lock is.
-    if (age >= 0 && age < MINE_MS && made !== undefined && madeAt(path) === made) return;
+    if (age >= 0 && age < SAFE_HOLD_MS && made !== undefined && createdAt(path) === made) return;
     throw new LockedError(
       `the lock ${path} has been held for too long (${Math.round(age / 1000)} s), and may be another's by now: nothing was changed`,
       { hint: 'the next run tries again' },
@@ -121,7 +121,7 @@ function held(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Held {
   };
 }
 
-function madeAt(path: string): number | undefined {
+function createdAt(path: string): number | undefined {
   try {
     return lstatSync(path, { throwIfNoEntry: false })?.mtimeMs;
   } catch (error) {
@@ -129,7 +129,7 @@ function madeAt(path: string): number | undefined {
   }
 }
 
-function busy(path: string): Busy {
+function busyLock(path: string): BusyLock {
   return {
     mine: false,
     refusal: (waitedMs) =>

@@ -6,10 +6,10 @@ export interface Lock {
   readonly pollMs: number;
   readonly timeoutMs: number;
   /** Tries once. Throws StateError when the folder can't be written, StandbyError without quorum. */
-  tryTake(): Held | Busy;
+  tryAcquire(): HeldLock | BusyLock;
 }
 
-export interface Held {
+export interface HeldLock {
   readonly mine: true;
   /** Called once before the work, to tidy up. */
   begin?(): void;
@@ -19,7 +19,7 @@ export interface Held {
   release(): void;
 }
 
-export interface Busy {
+export interface BusyLock {
   readonly mine: false;
   /** The error that names the holder, and what a person can do. */
   readonly refusal: (waitedMs: number) => LockedError | StateError;

@@ -7,8 +7,8 @@ import { messageOf, StateError } from '../../errors.ts';
 import { isOnClusterFs } from '../folder/pmxcfs.ts';
 import { clusterLock } from './cluster-lock.ts';
 import { ticketLock } from './ticket-lock.ts';
-import { beginWait, lookAtWaits } from '../../waits.ts';
-import type { Lock, Held } from './held.ts';
+import { beginWait, refreshWaitLine } from '../../waits.ts';
+import type { Lock, HeldLock } from './held.ts';
 
 export interface LockOptions {
   readonly clock: Clock;
@@ -16,8 +16,8 @@ export interface LockOptions {
   readonly timeoutMs?: number;
 }
 
-const LOCK = 'another run to let go of the state folder';
-const MOST_BETWEEN_TRIES_MS = 100;
+const WAIT_LABEL = 'another run to let go of the state folder';
+const MAX_RETRY_DELAY_MS = 100;
 
 /** Folders whose lock this process holds right now. */
 const holding = new Set<string>();
@@ -35,18 +35,18 @@ export async function withLock<T>(
 ): Promise<T> {
   const lock = lockOf(dir, options.clock);
   const timeoutMs = options.timeoutMs ?? lock.timeoutMs;
-  const waits = waitsOf(lock, timeoutMs);
-  const over = beginWait(LOCK, 'cause');
+  const waits = retryDelays(lock, timeoutMs);
+  const endWait = beginWait(WAIT_LABEL, 'cause');
   try {
     for (;;) {
-      const taken = lock.tryTake();
+      const taken = lock.tryAcquire();
       if (taken.mine) return runHolding(dir, taken, work);
       const { value: ms } = waits.next();
       if (ms === undefined) throw taken.refusal(timeoutMs);
       await options.clock.sleep(ms);
     }
   } finally {
-    over();
+    endWait();
   }
 }
 
@@ -58,19 +58,19 @@ export function withLockSync<T>(dir: string, options: LockOptions, work: (assert
   const lock = lockOf(dir, options.clock);
   const timeoutMs = options.timeoutMs ?? lock.timeoutMs;
   const pause = new Int32Array(new SharedArrayBuffer(4));
-  const waits = waitsOf(lock, timeoutMs);
-  const over = beginWait(LOCK, 'cause');
+  const waits = retryDelays(lock, timeoutMs);
+  const endWait = beginWait(WAIT_LABEL, 'cause');
   try {
     for (;;) {
-      const taken = lock.tryTake();
+      const taken = lock.tryAcquire();
       if (taken.mine) return runHolding(dir, taken, work);
       const { value: ms } = waits.next();
       if (ms === undefined) throw taken.refusal(timeoutMs);
       Atomics.wait(pause, 0, 0, ms);
-      lookAtWaits();
+      refreshWaitLine();
     }
   } finally {
-    over();
+    endWait();
   }
 }
 
@@ -79,13 +79,13 @@ export function withLockSync<T>(dir: string, options: LockOptions, work: (assert
  * would take the processor from the one that holds the lock. The waits are added up, since the machine's clock may be set
  * meanwhile.
  */
-function* waitsOf({ pollMs }: Lock, timeoutMs: number): Generator<number, undefined> {
+function* retryDelays({ pollMs }: Lock, timeoutMs: number): Generator<number, undefined> {
   let next = pollMs;
   for (let left = timeoutMs; left > 0;) {
     const wait = Math.min(next, left);
     yield wait;
     left -= wait;
-    next = Math.max(pollMs, Math.min(next * 2, MOST_BETWEEN_TRIES_MS));
+    next = Math.max(pollMs, Math.min(next * 2, MAX_RETRY_DELAY_MS));
   }
   return undefined;
 }
@@ -95,7 +95,7 @@ function lockOf(dir: string, clock: Clock): Lock {
   return isOnClusterFs(dir) ? clusterLock(dir, clock) : ticketLock(dir);
 }
 
-function runHolding<T>(dir: string, held: Held, work: (assertHeld: () => void) => T): T {
+function runHolding<T>(dir: string, held: HeldLock, work: (assertHeld: () => void) => T): T {
   holding.add(dir);
   let result: T;
   try {
@@ -111,12 +111,12 @@ function runHolding<T>(dir: string, held: Held, work: (assertHeld: () => void) =
 }
 
 /** `failure`: the error of the work, so that it isn't lost when releasing fails, too. */
-function release(dir: string, held: Held, failure?: unknown): void {
+function release(dir: string, held: HeldLock, failure?: unknown): void {
   holding.delete(dir);
   try {
     held.release();
-  } catch (trouble) {
-    if (failure === undefined) throw trouble;
-    throw new StateError(`${messageOf(failure)}; also: ${messageOf(trouble)}`, { cause: failure });
+  } catch (releaseError) {
+    if (failure === undefined) throw releaseError;
+    throw new StateError(`${messageOf(failure)}; also: ${messageOf(releaseError)}`, { cause: failure });
   }
 }

@@ -22,7 +22,7 @@ export type Liveness = 'alive' | 'dead' | 'unknown' | 'offline';
  * operation runs, so after 15 minutes its machine is gone, or slept: then it re-reads its lease before each request and stops.
  * The lease of a living, visible owner is never taken over, however old its heartbeat.
  */
-const UNSEEN_LEASE_MS = 15 * 60_000;
+const REMOTE_LEASE_MS = 15 * 60_000;
 
 /**
  * An owner whose node is offline can neither renew its lease nor ask for anything, since on pmxcfs it renews the lease right
@@ -49,7 +49,7 @@ export function describeOwner(owner: Owner): string {
 }
 
 /** Whether the process is running. Dead only when that is certain. `heartbeatAt`: when it last lived for certain, epoch ms. */
-export function isAlive(owner: Lease): Liveness {
+export function livenessOf(owner: Lease): Liveness {
   const here = thisProcess();
   if (owner.host !== here.host || owner.pid < 1) return 'unknown';
   const [ticks, space, boot, machine] = owner.started?.split('@') ?? [];
@@ -68,13 +68,13 @@ export function isAlive(owner: Lease): Liveness {
 }
 
 /** Whether a lease still counts. `now` in epoch ms; a heartbeat in the future (a clock was set back) counts as fresh. */
-export function leaseIsGood(
+export function isLeaseValid(
   lease: Lease,
   now: number,
-  liveness: (owner: Lease) => Liveness = isAlive,
+  liveness: (owner: Lease) => Liveness = livenessOf,
 ): boolean {
   const state = liveness(lease);
-  if (state === 'unknown') return now - lease.heartbeatAt <= UNSEEN_LEASE_MS;
+  if (state === 'unknown') return now - lease.heartbeatAt <= REMOTE_LEASE_MS;
   if (state === 'offline') return now - lease.heartbeatAt <= OFFLINE_LEASE_MS;
   return state === 'alive';
 }

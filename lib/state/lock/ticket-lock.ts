@@ -11,20 +11,20 @@
  * - The owner is killed: it is dead for everyone on its host, at once. Killed between any two calls, it leaves its
  *   ticket or not, but no half ticket (tickets.ts).
  * - The owner is suspended: it lives, so nobody takes the lock; the others give up after the timeout.
- * - A contender is suspended for so long that the number it wants is free again: see makeTicket.
+ * - A contender is suspended for so long that the number it wants is free again: see createTicket.
  * - The owner is on another host: nobody here can know whether it lives, so its lock is never taken.
  * - Two acquisitions in one process cannot meet: nothing is awaited between making the ticket and releasing it. So if
  *   we find a ticket of our own, we could not release it (a disk error), and may go on from it.
  */
 import { join } from 'node:path';
 import { LockedError, StateError } from '../../errors.ts';
-import { makeSubfolder } from '../../folder.ts';
+import { createSubdirectory } from '../../folder.ts';
 import { fileFailure } from '../durable.ts';
-import type { Busy, Held, Lock } from './held.ts';
-import { describeOwner, isAlive, sameOwner, thisProcess } from './owner.ts';
+import type { BusyLock, HeldLock, Lock } from './held.ts';
+import { describeOwner, livenessOf, sameOwner, thisProcess } from './owner.ts';
 import {
   highestTicket,
-  makeTicket,
+  createTicket,
   pruneTickets,
   readTicket,
   releaseTicket,
@@ -33,32 +33,32 @@ import {
 } from './tickets.ts';
 
 /** How often a lost race is tried again at once, before any wait. */
-const RACES = 5;
+const MAX_RACE_RETRIES = 5;
 /** The lock is held for milliseconds. A process that has had it for this long has died with it, and only a person can confirm that. */
-const LEFT_MS = 15 * 60_000;
+const ABANDONED_MS = 15 * 60_000;
 
 /** The lock of the folder `dir`. Throws StateError when that can't be written. */
 export function ticketLock(dir: string): Lock {
   const folder = join(dir, 'lock');
   try {
     // The folder is made without its parents: a state folder that has vanished must not come back empty.
-    makeSubfolder(folder, 0o700);
+    createSubdirectory(folder, 0o700);
   } catch (error) {
     throw fileFailure(folder, `take the lock in ${folder}`, error);
   }
-  return { pollMs: 20, timeoutMs: 10_000, tryTake: () => tryTake(folder) };
+  return { pollMs: 20, timeoutMs: 10_000, tryAcquire: () => tryTake(folder) };
 }
 
-function tryTake(folder: string): Held | Busy {
+function tryTake(folder: string): HeldLock | BusyLock {
   const self = thisProcess();
   let seen: { number: number; holder: Holder } = { number: 0, holder: 'gone' };
   try {
-    for (let race = 0; race < RACES; race += 1) {
+    for (let race = 0; race < MAX_RACE_RETRIES; race += 1) {
       const number = highestTicket(folder);
       seen = { number, holder: number === 0 ? 'released' : readTicket(folder, number) };
       if (seen.holder === 'gone') continue;
       if (!isFree(seen.holder)) break;
-      if (makeTicket(folder, number + 1, self)) return held(folder, number + 1);
+      if (createTicket(folder, number + 1, self)) return heldLock(folder, number + 1);
     }
   } catch (error) {
     throw fileFailure(folder, `take the lock in ${folder}`, error);
@@ -68,10 +68,10 @@ function tryTake(folder: string): Held | Busy {
 
 function isFree(holder: Holder): boolean {
   if (typeof holder === 'string') return holder === 'released';
-  return sameOwner(holder, thisProcess()) || isAlive(holder) === 'dead';
+  return sameOwner(holder, thisProcess()) || livenessOf(holder) === 'dead';
 }
 
-function held(folder: string, number: number): Held {
+function heldLock(folder: string, number: number): HeldLock {
   return {
     mine: true,
     begin() {
@@ -114,11 +114,11 @@ function refusal(
     return new LockedError(`the state folder's lock ${folder} is in great demand (${waited})`, {
       hint: 'try again',
     });
-  if (isAlive(holder) === 'unknown') {
+  if (livenessOf(holder) === 'unknown') {
     const text = `the state folder is locked by ${describeOwner(holder)}, which cannot be seen from ${thisProcess().host}, so the lock is not taken from it (${waited})`;
     const hint = `when that process is gone for good, free it: ${free}`;
     // The first case is normal under cron; the second is a failure of which somebody has to hear.
-    return Date.now() - holder.heartbeatAt < LEFT_MS
+    return Date.now() - holder.heartbeatAt < ABANDONED_MS
       ? new LockedError(text, { hint })
       : new StateError(`${text}; it has been so for more than 15 minutes`, { hint });
   }

@@ -14,7 +14,7 @@ import { Lease } from '../../model/operation.ts';
 import type { Owner } from './owner.ts';
 
 /** Tickets this far below the highest are deleted. */
-const KEPT = 50;
+const RETAINED_TICKETS = 50;
 const RELEASED = 'released';
 const TICKET = /^\d{9,15}$/;
 const RELEASE_TEMP = /^\.released-(\d+)-/;
@@ -65,7 +65,7 @@ export function readTicket(folder: string, number: number): Holder {
  * higher one, and the highest is never deleted. So the second look finds that one, and our ticket, which nobody has looked at,
  * is withdrawn.
  */
-export function makeTicket(folder: string, number: number, owner: Owner): boolean {
+export function createTicket(folder: string, number: number, owner: Owner): boolean {
   const path = ticketPath(folder, number);
   try {
     symlinkSync(JSON.stringify(owner), path);
@@ -89,6 +89,6 @@ export function releaseTicket(folder: string, number: number): void {
 export function pruneTickets(folder: string, own: number): void {
   for (const name of readdirSync(folder)) {
     const number = TICKET.test(name) ? Number(name) : Number(RELEASE_TEMP.exec(name)?.[1] ?? Number.NaN);
-    if (number < own - KEPT) rmSync(join(folder, name), { force: true });
+    if (number < own - RETAINED_TICKETS) rmSync(join(folder, name), { force: true });
   }
 }

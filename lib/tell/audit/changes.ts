@@ -1,6 +1,6 @@
 /** Compares two audits, before and after a change of the inventory. Pure. */
 import { plainText } from '../../text.ts';
-import { RANK, type AuditedContainer, type NodeAudit } from './model.ts';
+import { OUTCOME_RANK, type AuditedGuest, type NodeAudit } from './model.ts';
 
 export interface AuditChange {
   readonly container: string;
@@ -11,15 +11,15 @@ export interface AuditChange {
   readonly text: string;
 }
 
-type Outcome = AuditedContainer['outcome'];
+type Outcome = AuditedGuest['outcome'];
 
-const WOULD: Readonly<Record<Outcome, string>> = {
+const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
   'stays-down': 'would stay down',
   'by-hand': 'would wait for you',
   automatic: 'would come back by itself',
 };
 
-interface Placed extends AuditedContainer {
+interface Placed extends AuditedGuest {
   readonly cluster: string;
   readonly node: string;
 }
@@ -31,15 +31,16 @@ export function auditChanges(before: readonly NodeAudit[], after: readonly NodeA
     const { container, outcome, cluster, node } = one;
     const was = old.get(container);
     if (was?.outcome === outcome) return [];
-    const isWorse = was !== undefined && RANK[outcome] < RANK[was.outcome];
-    const fate = isWorse && outcome === 'stays-down' ? 'would no longer come back' : WOULD[outcome];
+    const isWorse = was !== undefined && OUTCOME_RANK[outcome] < OUTCOME_RANK[was.outcome];
+    const outcomeText =
+      isWorse && outcome === 'stays-down' ? 'would no longer come back' : OUTCOME_TEXT[outcome];
     return [
       {
         container,
         cluster,
         node,
         kind: was === undefined ? 'new' : isWorse ? 'worse' : 'better',
-        text: `with this change ${container} ${fate} when ${node} dies${reasonOf(one)}`,
+        text: `with this change ${container} ${outcomeText} when ${node} dies${reasonOf(one)}`,
       },
     ];
   });
@@ -59,34 +60,34 @@ export function auditChanges(before: readonly NodeAudit[], after: readonly NodeA
 function placed(audit: readonly NodeAudit[]): ReadonlyMap<string, Placed> {
   return new Map(
     audit.flatMap(({ cluster, node, containers }) =>
-      containers.map((one) => [one.container, { ...one, cluster, node }] as const),
+      containers.map((guest) => [guest.container, { ...guest, cluster, node }] as const),
     ),
   );
 }
 
-function reasonOf({ why, remedy }: AuditedContainer): string {
+function reasonOf({ why, remedy }: AuditedGuest): string {
   return `${why === null ? '' : `: ${why}`}${remedy === null ? '' : ` → ${remedy}`}`;
 }
 
-const SAME = 'This changes nothing in what comes back when a node dies.';
+const NO_CHANGE_TEXT = 'This changes nothing in what comes back when a node dies.';
 /** A comment on GitHub has a limited length. */
-const MOST = 100;
+const MAX_CHANGES = 100;
 
 /** A line for each change. */
 export function auditChangesText(changes: readonly AuditChange[]): string[] {
-  return changes.length === 0 ? [SAME] : changes.map(({ text }) => text);
+  return changes.length === 0 ? [NO_CHANGE_TEXT] : changes.map(({ text }) => text);
 }
 
 /** The changes for a pull request. No text of the inventory can become markup, a link or a mention. */
 export function auditChangesMarkdown(changes: readonly AuditChange[]): string {
   const icon = { worse: '🔴', new: '🔵', better: '🟢' } as const;
-  const more = changes.length - MOST;
+  const more = changes.length - MAX_CHANGES;
   return [
     '### If a node dies',
     '',
-    ...(changes.length === 0 ? [SAME] : []),
+    ...(changes.length === 0 ? [NO_CHANGE_TEXT] : []),
     ...changes
-      .slice(0, MOST)
+      .slice(0, MAX_CHANGES)
       .map(({ kind, text }) => `- ${icon[kind]} \`${plainText(text, 500).replaceAll('`', "'")}\``),
     ...(more > 0 ? [`- and ${more} more: \`proxwarden audit --with\` has them all`] : []),
   ].join('\n');

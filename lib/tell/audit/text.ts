@@ -1,21 +1,21 @@
 /** Writes the output of `audit`. Pure. */
 import { table } from '../tables.ts';
-import { fill, hanging } from '../wrap.ts';
-import { capital } from '../../text.ts';
-import { code, list, plain, table as markdownTable } from '../markdown.ts';
+import { wrapText, wrapHanging } from '../wrap.ts';
+import { capitalize } from '../../text.ts';
+import { code, list, escapeMarkdown, table as markdownTable } from '../markdown.ts';
 import type { Advice, NodeAudit } from './model.ts';
 import {
   columnsOf,
   emptyText,
-  fateText,
+  outcomeSummary,
   nodeName,
   offTexts,
   othersText,
   rowsOf,
   timesText,
-  troublesOf,
-  verdictText,
-  withContainers,
+  auditProblems,
+  auditSummary,
+  withGuests,
   worstText,
 } from './words.ts';
 
@@ -37,14 +37,14 @@ export function auditText(
   steps: Steps = [],
   risks: Steps = [],
 ): string {
-  const blocks = withContainers(audit).map((node) => {
+  const blocks = withGuests(audit).map((node) => {
     const rows = rowsOf(node, audit);
     const others = othersText(node);
     return [
-      ...hanging(`${deathText(node, audit)}: ${headOf(node, rows)}`, columns, ''),
-      ...troublesOf(node).flatMap(({ text, remedy, commands }) => [
-        ...hanging(text, columns, INDENT),
-        ...(remedy === null ? [] : hanging(`→ ${remedy}`, columns, `${INDENT}${INDENT}`)),
+      ...wrapHanging(`${nodeFailureHeading(node, audit)}: ${headOf(node, rows)}`, columns, ''),
+      ...auditProblems(node).flatMap(({ text, remedy, commands }) => [
+        ...wrapHanging(text, columns, INDENT),
+        ...(remedy === null ? [] : wrapHanging(`→ ${remedy}`, columns, `${INDENT}${INDENT}`)),
         ...commands.map((command) => `${INDENT}${INDENT}$ ${command}`),
       ]),
       ...(rows.length === 0
@@ -55,21 +55,21 @@ export function auditText(
       ...(others === null ? [] : [`${INDENT}${others}`]),
     ].join('\n');
   });
-  const end = [emptyText(audit) ?? [], offTexts(audit), verdictText(audit), timesText(audit) ?? []].flat();
+  const end = [emptyText(audit) ?? [], offTexts(audit), auditSummary(audit), timesText(audit) ?? []].flat();
   const advice = titled(steps, risks).flatMap(([title, all]) =>
     all.map(({ text, fix, commands }) =>
       [
-        ...hanging(`${title}: ${text}`, columns, ''),
-        ...(fix === null ? [] : hanging(`→ ${fix}`, columns, INDENT)),
+        ...wrapHanging(`${title}: ${text}`, columns, ''),
+        ...(fix === null ? [] : wrapHanging(`→ ${fix}`, columns, INDENT)),
         ...commands.map((command) => `${INDENT}$ ${command}`),
       ].join('\n'),
     ),
   );
-  return [...blocks, ...advice, end.flatMap((line) => fill(line, columns, '')).join('\n')].join('\n\n');
+  return [...blocks, ...advice, end.flatMap((line) => wrapText(line, columns, '')).join('\n')].join('\n\n');
 }
 
 /** The heading, `pve1 dies`; for a node that is down already, the present fate of its containers. */
-function deathText(node: NodeAudit, audit: readonly NodeAudit[]): string {
+function nodeFailureHeading(node: NodeAudit, audit: readonly NodeAudit[]): string {
   return `${nodeName(node, audit)} ${node.isDown ? 'is down' : 'dies'}`;
 }
 
@@ -77,28 +77,32 @@ function deathText(node: NodeAudit, audit: readonly NodeAudit[]): string {
 export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], risks: Steps = []): string {
   const [times, empty] = [timesText(audit), emptyText(audit)];
   return [
-    `**${plain(verdictText(audit))}**`,
+    `**${escapeMarkdown(auditSummary(audit))}**`,
     ...(times === null ? [] : [times]),
-    ...(empty === null ? [] : [plain(empty)]),
-    ...offTexts(audit).map(plain),
-    ...withContainers(audit).flatMap((node) => {
+    ...(empty === null ? [] : [escapeMarkdown(empty)]),
+    ...offTexts(audit).map(escapeMarkdown),
+    ...withGuests(audit).flatMap((node) => {
       const rows = rowsOf(node, audit);
       const others = othersText(node);
       const items = [
-        ...troublesOf(node).map(({ text, remedy, commands }) =>
-          [plain(text), ...(remedy === null ? [] : [`→ ${plain(remedy)}`]), ...commands.map(code)].join(' '),
+        ...auditProblems(node).map(({ text, remedy, commands }) =>
+          [
+            escapeMarkdown(text),
+            ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
+            ...commands.map(code),
+          ].join(' '),
         ),
         ...(others === null ? [] : [others]),
       ];
       return [
-        `### ${plain(deathText(node, audit))}: ${plain(headOf(node, rows))}`,
+        `### ${escapeMarkdown(nodeFailureHeading(node, audit))}: ${escapeMarkdown(headOf(node, rows))}`,
         ...(items.length === 0 ? [] : [list(items)]),
         ...(rows.length === 0
           ? []
           : [
               markdownTable(
-                columnsOf(node).map(capital),
-                rows.map((row) => row.map(plain)),
+                columnsOf(node).map(capitalize),
+                rows.map((row) => row.map(escapeMarkdown)),
               ),
             ]),
       ];
@@ -110,7 +114,11 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
             `### ${title}`,
             list(
               all.map(({ text, fix, commands }) =>
-                [plain(text), ...(fix === null ? [] : [`→ ${plain(fix)}`]), ...commands.map(code)].join(' '),
+                [
+                  escapeMarkdown(text),
+                  ...(fix === null ? [] : [`→ ${escapeMarkdown(fix)}`]),
+                  ...commands.map(code),
+                ].join(' '),
               ),
             ),
           ],
@@ -121,5 +129,5 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
 /** The heading. If the rows are left out, it names the worst of them. */
 function headOf(node: NodeAudit, rows: readonly unknown[]): string {
   const worst = worstText(node);
-  return rows.length > 0 || worst === '' ? fateText(node) : `${fateText(node)}; ${worst}`;
+  return rows.length > 0 || worst === '' ? outcomeSummary(node) : `${outcomeSummary(node)}; ${worst}`;
 }

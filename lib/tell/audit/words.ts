@@ -1,37 +1,37 @@
 /** Describes an audit in words, which are the same in every format. Pure. */
-import { roughly } from '../../decide/times/expected.ts';
-import { wordFor } from '../../model/guest-kind.ts';
+import { formatRoughDuration } from '../../decide/times/expected.ts';
+import { guestNoun } from '../../model/guest-kind.ts';
 import { counted, listed } from '../../text.ts';
 import { formatDuration, formatSpan } from '../../units.ts';
 import { commandsOf, UNMEASURED } from '../consequences.ts';
-import { staysDown, type AuditedContainer, type NodeAudit } from './model.ts';
+import { staysDown, type AuditedGuest, type NodeAudit } from './model.ts';
 import { groupBy } from '../../lists.ts';
 
 /** Up to this many containers each have a line of their own. With more, only problems are listed, and the rest is counted. */
-const EACH = 20;
+const MAX_ROWS = 20;
 /** How many reasons are shown for a node, and how many commands for a reason. */
-const MOST = 6;
+const MAX_LISTED = 6;
 
 /** The node's name: `pve1`, or `home/pve1` if there are several clusters. */
 export function nodeName({ cluster, node }: NodeAudit, audit: readonly NodeAudit[]): string {
-  return new Set(audit.map((one) => one.cluster)).size > 1 ? `${cluster}/${node}` : node;
+  return new Set(audit.map((nodeAudit) => nodeAudit.cluster)).size > 1 ? `${cluster}/${node}` : node;
 }
 
 /** Sums the fates up: `12 of 14 containers come back by themselves, 1 waits for you, 1 stays down`. */
-export function fateText({ containers }: NodeAudit): string {
-  const count = (outcome: AuditedContainer['outcome']): number =>
-    containers.filter((one) => one.outcome === outcome).length;
+export function outcomeSummary({ containers }: NodeAudit): string {
+  const count = (outcome: AuditedGuest['outcome']): number =>
+    containers.filter((guest) => guest.outcome === outcome).length;
   const { length } = containers;
   const [back, waiting, down] = [count('automatic'), count('by-hand'), count('stays-down')];
   if (length === 1)
     return `${containers[0]?.container ?? ''} ${back > 0 ? 'comes back by itself' : waiting > 0 ? 'waits for you' : 'stays down'}`;
   const some = (n: number, one: string, many: string): string[] =>
     n === 0 ? [] : [`${n} ${n === 1 ? one : many}`];
-  const all = `${length === 2 ? 'both' : `all ${length}`} ${wordFor(containers)}s`;
+  const all = `${length === 2 ? 'both' : `all ${length}`} ${guestNoun(containers)}s`;
   if (back === length) return `${all} come back by themselves`;
   if (waiting === length) return `${all} wait for you`;
   if (down === length) return `${all} stay down`;
-  return `of ${length} ${wordFor(containers)}s ${[
+  return `of ${length} ${guestNoun(containers)}s ${[
     ...some(down, 'stays down', 'stay down'),
     ...some(waiting, 'waits for you', 'wait for you'),
     ...some(back, 'comes back by itself', 'come back by themselves'),
@@ -41,13 +41,15 @@ export function fateText({ containers }: NodeAudit): string {
 /** The worst case: `the last one is back in about 25 min, up to 6 h of data are lost, at worst 1 d`; empty: none comes back. */
 export function worstText({ containers }: NodeAudit): string {
   const back = containers.filter(({ outcome }) => outcome !== 'stays-down');
-  const times = back.flatMap((one) => one.back?.ms ?? []);
+  const times = back.flatMap((guest) => guest.back?.ms ?? []);
   const lost = Math.max(...back.map(({ lostMs }) => lostMs ?? 0));
   const worst = Math.max(...back.map(({ worstLossMs }) => worstLossMs ?? 0));
   return [
     ...(back.length === 0 || times.length < back.length
       ? []
-      : [`${back.length > 1 ? 'the last one is back' : 'back'} in about ${roughly(Math.max(...times))}`]),
+      : [
+          `${back.length > 1 ? 'the last one is back' : 'back'} in about ${formatRoughDuration(Math.max(...times))}`,
+        ]),
     ...(back.length === 0
       ? []
       : [
@@ -56,7 +58,7 @@ export function worstText({ containers }: NodeAudit): string {
   ].join(', ');
 }
 
-export interface Trouble {
+export interface AuditProblem {
   /** The trouble in a sentence: `db and web stay down: …`. */
   readonly text: string;
   readonly remedy: string | null;
@@ -64,25 +66,25 @@ export interface Trouble {
 }
 
 /** Why containers don't come back by themselves, each reason once. */
-export function troublesOf({ containers, slowed }: NodeAudit): Trouble[] {
+export function auditProblems({ containers, slowed }: NodeAudit): AuditProblem[] {
   const groups = groupBy(
     containers.filter(({ why }) => why !== null),
     ({ outcome, why, remedy }) => JSON.stringify([outcome, why, remedy]),
   );
   const all = [...groups.values()];
-  const rest = all.slice(MOST).flat().length;
+  const rest = all.slice(MAX_LISTED).flat().length;
   return [
-    ...all.slice(0, MOST).flatMap((ones): Trouble[] => {
-      const [first] = ones;
+    ...all.slice(0, MAX_LISTED).flatMap((group): AuditProblem[] => {
+      const [first] = group;
       if (first === undefined) return [];
       const [one, many] =
         first.outcome === 'stays-down' ? ['stays down', 'stay down'] : ['waits for you', 'wait for you'];
-      const commands = commandsOf(ones);
+      const commands = commandsOf(group);
       return [
         {
-          text: `${listed(ones.map(({ container }) => container))} ${ones.length === 1 ? one : many}: ${first.why ?? ''}`,
+          text: `${listed(group.map(({ container }) => container))} ${group.length === 1 ? one : many}: ${first.why ?? ''}`,
           remedy: first.remedy,
-          commands: commands.slice(0, MOST),
+          commands: commands.slice(0, MAX_LISTED),
         },
       ];
     }),
@@ -90,7 +92,7 @@ export function troublesOf({ containers, slowed }: NodeAudit): Trouble[] {
       ? []
       : [
           {
-            text: `${counted(rest, `more ${wordFor(containers)}`)}, for other reasons`,
+            text: `${counted(rest, `more ${guestNoun(containers)}`)}, for other reasons`,
             remedy: null,
             commands: [],
           },
@@ -100,18 +102,18 @@ export function troublesOf({ containers, slowed }: NodeAudit): Trouble[] {
 }
 
 export function columnsOf({ containers }: NodeAudit): string[] {
-  return [wordFor(containers).toUpperCase(), 'BACK ON', 'BACK IN', 'DATA LOST', 'AT WORST'];
+  return [guestNoun(containers).toUpperCase(), 'BACK ON', 'BACK IN', 'DATA LOST', 'AT WORST'];
 }
 
 /** A row for each container that comes back; none in a large fleet. */
 export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): string[][] {
-  if (audit.reduce((sum, node) => sum + node.containers.length, 0) > EACH) return [];
+  if (audit.reduce((sum, node) => sum + node.containers.length, 0) > MAX_ROWS) return [];
   return containers
     .filter(({ outcome }) => outcome !== 'stays-down')
     .map(({ container, to, back, lostMs, worstLossMs, outcome }) => [
       container,
       to ?? '?',
-      back === null ? '?' : `${roughly(back.ms)}${outcome === 'by-hand' ? ' after you' : ''}`,
+      back === null ? '?' : `${formatRoughDuration(back.ms)}${outcome === 'by-hand' ? ' after you' : ''}`,
       lostMs === null ? '?' : formatSpan(lostMs),
       worstLossMs === null ? '?' : formatDuration(worstLossMs),
     ]);
@@ -126,7 +128,7 @@ export function othersText({ others }: NodeAudit): string | null {
 }
 
 /** Nodes with containers of the inventory. */
-export function withContainers(audit: readonly NodeAudit[]): NodeAudit[] {
+export function withGuests(audit: readonly NodeAudit[]): NodeAudit[] {
   return audit.filter(({ containers }) => containers.length > 0);
 }
 
@@ -135,7 +137,7 @@ export function emptyText(audit: readonly NodeAudit[]): string | null {
   const empty = audit.filter(({ containers }) => containers.length === 0);
   return empty.length === 0
     ? null
-    : `Nothing that is protected runs on ${listed(empty.map((one) => nodeName(one, audit)))}.`;
+    : `Nothing that is protected runs on ${listed(empty.map((nodeAudit) => nodeName(nodeAudit, audit)))}.`;
 }
 
 /** A sentence for each container that is off and stays off, since somebody has stopped it. */
@@ -148,16 +150,16 @@ export function offTexts(audit: readonly NodeAudit[]): string[] {
 /** Returns a row for each node, for a page with more details elsewhere. */
 export function auditCells(
   audit: readonly NodeAudit[],
-): { readonly node: string; readonly what: string; readonly troubles: readonly Trouble[] }[] {
-  return withContainers(audit).map((one) => ({
-    node: `${nodeName(one, audit)}${one.isDown ? ' (down)' : ''}`,
-    what: [fateText(one), worstText(one), othersText(one)].filter(Boolean).join('; '),
-    troubles: troublesOf(one),
+): { readonly node: string; readonly what: string; readonly troubles: readonly AuditProblem[] }[] {
+  return withGuests(audit).map((nodeAudit) => ({
+    node: `${nodeName(nodeAudit, audit)}${nodeAudit.isDown ? ' (down)' : ''}`,
+    what: [outcomeSummary(nodeAudit), worstText(nodeAudit), othersText(nodeAudit)].filter(Boolean).join('; '),
+    troubles: auditProblems(nodeAudit),
   }));
 }
 
 /** The whole audit in one sentence. */
-export function verdictText(audit: readonly NodeAudit[]): string {
+export function auditSummary(audit: readonly NodeAudit[]): string {
   const all = audit.flatMap(({ containers }) => containers);
   const down = staysDown(audit).map(({ container }) => container);
   const waiting = all.filter(({ outcome }) => outcome === 'by-hand').length;
@@ -168,7 +170,7 @@ export function verdictText(audit: readonly NodeAudit[]): string {
   if (down.length > 0) return `If its node died now, ${listed(down)} would stay down.`;
   const first = waiting === 0 ? '' : `; ${waiting} ${waiting === 1 ? 'waits' : 'wait'} for you first`;
   const other = audit.some(({ off }) => off.length > 0) ? 'other ' : '';
-  return `Every ${other}protected ${wordFor(all)} comes back when its node dies${first}.`;
+  return `Every ${other}protected ${guestNoun(all)} comes back when its node dies${first}.`;
 }
 
 /** A note about the estimated times; null: none is needed. */
@@ -177,8 +179,8 @@ export function timesText(audit: readonly NodeAudit[]): string | null {
     containers.filter(({ outcome }) => outcome !== 'stays-down'),
   );
   if (back.length === 0) return null;
-  if (back.every((one) => one.back === null)) return UNMEASURED;
-  return back.some((one) => one.back?.answers === false)
+  if (back.every((guest) => guest.back === null)) return UNMEASURED;
+  return back.some((guest) => guest.back?.answers === false)
     ? 'These times are until the copy runs; how soon its service answers is untested.'
     : null;
 }

@@ -3,24 +3,24 @@ import { createHash } from 'node:crypto';
 import { groupBy } from '../../lists.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import type { State } from '../../model/state.ts';
-import type { Need } from './notices.ts';
+import type { Alert } from './notices.ts';
 
 /** Each machine has its own files, and several may share the state: `inventory HOST DIGEST`. */
 const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
 /** After this time without a run, a runner's messages no longer count. */
-const SILENT_MS = 15 * 60_000;
-const MOST_NAMES = 5;
+const HOST_STALE_MS = 15 * 60_000;
+const MAX_NAMES = 5;
 
 /** The errors, and what still works; none while the files are valid. `host`: the machine with these files. */
-export function needsOfInventory(
-  { standIn, containers }: Pick<Inventory, 'standIn' | 'containers'>,
+export function inventoryAlerts(
+  { standIn, guests }: Pick<Inventory, 'standIn' | 'guests'>,
   host: string,
-): Need[] {
+): Alert[] {
   if (standIn === undefined) return [];
   return [
-    needOf(host, {
+    inventoryAlert(host, {
       title: 'the inventory is broken',
-      text: [standIn.why, ...whatGoesOn({ standIn, containers })].join('. '),
+      text: [standIn.why, ...protectionSummary({ standIn, guests })].join('. '),
       next: '`proxwarden validate` says all that is wrong with it',
       fingerprint: standIn.fingerprint,
     }),
@@ -28,33 +28,36 @@ export function needsOfInventory(
 }
 
 /** Says in a sentence each which containers are still protected while the inventory is broken, and which are not. */
-export function whatGoesOn({ standIn, containers }: Pick<Inventory, 'standIn' | 'containers'>): string[] {
+export function protectionSummary({ standIn, guests }: Pick<Inventory, 'standIn' | 'guests'>): string[] {
   if (standIn === undefined) return [];
-  const protectedOnes = Object.values(containers).filter(({ mode }) => mode === 'protect');
-  const going = protectedOnes
+  const protectedOnes = Object.values(guests).filter(({ mode }) => mode === 'protect');
+  const stillProtected = protectedOnes
     .filter(({ name }) => !Object.hasOwn(standIn.held, name))
     .map(({ name }) => name);
   const held = groupBy(Object.entries(standIn.held), ([, why]) => why);
   return [
-    going.length === 0
+    stillProtected.length === 0
       ? 'Until it is mended, nothing is protected'
-      : `Until it is mended, these stay protected: ${listed(going)}`,
+      : `Until it is mended, these stay protected: ${listed(stillProtected)}`,
     ...[...held].map(([why, all]) => `Only watched: ${listed(all.map(([name]) => name))} (${why})`),
   ];
 }
 
 /** `why`: what happened to the folder. */
-export function needOfWithdrawn(host: string, why: string): Need {
-  return needOf(host, {
+export function withdrawnAlert(host: string, why: string): Alert {
+  return inventoryAlert(host, {
     title: 'the inventory is gone',
     text: `${why}. Until it is back, ProxWarden watches and protects nothing`,
     next: 'put it back; if you have taken it away on purpose, `proxwarden uninstall` ends the runs, too',
   });
 }
 
-function needOf(host: string, said: Pick<Need, 'title' | 'text' | 'next' | 'fingerprint'>): Need {
-  const digest = createHash('sha256').update(said.text).digest('hex').slice(0, 12);
-  return { key: `inventory ${host} ${digest}`, container: null, ...said };
+function inventoryAlert(
+  host: string,
+  content: Pick<Alert, 'title' | 'text' | 'next' | 'fingerprint'>,
+): Alert {
+  const digest = createHash('sha256').update(content.text).digest('hex').slice(0, 12);
+  return { key: `inventory ${host} ${digest}`, container: null, ...content };
 }
 
 /**
@@ -62,26 +65,28 @@ function needOf(host: string, said: Pick<Need, 'title' | 'text' | 'next' | 'fing
  * so the others' needs are kept as they are (`others`). People are told once of the same error, whichever runner finds it, and
  * whatever name this machine had then. Pure.
  */
-export function amongRunners(
+export function mergeAcrossHosts(
   { needs, runners }: Pick<State, 'needs' | 'runners'>,
-  found: readonly Need[],
+  found: readonly Alert[],
   { host, now }: { readonly host: string; readonly now: number },
-): { readonly needs: Need[]; readonly known: State['needs']; readonly others: State['needs'] } {
+): { readonly needs: Alert[]; readonly known: State['needs']; readonly others: State['needs'] } {
   const mine = found.find(({ key }) => KEY.test(key));
-  const [told] =
+  const [reportedKey] =
     Object.entries(needs).find(([key, need]) => mine !== undefined && isSameError(mine, { ...need, key })) ??
     [];
   const known: State['needs'] = {};
   const others: State['needs'] = {};
   for (const [key, need] of Object.entries(needs)) {
     const [, whose] = KEY.exec(key) ?? [];
-    if (whose === undefined || key === told) known[key] = need;
-    else if (whose !== host && now - (runners[whose] ?? 0) < SILENT_MS) others[key] = need;
+    if (whose === undefined || key === reportedKey) known[key] = need;
+    else if (whose !== host && now - (runners[whose] ?? 0) < HOST_STALE_MS) others[key] = need;
     // A new error has replaced this one, so the need is not over. People are told of the new one separately.
     else if (mine === undefined) known[key] = need;
   }
   return {
-    needs: found.map((need) => (told !== undefined && need === mine ? { ...need, key: told } : need)),
+    needs: found.map((need) =>
+      reportedKey !== undefined && need === mine ? { ...need, key: reportedKey } : need,
+    ),
     known,
     others,
   };
@@ -89,7 +94,7 @@ export function amongRunners(
 
 /** Versions without `fingerprint` drop it, and identify the error only by the digest of its text in the key. */
 function isSameError(
-  found: Need,
+  found: Alert,
   stored: { readonly key: string; readonly fingerprint?: string | undefined },
 ): boolean {
   if (found.fingerprint !== undefined && found.fingerprint === stored.fingerprint) return true;
@@ -97,6 +102,6 @@ function isSameError(
 }
 
 function listed(names: readonly string[]): string {
-  const more = names.length - MOST_NAMES;
-  return `${names.slice(0, MOST_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  const more = names.length - MAX_NAMES;
+  return `${names.slice(0, MAX_NAMES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -1,22 +1,22 @@
 /** Sends one message to one target. */
 import { withDeadline } from '../../clock.ts';
 import { FailedError, messageOf } from '../../errors.ts';
-import { hindrance } from '../../inventory/programs.ts';
+import { whyUnsafeToRun } from '../../inventory/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
 import type { SecretRef, Tls } from '../../model/references.ts';
-import type { NotifyTarget, NotifyVia } from '../../model/notify.ts';
+import type { NotifyTarget, NotifyChannel } from '../../model/notify.ts';
 import { redact } from '../../redact.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import { withWayOut } from '../../system/certificate.ts';
+import { withCertificateHint } from '../../system/certificate.ts';
 import { plainText } from '../../text.ts';
-import { refusalIn } from '../refusal.ts';
+import { errorInResponse } from '../refusal.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
 import { httpRequestOf, type HttpRequest } from './services.ts';
 
 /** A slower service counts as unreachable, and the message waits in the outbox. */
-const LIMIT_MS = 10_000;
-const ANSWER_MAX = 4096;
+const TIMEOUT_MS = 10_000;
+const MAX_RESPONSE_LENGTH = 4096;
 
 export type DeliverRuntime = Pick<
   Runtime,
@@ -38,26 +38,26 @@ export async function deliver(
     if (via.kind !== 'email')
       return await sendHttp(httpRequestOf(via, message, read), tlsOf(via), runtime, signal, failed);
     const password = via.password === undefined ? null : read(via.password);
-    await withDeadline(runtime.clock, LIMIT_MS, signal, (inner) =>
-      runtime.mail(mailOf(via, message, password), LIMIT_MS, inner),
+    await withDeadline(runtime.clock, TIMEOUT_MS, signal, (inner) =>
+      runtime.mail(mailOf(via, message, password), TIMEOUT_MS, inner),
     );
   } catch (error) {
     if (error instanceof FailedError || signal?.aborted === true) throw error;
-    throw failed(withWayOut(messageOf(error)), error);
+    throw failed(withCertificateHint(messageOf(error)), error);
   }
 }
 
 type Failed = (why: string, cause?: unknown) => FailedError;
 
 async function runProgram(
-  { path, args, timeoutMs }: Extract<NotifyVia, { readonly kind: 'exec' }>,
+  { path, args, timeoutMs }: Extract<NotifyChannel, { readonly kind: 'exec' }>,
   message: Message,
   runtime: DeliverRuntime,
   signal: AbortSignal | undefined,
   failed: Failed,
 ): Promise<void> {
-  const hindered = hindrance(path, runtime.env);
-  if (hindered !== null) throw failed(hindered);
+  const unsafeReason = whyUnsafeToRun(path, runtime.env);
+  if (unsafeReason !== null) throw failed(unsafeReason);
   const result = await runtime.exec({
     file: path,
     args,
@@ -75,13 +75,13 @@ async function runProgram(
     signal,
   });
   if (result.exitCode === 0) return;
-  const said = result.stderr.trim() || result.stdout.trim();
+  const output = result.stderr.trim() || result.stdout.trim();
   const why = result.failure ?? `it ended with ${result.exitCode ?? 'a signal'}`;
-  throw failed(said === '' ? why : `${why}: ${said}`);
+  throw failed(output === '' ? why : `${why}: ${output}`);
 }
 
 /** The certificate setting. Chats have public servers with ordinary certificates. */
-function tlsOf(via: NotifyVia): Tls | undefined {
+function tlsOf(via: NotifyChannel): Tls | undefined {
   return 'tls' in via ? via.tls : undefined;
 }
 
@@ -96,15 +96,15 @@ async function sendHttp(
   const { request } = await import('../../undici.ts');
   const dispatcher =
     tls === undefined ? await runtime.httpDispatcher() : await runtime.dispatcher(new URL(url).origin, tls);
-  await withDeadline(runtime.clock, LIMIT_MS, signal, async (inner) => {
+  await withDeadline(runtime.clock, TIMEOUT_MS, signal, async (inner) => {
     const response = await request(url, { dispatcher, ...what, signal: inner });
     let text = '';
     for await (const chunk of response.body) {
       text += String(chunk);
-      if (text.length > ANSWER_MAX) break;
+      if (text.length > MAX_RESPONSE_LENGTH) break;
     }
     const { statusCode } = response;
-    const refused = refusalIn(text);
+    const refused = errorInResponse(text);
     if (statusCode >= 200 && statusCode < 300 && refused === null) return;
     if (refused !== null) throw failed(refused);
     throw failed(`it answers ${statusCode}${text.trim() === '' ? '' : `: ${text}`}`);

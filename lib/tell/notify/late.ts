@@ -6,20 +6,20 @@ import type { Clock } from '../../clock.ts';
 import type { Notice } from './notices.ts';
 
 /** By then a small copy is backed up. */
-const WAIT_MS = 60_000;
+const DELAY_MS = 60_000;
 
 const OVER = new Error('it has ended');
 
-export interface Late {
+export interface DelayedNotices {
   /** Sends the notice after a while, unless that operation is over by then. */
   hold(operation: string, notice: Notice): void;
-  over(operation: string): void;
+  cancel(operation: string): void;
   close(): void;
 }
 
-export function createLate(clock: Clock, tell: (notice: Notice) => void): Late {
+export function createDelayedNotices(clock: Clock, send: (notice: Notice) => void): DelayedNotices {
   const held = new Map<string, AbortController>();
-  const over = (operation: string): void => {
+  const cancel = (operation: string): void => {
     held.get(operation)?.abort(OVER);
     held.delete(operation);
   };
@@ -27,14 +27,14 @@ export function createLate(clock: Clock, tell: (notice: Notice) => void): Late {
     hold(operation, notice) {
       const ended = new AbortController();
       held.set(operation, ended);
-      void clock.sleep(WAIT_MS, ended.signal).then(
-        () => tell(notice),
+      void clock.sleep(DELAY_MS, ended.signal).then(
+        () => send(notice),
         () => undefined,
       );
     },
-    over,
+    cancel,
     close() {
-      for (const operation of held.keys()) over(operation);
+      for (const operation of held.keys()) cancel(operation);
     },
   };
 }

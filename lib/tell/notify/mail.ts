@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
 import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
-import type { NotifyVia } from '../../model/notify.ts';
+import type { NotifyChannel } from '../../model/notify.ts';
 import type { MailRequest } from '../../model/runtime.ts';
 import { isLoopback } from '../../address.ts';
-import { certificateOptions, strangeness } from '../../system/certificate.ts';
+import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
 import { formatStamp } from '../../units.ts';
 import type { Message } from './message.ts';
 
-type Email = Extract<NotifyVia, { readonly kind: 'email' }>;
+type Email = Extract<NotifyChannel, { readonly kind: 'email' }>;
 
 /** The mail for a message. Pure; `password`: already read, null without a login. */
 export function mailOf(via: Email, message: Message, password: string | null): MailRequest {
@@ -43,11 +43,11 @@ export async function sendMail(request: MailRequest, limitMs: number, signal?: A
     disableFileAccess: true,
     disableUrlAccess: true,
   });
-  await hand({ message, envelope }, { server, login }, limitMs, signal);
+  await sendSmtp({ message, envelope }, { server, login }, limitMs, signal);
 }
 
 /** Talks to the mail server. nodemailer's own transport logs in before anybody can check the certificate. */
-async function hand(
+async function sendSmtp(
   { message, envelope }: { readonly message: string | Buffer | Readable; readonly envelope: SMTPEnvelope },
   { server, login }: Pick<MailRequest, 'server' | 'login'>,
   limitMs: number,
@@ -85,8 +85,8 @@ async function hand(
       smtp.once('end', () => reject(new Error('the mail server has hung up')));
       smtp.connect(
         next(() => {
-          const strange = strangeness(smtp._socket, tls);
-          if (strange !== null) reject(new Error(strange));
+          const mismatch = fingerprintMismatch(smtp._socket, tls);
+          if (mismatch !== null) reject(new Error(mismatch));
           else if (login === null || !smtp.allowsAuth) send();
           else smtp.login({ credentials: { user: login.user, pass: login.password } }, next(send));
         }),

@@ -1,8 +1,8 @@
 /** Writes one message, and adapts it to each service. Pure. */
 import { formatStamp } from '../../units.ts';
-import { details, headline, together, type Together } from '../together.ts';
+import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../together.ts';
 import type { Notice } from './notices.ts';
-import { own } from '../../lists.ts';
+import { getOwn } from '../../lists.ts';
 
 export interface Message {
   readonly title: string;
@@ -22,14 +22,14 @@ export function composeMessage(notices: readonly Notice[]): Message {
   const inOrder = withoutRepeats(notices).toSorted((a, b) => a.at - b.at);
   const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
   if (first === undefined) throw new Error('bug: a message of nothing');
-  const groups = together(inOrder);
-  const lines = (group: Together<Notice>): string[] => [
-    `${formatStamp(group.all[0]?.at ?? first.at).slice(11, 16)} ${headline(group)}`,
-    ...details(group).map((line) => `  ${line}`),
+  const groups = groupMessages(inOrder);
+  const lines = (group: MessageGroup<Notice>): string[] => [
+    `${formatStamp(group.all[0]?.at ?? first.at).slice(11, 16)} ${groupHeadline(group)}`,
+    ...groupDetails(group).map((line) => `  ${line}`),
   ];
   return {
     title: titleOf(groups, first),
-    text: (groups.length === 1 ? groups.flatMap(details) : groups.flatMap(lines)).join('\n'),
+    text: (groups.length === 1 ? groups.flatMap(groupDetails) : groups.flatMap(lines)).join('\n'),
     topic: first.topic,
     urgency: first.urgency,
     containers: [...new Set(inOrder.flatMap(({ container }) => (container === null ? [] : [container])))],
@@ -57,19 +57,19 @@ const TITLE_MAX = 80;
  * The title, `dns and web are down, failover started`: at night people want to see everything at once. If it is too long, only
  * the most urgent part is left.
  */
-function titleOf(groups: readonly Together<Notice>[], urgent: Notice): string {
+function titleOf(groups: readonly MessageGroup<Notice>[], urgent: Notice): string {
   const all = groups
     .map((group, index) => {
-      if (index === 0) return headline(group);
+      if (index === 0) return groupHeadline(group);
       return group.subject !== null && group.subject === groups[index - 1]?.subject
         ? `, ${group.said.replace(/^:? /, '')}`
-        : `; ${headline(group)}`;
+        : `; ${groupHeadline(group)}`;
     })
     .join('');
   const first = groups.find((group) => group.all.includes(urgent));
   return groups.length === 1 || all.length <= TITLE_MAX || first === undefined
     ? all
-    : `${headline(first)} (and ${groups.length - 1} more)`;
+    : `${groupHeadline(first)} (and ${groups.length - 1} more)`;
 }
 
 /** Title and text as one plain text of at most `most` characters. */
@@ -112,7 +112,7 @@ export function fillTemplate(template: string, message: Message): string {
     at: new Date(message.at).toISOString(),
   };
   return template.replaceAll(/\{\{(\w+)\}\}/g, (written, name: string) => {
-    const value = own(values, name);
+    const value = getOwn(values, name);
     if (value === undefined) return written;
     return json ? JSON.stringify(value).slice(1, -1) : value;
   });

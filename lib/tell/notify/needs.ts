@@ -1,28 +1,28 @@
 /** Finds everything in a run that needs a person. Pure. */
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { handsOff } from '../../act/exit-code.ts';
-import { givePower, switchedOff } from '../../decide/nodes/switched-off.ts';
-import { againAndAgain } from '../../decide/health/outages.ts';
-import { hearsSomebody } from '../../decide/health/sight.ts';
+import { guestsInErrorState } from '../../act/exit-code.ts';
+import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import { repeatedOutagesText } from '../../decide/health/outages.ts';
+import { hasConnectivity } from '../../decide/health/sight.ts';
 import { nodesDown } from '../../decide/node-down.ts';
 import { bootOrder } from '../../decide/nodes/boot-order.ts';
 import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
-import { BRAKE_LONG_MS, pauseText } from '../../decide/brakes.ts';
+import { LONG_SUSPENSION_MS, pauseText } from '../../decide/brakes.ts';
 import type { Decision } from '../../model/decision.ts';
-import { ITSELF, type Brake, type ContainerState } from '../../model/state.ts';
+import { SYSTEM_AUTHOR, type Suspension, type GuestState } from '../../model/state.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { maintenanceLine } from '../brakes.ts';
 import { nodeDownAlert } from './node-down.ts';
-import type { Need } from './notices.ts';
+import type { Alert } from './notices.ts';
 import { addTo } from '../../lists.ts';
 import { listed } from '../../text.ts';
 import { plainEvidence, stoppingGate } from '../../decide/gate.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
 /** Short trouble of a network ends by itself, so people are only told if it lasts this long. */
-const PATIENCE_MS = 600_000;
+const ALERT_DELAY_MS = 600_000;
 /** How long a container may wait for another backup before its move until people are told. */
-const WAITS_MS = 300_000;
+const BUSY_ALERT_DELAY_MS = 300_000;
 const DAY_MS = 86_400_000;
 const WEEK_MS = 7 * DAY_MS;
 
@@ -30,45 +30,45 @@ const WEEK_MS = 7 * DAY_MS;
  * The needs of one whole run at `now`. A container without its service has a single need, even if the obstacles change: the
  * text names today's obstacle, and the reminders go on.
  */
-export function needsOf(result: RunResult, inventory: Inventory, now: number): Need[] {
+export function alertsOf(result: RunResult, inventory: Inventory, now: number): Alert[] {
   return [
-    ...ofContainers(result, inventory, now),
-    ...ofBootOrder(result),
-    ...ofSight(result),
-    ...ofNodes(result, inventory),
-    ...ofPlugs(result, inventory),
-    ...ofBrakes(result, now),
-    ...ofTomorrow(result),
+    ...guestAlerts(result, inventory, now),
+    ...bootOrderAlerts(result),
+    ...visibilityAlerts(result),
+    ...poweredOffAlerts(result, inventory),
+    ...distrustedFenceAlerts(result, inventory),
+    ...pauseAlerts(result, now),
+    ...dailyCheckAlerts(result),
   ];
 }
 
 /** Whether `status` lists the need. Its tables show the others. */
-export function isShown(key: string): boolean {
+export function isShownInStatus(key: string): boolean {
   return key.startsWith('container ') || key === 'sight';
 }
 
 /** Why a container is not protected, and the next step for a person. */
-type Why = Pick<Need, 'text' | 'next' | 'patienceMs' | 'replacesDown'> & { readonly title?: string };
+type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown'> & { readonly title?: string };
 
-function ofContainers(result: RunResult, inventory: Inventory, now: number): Need[] {
+function guestAlerts(result: RunResult, inventory: Inventory, now: number): Alert[] {
   const { state, decisions, findings, outcomes } = result;
-  const ofNode = whysOfNodesDown(result, inventory, now);
-  const off = new Set(handsOff(state, decisions));
-  const whys = new Map<string, Why[]>();
-  for (const name of off) addTo(whys, name, whyOfError(name, state.containers[name]?.error ?? null));
+  const ofNode = nodeDownReasons(result, inventory, now);
+  const off = new Set(guestsInErrorState(state, decisions));
+  const reasons = new Map<string, AlertReason[]>();
+  for (const name of off) addTo(reasons, name, errorStateReason(name, state.containers[name]?.error ?? null));
   for (const decision of decisions)
     if (decision.kind === 'blocked' && !off.has(decision.container))
-      addTo(whys, decision.container, ofNode.get(decision.container) ?? whyBlocked(decision));
+      addTo(reasons, decision.container, ofNode.get(decision.container) ?? whyBlocked(decision));
     else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
-      addTo(whys, decision.container, { ...whyBlocked(decision), patienceMs: WAITS_MS });
+      addTo(reasons, decision.container, { ...whyBlocked(decision), delayMs: BUSY_ALERT_DELAY_MS });
   // The next runs try again, and may get further.
   for (const { container, outcome } of outcomes)
     if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
-      addTo(whys, container, { text: outcome.text, next: outcome.next, patienceMs: PATIENCE_MS });
+      addTo(reasons, container, { text: outcome.text, next: outcome.next, delayMs: ALERT_DELAY_MS });
   for (const { container, text, next } of result.problems)
-    if (container !== undefined) addTo(whys, container, { text, ...(next === undefined ? {} : { next }) });
-  for (const { container, text, later } of findings) if (later !== true) addTo(whys, container, { text });
-  const urgent = [...whys].map(([container, all]) => {
+    if (container !== undefined) addTo(reasons, container, { text, ...(next === undefined ? {} : { next }) });
+  for (const { container, text, later } of findings) if (later !== true) addTo(reasons, container, { text });
+  const urgent = [...reasons].map(([container, all]) => {
     const next = all.find((why) => why.next !== undefined)?.next;
     return {
       key: `container ${container}`,
@@ -77,7 +77,7 @@ function ofContainers(result: RunResult, inventory: Inventory, now: number): Nee
       ...all[0],
       text: all.map(({ text }) => text).join('; '),
       ...(next === undefined ? {} : { next }),
-      patienceMs: Math.min(...all.map(({ patienceMs = 0 }) => patienceMs)),
+      delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
     };
   });
   const stopped = Object.entries(state.containers).flatMap(([container, { verdict, stoppedByHand }]) =>
@@ -88,51 +88,51 @@ function ofContainers(result: RunResult, inventory: Inventory, now: number): Nee
             container,
             title: `${container} is stopped by hand`,
             text: `it is left alone until somebody starts it: ${stoppedByHand}`,
-            patienceMs: DAY_MS,
-            calmMs: DAY_MS,
+            delayMs: DAY_MS,
+            reminderMs: DAY_MS,
           },
         ]
       : [],
   );
-  return [...urgent, ...stopped, ...ofOutages(state, now)];
+  return [...urgent, ...stopped, ...flappingAlerts(state, now)];
 }
 
 /** By guest of a failed node: the node's alert, or else what would still block an operator's request. */
-function whysOfNodesDown(
+function nodeDownReasons(
   { observation, state, decisions }: RunResult,
   inventory: Inventory,
   now: number,
-): Map<string, Why> {
+): Map<string, AlertReason> {
   const situation = { inventory, observation, state, now };
   return new Map(
     nodesDown(situation, decisions).flatMap((down) =>
-      down.requested.map((one): [string, Why] => [
-        one.container,
-        one.action === null ? whyBlocked(one) : nodeDownAlert(situation, down, one.action),
+      down.requested.map((decision): [string, AlertReason] => [
+        decision.container,
+        decision.action === null ? whyBlocked(decision) : nodeDownAlert(situation, down, decision.action),
       ]),
     ),
   );
 }
 
 /** Needs for repeated outages. Each outage ends before anything can be done about it. */
-function ofOutages({ containers, needs }: RunResult['state'], now: number): Need[] {
+function flappingAlerts({ containers, needs }: RunResult['state'], now: number): Alert[] {
   return Object.entries(containers).flatMap(([container, record]) => {
     const key = `again ${container}`;
-    const text = againAndAgain(record, Object.hasOwn(needs, key), now);
+    const text = repeatedOutagesText(record, Object.hasOwn(needs, key), now);
     const next = `\`proxwarden history ${container}\` and the logs of its node say more`;
     return text === null
       ? []
-      : [{ key, container, title: `${container} goes down again and again`, text, next, calmMs: DAY_MS }];
+      : [{ key, container, title: `${container} goes down again and again`, text, next, reminderMs: DAY_MS }];
   });
 }
 
 /** The need for a container that ProxWarden leaves alone until `ack`. */
-export function whyOfError(container: string, error: ContainerState['error']): Pick<Need, 'text' | 'next'> {
-  return { text: error?.reason ?? '', next: `mend that, then type \`proxwarden ack ${container}\`` };
+export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
+  return { text: error?.reason ?? '', next: `mend that, then type \`proxwarden ack ${guest}\`` };
 }
 
 /** The reason of a block without the names of gates and the levels of proof, which are for `decide --explain`. */
-function whyBlocked(decision: Decision): Why {
+function whyBlocked(decision: Decision): AlertReason {
   const { why, gates, verdict } = decision;
   const stuck = stoppingGate(decision);
   const next = gates.find(({ ok, flip }) => !ok && flip !== null)?.flip ?? null;
@@ -146,7 +146,7 @@ function whyBlocked(decision: Decision): Why {
 }
 
 /** Sent at once: after a power cut, the operator is about to power on the other nodes. */
-function ofBootOrder({ state, observation }: RunResult): Need[] {
+function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
   return Object.values(observation.clusters).flatMap((view) => {
     const order = bootOrder(state, view);
     if (order === null || order.waiting.length === 0) return [];
@@ -164,7 +164,7 @@ function ofBootOrder({ state, observation }: RunResult): Need[] {
 }
 
 /** A need for trouble with the view: a cluster that can't be seen, and a view that says nothing, count as one. */
-function ofSight({ state, problems: all, decisions, observation }: RunResult): Need[] {
+function visibilityAlerts({ state, problems: all, decisions, observation }: RunResult): Alert[] {
   // If the last of two nodes lacks something, each container that waits for it has a need with the remedy.
   const general = all.filter(({ container }) => container === undefined);
   const problems = general.filter(
@@ -172,12 +172,14 @@ function ofSight({ state, problems: all, decisions, observation }: RunResult): N
       cluster === undefined ||
       observation.clusters[cluster]?.leftAlone === undefined ||
       !decisions.some(
-        (one) =>
-          one.kind === 'blocked' && one.current?.cluster === cluster && stoppingGate(one)?.gate === 'quorum',
+        (decision) =>
+          decision.kind === 'blocked' &&
+          decision.current?.cluster === cluster &&
+          stoppingGate(decision)?.gate === 'quorum',
       ),
   );
   // A cluster without quorum has a message of its own.
-  const isExplained = all.length > 0 && hearsSomebody(observation);
+  const isExplained = all.length > 0 && hasConnectivity(observation);
   const texts = [
     ...(state.inconclusive === null || isExplained
       ? []
@@ -196,7 +198,7 @@ function ofSight({ state, problems: all, decisions, observation }: RunResult): N
           title,
           text: texts.join('; '),
           ...(next === undefined ? {} : { next }),
-          patienceMs: PATIENCE_MS,
+          delayMs: ALERT_DELAY_MS,
         },
       ];
 }
@@ -205,11 +207,11 @@ function ofSight({ state, problems: all, decisions, observation }: RunResult): N
  * Needs for nodes that were switched off. Their containers are safe elsewhere, and a node stays off until somebody has seen why
  * it died.
  */
-function ofNodes({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): Need[] {
+function poweredOffAlerts({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): Alert[] {
   return Object.entries(inventory.clusters).flatMap(([cluster, { nodes }]) =>
     Object.keys(nodes).flatMap((node) => {
       const place = `${cluster}/${node}`;
-      return switchedOff(state, place, state.lastSeenOnline[place] ?? 0) === null
+      return poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) === null
         ? []
         : [
             {
@@ -217,15 +219,15 @@ function ofNodes({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): 
               container: null,
               title: `node ${node} is off`,
               text: 'its power was cut after it had died',
-              next: `see why it died, then ${givePower(inventory, { cluster, node })}`,
-              calmMs: DAY_MS,
+              next: `see why it died, then ${powerOnAdvice(inventory, { cluster, node })}`,
+              reminderMs: DAY_MS,
             },
           ];
     }),
   );
 }
 
-function ofPlugs({ state }: RunResult, { clusters }: Inventory): Need[] {
+function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): Alert[] {
   return Object.entries(clusters).flatMap(([cluster, { nodes }]) =>
     Object.keys(nodes)
       .filter((node) => hasMisreported(state, `${cluster}/${node}`))
@@ -235,16 +237,16 @@ function ofPlugs({ state }: RunResult, { clusters }: Inventory): Need[] {
         title: `the fence of ${node} is distrusted`,
         text: `it reported off while ${node} responded, so a failover from ${node} needs your confirmation`,
         next: `check that ${node} is connected to that plug, switch the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
-        calmMs: WEEK_MS,
+        reminderMs: WEEK_MS,
       })),
   );
 }
 
 /** Needs for brakes. Their authors know of them, but may forget them after a day; the others are told soon of a brake without an end. */
-function ofBrakes({ state: { paused, maintenance }, observation }: RunResult, now: number): Need[] {
-  const forgotten = { patienceMs: BRAKE_LONG_MS, calmMs: BRAKE_LONG_MS };
-  const patience = ({ until }: Brake) =>
-    until === null ? { ...forgotten, patienceMs: PATIENCE_MS } : forgotten;
+function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult, now: number): Alert[] {
+  const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
+  const patience = ({ until }: Suspension) =>
+    until === null ? { ...forgotten, delayMs: ALERT_DELAY_MS } : forgotten;
   const ofProxmox = Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
     nodes.flatMap((node) => (node.maintenance === true ? [{ cluster, name: node.name }] : [])),
   );
@@ -259,7 +261,7 @@ function ofBrakes({ state: { paused, maintenance }, observation }: RunResult, no
             text: pauseText(paused, now),
             next: '`proxwarden unpause` ends it',
             // If ProxWarden itself has begun the pause, nobody knows of it.
-            ...(paused.by === ITSELF ? {} : patience(paused)),
+            ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },
         ]),
     ...Object.entries(maintenance).map(([name, brake]) => ({
@@ -281,12 +283,12 @@ function ofBrakes({ state: { paused, maintenance }, observation }: RunResult, no
 }
 
 /** Needs from the daily look ahead: everything runs, but the next death of a node would find containers without protection. */
-function ofTomorrow({ state }: RunResult): Need[] {
+function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text }) => ({
     key: `ahead ${key}`,
     container: null,
     title,
     text,
-    calmMs: WEEK_MS,
+    reminderMs: WEEK_MS,
   }));
 }

@@ -5,14 +5,14 @@ import type { FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../text.ts';
 import { formatMoment, formatSpan } from '../../units.ts';
-import type { Need } from './notices.ts';
+import type { Alert } from './notices.ts';
 
 /** One guest's part of the alert. Title and command are the same for all guests of the node, so they make one message. */
 export function nodeDownAlert(
   { inventory, state, now }: Situation,
   { cluster, node, requested }: NodeDown,
   { from, backupAt }: FailoverAction,
-): Pick<Need, 'title' | 'text' | 'next' | 'replacesDown'> {
+): Pick<Alert, 'title' | 'text' | 'next' | 'replacesDown'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== `${cluster}/${node}`,
   );

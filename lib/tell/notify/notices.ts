@@ -3,12 +3,12 @@ import * as z from 'zod';
 import type { Topic } from '../../model/notify.ts';
 import type { State } from '../../model/state.ts';
 import type { Operation } from '../../model/operation.ts';
-import { costOf } from '../../decide/times/cost.ts';
+import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/expected.ts';
-import { paceMs } from '../../decide/health/pace.ts';
+import { measuredIntervalMs } from '../../decide/health/pace.ts';
 import { formatDuration, formatMoment, formatSince } from '../../units.ts';
 import type { Event } from '../../model/events.ts';
-import { own } from '../../lists.ts';
+import { getOwn } from '../../lists.ts';
 
 export const Notice = z.object({
   /** The same key for the same fact, so that people are told once. */
@@ -40,27 +40,34 @@ export function noticeOf(event: Event, at: number): Notice | null {
     case 'availability': {
       const { container, down, reason, lastedMs, failedOver } = event;
       const again = lastedMs === null ? '' : ` after ${formatSince(at - lastedMs, at)}`;
-      if (down) return make(at, 'down', 'warning', container, `${container} is down`, reason);
+      if (down) return createNotice(at, 'down', 'warning', container, `${container} is down`, reason);
       return {
-        ...make(at, 'up', 'info', container, `${container} is up again${again}`, ''),
+        ...createNotice(at, 'up', 'info', container, `${container} is up again${again}`, ''),
         ...(failedOver === true ? { unless: 'failover' } : {}),
       };
     }
     case 'operation-started':
       return event.of === 'failover' && event.byHand !== true
-        ? started({ ...event, text: event.what }, at)
+        ? startedNotice({ ...event, text: event.what }, at)
         : null;
     case 'operation-ended':
-      return ended(event, at);
+      return endedNotice(event, at);
     case 'answers': {
       const { operation, container, text } = event;
       return {
-        ...make(at, 'failover', 'info', container, `${container} answers again`, `${text}${costText(event)}`),
+        ...createNotice(
+          at,
+          'failover',
+          'info',
+          container,
+          `${container} answers again`,
+          `${text}${costText(event)}`,
+        ),
         key: `${operation} answers`,
       };
     }
     case 'reconciled':
-      return make(
+      return createNotice(
         at,
         'returned',
         'warning',
@@ -70,14 +77,14 @@ export function noticeOf(event: Event, at: number): Notice | null {
       );
     case 'brake': {
       const what = event.container ?? 'ProxWarden';
-      return make(at, 'brake', 'info', event.container, `${what}: ${event.text}`, '');
+      return createNotice(at, 'brake', 'info', event.container, `${what}: ${event.text}`, '');
     }
     case 'note': {
       const { title, container, text } = event;
       if (title === undefined) return null;
       return event.urgent === true
-        ? make(at, 'needs-person', 'urgent', container, title, text)
-        : make(at, 'returned', 'info', container, title, text);
+        ? createNotice(at, 'needs-person', 'urgent', container, title, text)
+        : createNotice(at, 'returned', 'info', container, title, text);
     }
     case 'counted':
     case 'verdict':
@@ -93,16 +100,16 @@ export function noticeOf(event: Event, at: number): Notice | null {
 
 /** The notices of an operation, from its journal: people got these if nothing went wrong in between. */
 export function noticesOfOperation(op: Operation): Notice[] {
-  const told = { operation: op.id, of: op.kind, container: op.container, since: op.data.detectedAt };
+  const base = { operation: op.id, of: op.kind, container: op.container, since: op.data.detectedAt };
   const begin =
     op.kind === 'failover' && op.action?.mode === 'automatic'
-      ? [started({ ...told, text: startedText(op) }, op.createdAt)]
+      ? [startedNotice({ ...base, text: startedText(op) }, op.createdAt)]
       : [];
   const text = op.steps.findLast((step) => step.note !== '')?.note ?? op.reason;
   const end =
     op.status === 'running'
       ? null
-      : ended({ ...told, ...costOf(op), status: op.status, text }, op.endedAt ?? op.createdAt);
+      : endedNotice({ ...base, ...failoverCost(op), status: op.status, text }, op.endedAt ?? op.createdAt);
   return end === null ? begin : [...begin, end];
 }
 
@@ -116,10 +123,10 @@ function ofOutage(
   return since == null ? {} : { outage: `${container} ${since} ${what}` };
 }
 
-function started(event: Pick<Ended, 'operation' | 'container' | 'since' | 'text'>, at: number): Notice {
+function startedNotice(event: Pick<Ended, 'operation' | 'container' | 'since' | 'text'>, at: number): Notice {
   const title = `${event.container}: failover started`;
   return {
-    ...make(at, 'failover', 'warning', event.container, title, event.text),
+    ...createNotice(at, 'failover', 'warning', event.container, title, event.text),
     key: `${event.operation} started`,
     ...ofOutage(event, 'started'),
   };
@@ -133,14 +140,21 @@ const ENDS: Readonly<Record<Operation['status'], readonly [string, Urgency]>> = 
   error: ['FAILED, hands off', 'urgent'],
 };
 
-function ended(event: Ended, at: number): Notice | null {
+function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
   const [word, urgency] = ENDS[status];
   const topic = of === 'failover' ? 'failover' : 'restart';
   const name = { failover: 'failover', restart: 'restart in place', start: 'start in place' }[of];
   return {
-    ...make(at, topic, urgency, container, `${container}: ${name} ${word}`, `${text}${costText(event)}`),
+    ...createNotice(
+      at,
+      topic,
+      urgency,
+      container,
+      `${container}: ${name} ${word}`,
+      `${text}${costText(event)}`,
+    ),
     key: `${operation} ended`,
     ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     ...(next === undefined ? {} : { next }),
@@ -154,7 +168,7 @@ function costText({ outageMs = null, lostMs = null }: Pick<Ended, 'outageMs' | '
   return `; it was down for ${formatDuration(outageMs)}${lost === '' ? '' : `, and ${lost}`}`;
 }
 
-function make(
+function createNotice(
   at: number,
   topic: Topic,
   urgency: Urgency,
@@ -169,9 +183,9 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 /** The first and the longest pause between reminders. */
 const URGENT = { firstMs: 4 * HOUR_MS, lastMs: DAY_MS } as const;
-const CALM_LAST_MS = 30 * DAY_MS;
+const MAX_REMINDER_MS = 30 * DAY_MS;
 
-interface Said {
+interface AlertContent {
   readonly container: string | null;
   /** A few words: `web needs you`. */
   readonly title: string;
@@ -182,18 +196,18 @@ interface Said {
 }
 
 /** Something that waits for a person. */
-export interface Need extends Said {
+export interface Alert extends AlertContent {
   /** Identifies the need, and is the same in every run. */
   readonly key: string;
   /** For a broken inventory: identifies the error, whatever its wording. */
   readonly fingerprint?: string;
   /** People are only told after this time, since some troubles end by themselves. Default: at once. */
-  readonly patienceMs?: number;
+  readonly delayMs?: number;
   /**
    * Set for needs that hurt nobody yet, and may last for months: these are warnings, repeated after this time. Default: the
    * need is urgent.
    */
-  readonly calmMs?: number;
+  readonly reminderMs?: number;
 }
 
 interface FoldInput {
@@ -211,37 +225,41 @@ interface FoldInput {
  * Compares the needs of this run with the last ones, and returns the notices: for new needs, for those whose reminder is due,
  * and for those that are over. `known`: the record of the run before; the new one is returned, too.
  */
-export function foldNeeds(
+export function reconcileAlerts(
   known: State['needs'],
-  needs: readonly Need[],
+  needs: readonly Alert[],
   { now, repeatMs, unsettled }: FoldInput,
 ): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];
-  const say = (key: string, urgency: Urgency, { container, title, text, next, replacesDown }: Said): void =>
+  const addNotice = (
+    key: string,
+    urgency: Urgency,
+    { container, title, text, next, replacesDown }: AlertContent,
+  ): void =>
     void notices.push({
-      ...make(now, 'needs-person', urgency, container, title, text),
+      ...createNotice(now, 'needs-person', urgency, container, title, text),
       key,
       ...(next === undefined ? {} : { next }),
       ...(replacesDown === undefined ? {} : { replacesDown }),
     });
-  for (const { key, patienceMs = 0, calmMs, replacesDown, ...said } of needs) {
-    const before = own(known, key);
+  for (const { key, delayMs = 0, reminderMs, replacesDown, ...content } of needs) {
+    const before = getOwn(known, key);
     // After the clock was set back, the time begins anew.
     const since = Math.min(before?.since ?? now, now);
     const toldAt = before?.toldAt == null ? null : Math.min(before.toldAt, now);
     const due =
       toldAt === null
-        ? now - since >= patienceMs
-        : now - toldAt >= pauseAfter(toldAt - since, calmMs, repeatMs);
+        ? now - since >= delayMs
+        : now - toldAt >= reminderInterval(toldAt - since, reminderMs, repeatMs);
     const lasts = toldAt === null ? '' : `, for ${formatSince(since, now)}`;
     if (due)
-      say(`${key} ${now}`, calmMs === undefined ? 'urgent' : 'warning', {
-        ...said,
+      addNotice(`${key} ${now}`, reminderMs === undefined ? 'urgent' : 'warning', {
+        ...content,
         ...(replacesDown === undefined ? {} : { replacesDown }),
-        title: `${said.title}${lasts}`,
+        title: `${content.title}${lasts}`,
       });
-    ledger[key] = { since, toldAt: due ? now : toldAt, ...said };
+    ledger[key] = { since, toldAt: due ? now : toldAt, ...content };
   }
   for (const [key, entry] of Object.entries(known)) {
     const { since, toldAt, container, title } = entry;
@@ -251,7 +269,7 @@ export function foldNeeds(
       continue;
     }
     const lasted = formatDuration(Math.max(now - since, 0));
-    say(`${key} over ${now}`, 'info', { container, title: `Over after ${lasted}: ${title}`, text: '' });
+    addNotice(`${key} over ${now}`, 'info', { container, title: `Over after ${lasted}: ${title}`, text: '' });
   }
   return { ledger, notices };
 }
@@ -261,14 +279,14 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   const [before, now] = runs.slice(-2);
   if (before === undefined || now === undefined) return [];
   const gapMs = now - before;
-  if (gapMs < Math.max(DAY_MS, 2 * (paceMs(runs) ?? 0))) return [];
+  if (gapMs < Math.max(DAY_MS, 2 * (measuredIntervalMs(runs) ?? 0))) return [];
   const title = `ProxWarden runs again, after ${formatDuration(gapMs)}`;
   const text = `nothing was protected since its last run (${formatMoment(before, now)})`;
-  return [make(now, 'needs-person', 'warning', null, title, text)];
+  return [createNotice(now, 'needs-person', 'warning', null, title, text)];
 }
 
 /** The pause until the next reminder of a need that had lasted for `lastedMs` at the last one: as long again, within limits. */
-function pauseAfter(lastedMs: number, calmMs: number | undefined, repeatMs: number | null): number {
-  if (calmMs !== undefined) return Math.min(Math.max(calmMs, lastedMs), CALM_LAST_MS);
+function reminderInterval(lastedMs: number, reminderMs: number | undefined, repeatMs: number | null): number {
+  if (reminderMs !== undefined) return Math.min(Math.max(reminderMs, lastedMs), MAX_REMINDER_MS);
   return repeatMs ?? Math.min(Math.max(URGENT.firstMs, lastedMs), URGENT.lastMs);
 }

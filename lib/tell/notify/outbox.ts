@@ -13,12 +13,12 @@ import { withLockSync } from '../../state/lock/lock.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
-const WAITS_MS = [60_000, 120_000, 300_000, 900_000, 3_600_000];
+const RETRY_DELAYS_MS = [60_000, 120_000, 300_000, 900_000, 3_600_000];
 /** After this time nobody wants the message any more. */
 const EXPIRY_MS = 3 * 86_400_000;
 /** The most messages that wait for one target. Beyond that, the oldest are dropped, the least urgent first. */
-const MOST = 100;
-const MOST_KEYS = 400;
+const MAX_QUEUED = 100;
+const MAX_KEYS = 400;
 
 const Entry = z.object({
   target: z.string(),
@@ -81,14 +81,14 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
       change((outbox) => {
         for (const notice of notices) {
           const { key, outage = key } = notice;
-          const told = outbox.known.includes(key) || outbox.known.includes(outage);
+          const isKnown = outbox.known.includes(key) || outbox.known.includes(outage);
           outbox.known.push(...[...new Set([key, outage])].filter((one) => !outbox.known.includes(one)));
-          if (told) continue;
+          if (isKnown) continue;
           for (const { name, topics } of targets)
             if (wants(topics, notice))
               outbox.waiting.push({ target: name, notice, attempts: 0, notBefore: 0, failure: null });
         }
-        outbox.known.splice(0, Math.max(0, outbox.known.length - MOST_KEYS));
+        outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
         for (const { name } of targets) outbox.waiting = withoutTooMany(outbox.waiting, name);
       });
     },
@@ -101,7 +101,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         outbox.waiting = outbox.waiting.filter((entry) => names.has(entry.target));
         // A reservation that lies too far ahead was made before the clock was set back.
         const due = outbox.waiting.filter(
-          ({ notBefore }) => notBefore <= now || notBefore > now + (WAITS_MS.at(-1) ?? 0),
+          ({ notBefore }) => notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0),
         );
         for (const entry of due) entry.notBefore = now + CLAIM_MS;
         return structuredClone(due);
@@ -116,7 +116,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           if (!taken.some(same(entry))) return true;
           if (failure === null) return false;
           entry.failure = failure;
-          entry.notBefore = now + (WAITS_MS[entry.attempts] ?? WAITS_MS.at(-1) ?? 0);
+          entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? RETRY_DELAYS_MS.at(-1) ?? 0);
           entry.attempts += 1;
           if (now - entry.notice.at < EXPIRY_MS) return true;
           lost.push(entry);
@@ -135,7 +135,7 @@ function wants(topics: NotifyTarget['topics'], { topic, unless }: Notice): boole
 
 function withoutTooMany(waiting: readonly OutboxEntry[], target: string): OutboxEntry[] {
   const own = waiting.filter((entry) => entry.target === target);
-  while (own.length > MOST)
+  while (own.length > MAX_QUEUED)
     own.splice(
       Math.max(
         own.findIndex(({ notice }) => notice.urgency === 'info'),

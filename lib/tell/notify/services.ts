@@ -1,6 +1,6 @@
 /** Builds the HTTP request that each service wants for a message. Pure: the caller passes the secrets. */
 import type { SecretRef, UrlRef } from '../../model/references.ts';
-import type { NotifyVia } from '../../model/notify.ts';
+import type { NotifyChannel } from '../../model/notify.ts';
 import { fillTemplate, messageText, shorten, shortenBytes, type Message } from './message.ts';
 
 export interface HttpRequest {
@@ -10,7 +10,7 @@ export interface HttpRequest {
   readonly body: string;
 }
 
-type HttpVia = Exclude<NotifyVia, { readonly kind: 'email' | 'exec' }>;
+type HttpVia = Exclude<NotifyChannel, { readonly kind: 'email' | 'exec' }>;
 
 const NTFY_PRIORITY = { info: 3, warning: 4, urgent: 5 } as const;
 const NTFY_TAG = { info: 'white_check_mark', warning: 'warning', urgent: 'rotating_light' } as const;
@@ -18,7 +18,7 @@ const GOTIFY_PRIORITY = { info: 4, warning: 6, urgent: 9 } as const;
 /** ntfy turns a text of more than 4,096 bytes into an attachment, or refuses it. */
 const NTFY_BYTES = 4000;
 /** Limits of the services, in characters. */
-const MOST = { slack: 30_000, discord: 1900, telegram: 4000 } as const;
+const MAX_LENGTH = { slack: 30_000, discord: 1900, telegram: 4000 } as const;
 
 /** `read`: returns the secret behind a reference. Throws the errors of `read`. */
 export function httpRequestOf(via: HttpVia, message: Message, read: (ref: SecretRef) => string): HttpRequest {
@@ -45,7 +45,7 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
     }
     case 'slack': {
       // Text from a node must not become a mention or a link.
-      const text = messageText(message, MOST.slack)
+      const text = messageText(message, MAX_LENGTH.slack)
         .replaceAll('&', '&amp;')
         .replaceAll('<', '&lt;')
         .replaceAll('>', '&gt;');
@@ -53,13 +53,13 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
     }
     case 'discord':
       return post(read(via.url), {
-        content: messageText(message, MOST.discord),
+        content: messageText(message, MAX_LENGTH.discord),
         allowed_mentions: { parse: [] },
       });
     case 'telegram':
       return post(`${via.url.replace(/\/$/, '')}/bot${read(via.token)}/sendMessage`, {
         chat_id: via.chat,
-        text: messageText(message, MOST.telegram),
+        text: messageText(message, MAX_LENGTH.telegram),
         link_preview_options: { is_disabled: true },
       });
     case 'gotify': {

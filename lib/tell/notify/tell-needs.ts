@@ -8,9 +8,9 @@ import type { Operation } from '../../model/operation.ts';
 import type { StateStore } from '../../state/store.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
-import { amongRunners, needsOfInventory } from './broken-inventory.ts';
-import { isShown, needsOf } from './needs.ts';
-import { foldNeeds, noticeOfGap, noticesOfOperation, type Need } from './notices.ts';
+import { mergeAcrossHosts, inventoryAlerts } from './broken-inventory.ts';
+import { isShownInStatus, alertsOf } from './needs.ts';
+import { reconcileAlerts, noticeOfGap, noticesOfOperation, type Alert } from './notices.ts';
 import type { Notifier } from './notifier.ts';
 
 /** If an operation ended before that, nobody wants to hear of it for the first time. */
@@ -30,19 +30,23 @@ interface Deps {
  * Sends first, and notes that afterwards: if the run is killed in between, the messages are sent again. Returns why the note
  * was impossible, which must not hide the run's other messages.
  */
-export async function tellNeeds(
+export async function sendAlerts(
   { inventory, state, notifier, runtime }: Deps,
   result: RunResult,
 ): Promise<string[]> {
   const now = runtime.clock.now();
   const host = hostOf(runtime);
-  const found = [...needsOfInventory(inventory, host), ...needsOf(result, inventory, now)];
-  const { needs, known, others } = amongRunners(result.state, found.map(withoutSecrets), { host, now });
+  const found = [...inventoryAlerts(inventory, host), ...alertsOf(result, inventory, now)];
+  const { needs, known, others } = mergeAcrossHosts(result.state, found.map(withoutSecrets), { host, now });
   const { repeatMs } = inventory.notify;
-  const { ledger, notices } = foldNeeds(known, needs, { now, repeatMs, unsettled: unsettledOf(result) });
+  const { ledger, notices } = reconcileAlerts(known, needs, {
+    now,
+    repeatMs,
+    unsettled: unsettledOf(result),
+  });
   notifier.add([...noticeOfGap(result.state.recentRuns), ...notices]);
   const needsNow = { ...others, ...ledger };
-  if (essence(needsNow) === essence(result.state.needs)) return [];
+  if (comparisonKey(needsNow) === comparisonKey(result.state.needs)) return [];
   return unlessUnwritable(async () => void (await state.update((s) => void (s.needs = needsNow))));
 }
 
@@ -50,26 +54,26 @@ export async function tellNeeds(
  * Tells people at once that the inventory is broken or withdrawn, since a failover in this run may take hours. They are told
  * again when the error changes. Throws StandbyError if this runner may not write, and so sends nothing.
  */
-export async function tellOfInventory(
+export async function sendInventoryAlerts(
   { inventory, state, notifier, runtime }: Deps,
-  given: readonly Need[],
+  given: readonly Alert[],
 ): Promise<string[]> {
   if (given.length === 0) return [];
   state.assertWritable();
   const now = runtime.clock.now();
   const found = given.map(withoutSecrets);
-  const newsIn = (known: State): Need[] =>
-    amongRunners(known, found, { host: hostOf(runtime), now }).needs.filter(({ key }) => {
+  const unsentAlerts = (known: State): Alert[] =>
+    mergeAcrossHosts(known, found, { host: hostOf(runtime), now }).needs.filter(({ key }) => {
       const { toldAt, since } = known.needs[key] ?? { toldAt: null, since: -Infinity };
       return toldAt === null && Math.abs(now - since) >= CLAIM_MS;
     });
-  if (newsIn(state.read()).length === 0) return [];
+  if (unsentAlerts(state.read()).length === 0) return [];
   const { repeatMs } = inventory.notify;
-  const fold = (news: readonly Need[]) => foldNeeds({}, news, { now, repeatMs, unsettled: new Set() });
-  let news: Need[] = [];
+  const fold = (news: readonly Alert[]) => reconcileAlerts({}, news, { now, repeatMs, unsettled: new Set() });
+  let news: Alert[] = [];
   return unlessUnwritable(async () => {
     await state.update((s) => {
-      news = newsIn(s);
+      news = unsentAlerts(s);
       for (const [key, need] of Object.entries(fold(news).ledger)) s.needs[key] = { ...need, toldAt: null };
     });
     const { ledger, notices } = fold(news);
@@ -83,7 +87,7 @@ export function hostOf({ runner }: Deps['runtime']): string {
 }
 
 /** The need without secrets, since it goes into the state. */
-function withoutSecrets(need: Need): Need {
+function withoutSecrets(need: Alert): Alert {
   return {
     ...need,
     title: redact(need.title),
@@ -103,7 +107,7 @@ async function unlessUnwritable(write: () => Promise<void>): Promise<string[]> {
 }
 
 /** Adds notices from the journals that a killed run has not sent. */
-export function tellOperations(
+export function recoverOperationNotices(
   { notifier, runtime }: Pick<Deps, 'notifier' | 'runtime'>,
   operations: readonly Operation[],
 ): void {
@@ -129,10 +133,12 @@ function unsettledOf({ decisions, state }: RunResult): Set<string> {
  * The parts of the needs that matter for a write. Texts contain ages, which change every minute, so only the texts that
  * `status` shows have to be from this run.
  */
-function essence(needs: State['needs']): string {
+function comparisonKey(needs: State['needs']): string {
   return JSON.stringify(
     Object.entries(needs).map(([key, { since, toldAt, container, title, text, next, fingerprint }]) =>
-      isShown(key) ? [key, since, toldAt, container, title, text, next, fingerprint] : [key, since, toldAt],
+      isShownInStatus(key)
+        ? [key, since, toldAt, container, title, text, next, fingerprint]
+        : [key, since, toldAt],
     ),
   );
 }

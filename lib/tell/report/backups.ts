@@ -1,7 +1,7 @@
 /** Finds the backup that a failover of each container would use now. Pure. */
-import { unreadList } from '../../decide/backups/fresh.ts';
-import { lookAt } from '../../decide/doctor/look.ts';
-import type { Facts } from '../../decide/doctor/facts.ts';
+import { backupListProblem } from '../../decide/backups/fresh.ts';
+import { buildDoctorContext } from '../../decide/doctor/look.ts';
+import type { DoctorFacts } from '../../decide/doctor/facts.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import { formatDuration } from '../../units.ts';
 
@@ -19,17 +19,17 @@ export interface Backup {
 }
 
 /** The backups, chosen as a failover would. For containers in clusters that can't be seen, nothing is known. */
-export function backupsOf(inventory: Inventory, facts: Facts): Map<string, Backup> {
+export function backupsOf(inventory: Inventory, facts: DoctorFacts): Map<string, Backup> {
   const found = new Map<string, Backup>();
-  for (const { view, containers } of lookAt(inventory, facts).clusters)
-    for (const { container, choice, at } of containers) {
+  for (const { view, containers } of buildDoctorContext(inventory, facts).clusters)
+    for (const { guest, choice, at } of containers) {
       if (choice === null || at === null || view === null) continue;
       const backup = choice.chosen ?? choice.tooOld;
-      const rpoMs = container.backup.maxAgeMs;
+      const rpoMs = guest.backup.maxAgeMs;
       const rpo = `at most ${formatDuration(rpoMs)} accepted`;
-      const unread = unreadList(facts.observation, container, at);
+      const unread = backupListProblem(facts.observation, guest, at);
       if (backup === null && unread !== null) {
-        found.set(container.name, {
+        found.set(guest.name, {
           kind: 'unknown',
           at: null,
           rpoMs,
@@ -39,7 +39,7 @@ export function backupsOf(inventory: Inventory, facts: Facts): Map<string, Backu
       }
       if (backup === null) {
         const why = choice.rejected[0]?.why;
-        found.set(container.name, {
+        found.set(guest.name, {
           kind: 'none',
           at: null,
           rpoMs,
@@ -48,7 +48,7 @@ export function backupsOf(inventory: Inventory, facts: Facts): Map<string, Backu
         continue;
       }
       const ageMs = Math.max(facts.at - backup.at, 0);
-      found.set(container.name, {
+      found.set(guest.name, {
         kind: choice.chosen === null ? 'old' : ageMs > LATE * rpoMs ? 'late' : 'fresh',
         at: backup.at,
         rpoMs,

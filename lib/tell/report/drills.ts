@@ -1,12 +1,12 @@
 /** The page of test restores, as a proof that backups work: each container, when it was last proven, and how. Pure. */
-import type { Drilled, DrillResult } from '../../model/drill.ts';
-import type { Container, Inventory } from '../../model/inventory.ts';
+import type { DrillHistory, DrillResult } from '../../model/drill.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
 import { formatDuration, formatStamp, zoneOf } from '../../units.ts';
-import { list, plain, table } from '../markdown.ts';
+import { list, escapeMarkdown, table } from '../markdown.ts';
 
 export interface DrillsInput {
-  readonly inventory: Pick<Inventory, 'containers'>;
-  readonly drilled: Readonly<Record<string, Drilled>>;
+  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly drilled: Readonly<Record<string, DrillHistory>>;
   /** Why containers could not be tested at the last try. */
   readonly untested: Readonly<Record<string, { readonly at: number; readonly why: string }>>;
   readonly only?: ReadonlySet<string> | undefined;
@@ -33,9 +33,9 @@ const RANK: Readonly<Record<DrillLine['result'], number>> = {
 
 /** Every protected container. Those without a proof come first, then the oldest proof. */
 export function drillLines({ inventory, drilled, untested, only }: DrillsInput): DrillLine[] {
-  return Object.values(inventory.containers)
+  return Object.values(inventory.guests)
     .filter(({ name, mode }) => mode === 'protect' && (only?.has(name) ?? true))
-    .map(({ name }: Container): DrillLine => {
+    .map(({ name }: ProtectedGuest): DrillLine => {
       const { last = null, passed = null } = drilled[name] ?? {};
       const result =
         last === null
@@ -53,7 +53,7 @@ export function drillLines({ inventory, drilled, untested, only }: DrillsInput):
 export function drillsMarkdown(input: DrillsInput): string {
   const { now } = input;
   const lines = drillLines(input);
-  const of = (result: DrillLine['result']): DrillLine[] => lines.filter((one) => one.result === result);
+  const of = (result: DrillLine['result']): DrillLine[] => lines.filter((line) => line.result === result);
   const tested = lines.flatMap(({ container, last }) => (last === null ? [] : [{ container, last }]));
   const cell = (ms: number | null): string => (ms === null ? '–' : formatDuration(ms));
   return [
@@ -72,7 +72,7 @@ export function drillsMarkdown(input: DrillsInput): string {
           list(
             of('failed').map(
               ({ container, last, passed }) =>
-                `**${plain(container)}**: ${plain(last?.failure ?? '')} (${formatStamp(last?.at ?? 0)}). Before that: ${passed === null ? 'never passed' : `passed ${formatStamp(passed.at)}`}`,
+                `**${escapeMarkdown(container)}**: ${escapeMarkdown(last?.failure ?? '')} (${formatStamp(last?.at ?? 0)}). Before that: ${passed === null ? 'never passed' : `passed ${formatStamp(passed.at)}`}`,
             ),
           ),
         ]),
@@ -83,7 +83,7 @@ export function drillsMarkdown(input: DrillsInput): string {
           list(
             of('never tested').map(
               ({ container, untested }) =>
-                `**${plain(container)}**${untested === null ? '' : `: ${plain(untested.why)} (${formatStamp(untested.at)})`}`,
+                `**${escapeMarkdown(container)}**${untested === null ? '' : `: ${escapeMarkdown(untested.why)} (${formatStamp(untested.at)})`}`,
             ),
           ),
         ]),
@@ -105,15 +105,15 @@ export function drillsMarkdown(input: DrillsInput): string {
               'Journal',
             ],
             tested.map(({ container, last }) => [
-              plain(container),
+              escapeMarkdown(container),
               formatStamp(last.at),
               last.failure !== null ? '**failed**' : last.level === 'answers' ? 'answers' : 'starts',
               last.standby === true ? 'standby' : cell(last.restoreMs),
               cell(last.startMs),
               cell(last.answerMs),
-              `${plain(last.volid)} (${formatStamp(last.backupAt)})`,
-              plain(last.node),
-              plain(
+              `${escapeMarkdown(last.volid)} (${formatStamp(last.backupAt)})`,
+              escapeMarkdown(last.node),
+              escapeMarkdown(
                 [...last.without, ...last.unasked.map((label) => `${label} (not asked)`)].join(', ') || '–',
               ),
               last.operation,

@@ -1,8 +1,8 @@
 /** Calculates the availability and latency of a container over days. Pure. */
-import { dateOf, type ContainerDay, type OldDay } from '../../state/availability.ts';
+import { dateOf, type GuestDay, type DaySummary } from '../../state/availability.ts';
 import { hoursOf } from '../../state/hours.ts';
 import { percentile, sumOf, type Latencies } from '../../state/latency.ts';
-import { own } from '../../lists.ts';
+import { getOwn } from '../../lists.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -52,34 +52,34 @@ export function lastDays<T>(days: readonly DayOf<T>[], count: number, now: numbe
 
 /** The figures of those days for one container; null: no run has seen it. */
 export function daysOf(
-  container: string,
-  days: readonly DayOf<ContainerDay>[],
+  guest: string,
+  days: readonly DayOf<GuestDay>[],
 ): { readonly date: string; readonly figures: DayFigures | null }[] {
   return days.map((day) => {
-    const record = own(day.containers, container);
+    const record = getOwn(day.containers, guest);
     return { date: day.date, figures: record === undefined ? null : figuresOf(record) };
   });
 }
 
 /** The container's availability on each of these days; null: it was not watched. */
 export function availabilityOf(
-  container: string,
-  days: readonly DayOf<OldDay['containers'][string]>[],
+  guest: string,
+  days: readonly DayOf<DaySummary['containers'][string]>[],
 ): (number | null)[] {
   return days.map((day) => {
-    const { seenMs, downMs } = own(day.containers, container) ?? { seenMs: 0, downMs: 0 };
+    const { seenMs, downMs } = getOwn(day.containers, guest) ?? { seenMs: 0, downMs: 0 };
     return availability(seenMs, downMs);
   });
 }
 
 /** The last hours of these days up to the one of `now`. */
-export function lastHours(container: string, days: readonly DayOf<ContainerDay>[], now: number): Hours {
+export function lastHours(guest: string, days: readonly DayOf<GuestDay>[], now: number): Hours {
   const kept = new Map(
     days
       .slice(-Math.ceil(HOURS / 24) - 1)
       .flatMap((day) =>
-        hoursOf(own(day.containers, container)?.hours ?? '').map(
-          (one) => [Date.parse(day.date) / HOUR_MS + one.hour, one] as const,
+        hoursOf(getOwn(day.containers, guest)?.hours ?? '').map(
+          (hour) => [Date.parse(day.date) / HOUR_MS + hour.hour, hour] as const,
         ),
       ),
   );
@@ -87,14 +87,14 @@ export function lastHours(container: string, days: readonly DayOf<ContainerDay>[
     kept.get(Math.floor(now / HOUR_MS) - (HOURS - 1 - index)),
   );
   return {
-    availability: hours.map((one) => (one === undefined ? null : one.healthy / one.runs)),
-    latencyMs: hours.map((one) =>
-      one === undefined || one.latencyMs === 0 ? null : one.latencyMs / one.healthy,
+    availability: hours.map((hour) => (hour === undefined ? null : hour.healthy / hour.runs)),
+    latencyMs: hours.map((hour) =>
+      hour === undefined || hour.latencyMs === 0 ? null : hour.latencyMs / hour.healthy,
     ),
   };
 }
 
-function figuresOf({ runs, healthy, seenMs, downMs, latency, maxMs }: ContainerDay): DayFigures {
+function figuresOf({ runs, healthy, seenMs, downMs, latency, maxMs }: GuestDay): DayFigures {
   return { ...shared(latency, seenMs, downMs), downMs, runs, healthy, maxMs, seenMs, latency };
 }
 

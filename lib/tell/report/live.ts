@@ -1,7 +1,7 @@
 /** Keeps an open page up to date, and turns it grey when nobody writes it any more. */
 import { createHash } from 'node:crypto';
 import { html, Html } from './html.ts';
-import type { Kind } from './parts.ts';
+import type { Severity } from './parts.ts';
 
 /** How often the page looks for a newer version. */
 const EVERY_MS = 60_000;
@@ -46,21 +46,21 @@ const POLICY = [
 ].join('; ');
 
 /** Icons for the browser's tab: a colour and a sign for each state. */
-const ICONS: Readonly<Record<Kind, readonly [colour: string, sign: string]>> = {
+const ICONS: Readonly<Record<Severity, readonly [colour: string, sign: string]>> = {
   ok: ['#2da44e', 'm4.5 8.5 2.5 2.5 4.5-5'],
   warn: ['#bf8700', 'M8 4v5m0 3v0'],
   bad: ['#cf222e', 'm5 5 6 6m0-6-6 6'],
   mute: ['#6e7781', 'M5 8h6'],
 };
 
-function iconOf(kind: Kind): string {
+function iconOf(kind: Severity): string {
   const [colour, sign] = ICONS[kind];
   const drawing = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><circle cx="8" cy="8" r="8" fill="${colour}"/><path d="${sign}" fill="none" stroke="#fff" stroke-width="2" stroke-linecap="round"/></svg>`;
   return `data:image/svg+xml,${encodeURIComponent(drawing)}`;
 }
 
 /** The end of the page's head. `state`: the worst of all that it shows. */
-export function liveHead(state: Kind): Html {
+export function liveHead(state: Severity): Html {
   return html`<meta http-equiv="Content-Security-Policy" content="${POLICY}" />
     <noscript><meta http-equiv="refresh" content="${EVERY_MS / 1000}" /></noscript>
     <link rel="icon" href="${iconOf(state)}" data-old="${iconOf('mute')}" />`;

@@ -1,15 +1,15 @@
 /** Writes the report as Markdown: for an issue, a wiki, the summary of a CI job. Pure. */
-import { drilledText } from '../../decide/drill/verdict.ts';
+import { drillHistoryText } from '../../decide/drill/verdict.ts';
 import { standbyText } from '../../decide/standby/overview.ts';
 import { formatDuration, formatStamp, zoneOf } from '../../units.ts';
-import { wordFor } from '../../model/guest-kind.ts';
-import { capital } from '../../text.ts';
+import { guestNoun } from '../../model/guest-kind.ts';
+import { capitalize } from '../../text.ts';
 import { groupedFindings } from '../doctor.ts';
 import { auditCells, offTexts } from '../audit/words.ts';
-import { code, list, plain, table } from '../markdown.ts';
+import { code, list, escapeMarkdown, table } from '../markdown.ts';
 import { nodeCells } from '../node-table.ts';
 import { latencyText, percentText } from './figures.ts';
-import type { Fate, Report, ReportContainer } from './model.ts';
+import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
 import { outageRows } from './outages.ts';
 import { findingTexts, headline, tiles } from './summary.ts';
 
@@ -21,20 +21,21 @@ export function reportMarkdown(report: Report): string {
   const outages = outageRows(containers, at).slice(0, OUTAGES);
   const lost = auditCells(audit);
   const off = offTexts(audit);
-  const name = capital(wordFor(containers));
+  const name = capitalize(guestNoun(containers));
   return [
-    `# ProxWarden: ${plain(headline(report))}`,
+    `# ProxWarden: ${escapeMarkdown(headline(report))}`,
     `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the state alone: nothing was looked at'}.`,
     list(
       tiles(report).map(
-        ({ what, figure, note }) => `${what}: **${plain(figure)}**${note === null ? '' : `, ${plain(note)}`}`,
+        ({ what, figure, note }) =>
+          `${what}: **${escapeMarkdown(figure)}**${note === null ? '' : `, ${escapeMarkdown(note)}`}`,
       ),
     ),
-    ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${plain(text)}`))]),
+    ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${escapeMarkdown(text)}`))]),
     '## Nodes',
     table(
       ['Node', 'State', 'Power', 'Last answer', 'Detail'],
-      nodeCells(nodes, at).map((cells) => cells.map(plain)),
+      nodeCells(nodes, at).map((cells) => cells.map(escapeMarkdown)),
     ),
     `## ${name}s`,
     table(
@@ -48,7 +49,7 @@ export function reportMarkdown(report: Report): string {
         'Node dies',
         'Service dies',
       ],
-      containers.map((one) => containerRow(one, at)),
+      containers.map((guest) => guestRow(guest, at)),
     ),
     '## Outages',
     outages.length === 0
@@ -57,10 +58,10 @@ export function reportMarkdown(report: Report): string {
           [`Since (${zoneOf(at)})`, name, 'Lasted', 'Cause', 'What ProxWarden did'],
           outages.map(({ since, container, lasted, cause, done }) => [
             formatStamp(since),
-            plain(container),
+            escapeMarkdown(container),
             lasted,
-            plain(cause ?? 'not known here'),
-            plain(done.join('; ') || 'nothing'),
+            escapeMarkdown(cause ?? 'not known here'),
+            escapeMarkdown(done.join('; ') || 'nothing'),
           ]),
         ),
     ...(lost.length + off.length === 0 ? [] : ['## If a node dies now']),
@@ -70,30 +71,30 @@ export function reportMarkdown(report: Report): string {
           table(
             ['Node', 'Then', 'Why not'],
             lost.map(({ node, what, troubles }) => [
-              plain(node),
-              plain(what),
+              escapeMarkdown(node),
+              escapeMarkdown(what),
               troubles
                 .flatMap(({ text, remedy, commands }) => [
-                  plain(text),
-                  ...(remedy === null ? [] : [`→ ${plain(remedy)}`]),
+                  escapeMarkdown(text),
+                  ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
                   ...commands.map(code),
                 ])
                 .join('<br>') || '–',
             ]),
           ),
         ]),
-    ...(off.length === 0 ? [] : [list(off.map(plain))]),
+    ...(off.length === 0 ? [] : [list(off.map(escapeMarkdown))]),
     ...consequences.flatMap(({ cluster, rows }) => [
-      `## What would happen in ${plain(cluster)}`,
+      `## What would happen in ${escapeMarkdown(cluster)}`,
       table(
         ['If', `${name}s`, 'Then'],
         rows.map(({ event, containers: names, text, commands, remedy, back }) => [
-          plain(event),
-          plain(names.join(', ')),
+          escapeMarkdown(event),
+          escapeMarkdown(names.join(', ')),
           [
-            plain(text),
+            escapeMarkdown(text),
             ...(back === null ? [] : [back]),
-            ...(remedy === null ? [] : [`→ ${plain(remedy)}`]),
+            ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
             ...commands.map(code),
           ].join('<br>'),
         ]),
@@ -109,58 +110,62 @@ export function reportMarkdown(report: Report): string {
           [`When (${zoneOf(at)})`, name, 'What', 'Status', 'Took', 'Outage', 'Data lost', 'Moved'],
           operations.map((op) => [
             formatStamp(op.startedAt),
-            plain(op.container),
+            escapeMarkdown(op.container),
             op.kind,
             op.status,
             op.endedAt === null ? '–' : formatDuration(op.endedAt - op.startedAt),
             op.outageMs === null ? '–' : formatDuration(op.outageMs),
             op.lostMs === null ? '–' : formatDuration(op.lostMs),
-            plain(op.move ?? '–'),
+            escapeMarkdown(op.move ?? '–'),
           ]),
         ),
   ].join('\n\n');
 }
 
-function containerRow(one: ReportContainer, at: number): string[] {
-  const { week, month } = one.averages;
+function guestRow(guest: ReportGuest, at: number): string[] {
+  const { week, month } = guest.averages;
   return [
-    `**${plain(one.container)}**${one.mode === 'protect' ? '' : ` (${one.mode} only)`}`,
-    `${one.error === null ? `${one.verdict}: ` : ''}${plain(one.detail)}`,
-    plain(one.where),
+    `**${escapeMarkdown(guest.container)}**${guest.mode === 'protect' ? '' : ` (${guest.mode} only)`}`,
+    `${guest.error === null ? `${guest.verdict}: ` : ''}${escapeMarkdown(guest.detail)}`,
+    escapeMarkdown(guest.where),
     `${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}`,
     `${percentText(week.availability)} / ${percentText(month.availability)}`,
-    plain(
+    escapeMarkdown(
       [
-        one.backup.text,
-        ...(one.drilled === null ? [] : [drilledText(one.drilled, at)]),
-        ...(one.standby === null ? [] : [standbyText(one.standby, at)]),
+        guest.backup.text,
+        ...(guest.drilled === null ? [] : [drillHistoryText(guest.drilled, at)]),
+        ...(guest.standby === null ? [] : [standbyText(guest.standby, at)]),
       ].join('; '),
     ),
-    fate(one.nodeDies),
-    fate(one.serviceDies),
+    fate(guest.nodeDies),
+    fate(guest.serviceDies),
   ];
 }
 
-const FATES: Readonly<Record<Fate['outcome'], string>> = {
+const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
   automatic: 'by itself',
   'by-hand': 'waits for you',
   nothing: 'nothing is done',
   blocked: '**blocked**',
 };
 
-function fate(one: Fate | null): string {
-  return one === null ? '–' : FATES[one.outcome];
+function fate(outcome: PredictedOutcome | null): string {
+  return outcome === null ? '–' : FATES[outcome.outcome];
 }
 
 function finding(group: Report['findings']): string {
   const [first] = group;
   if (first === undefined) return '';
-  const names = [...new Set(group.map((one) => one.name))].join(', ');
+  const names = [...new Set(group.map((doctorFinding) => doctorFinding.name))].join(', ');
   const once = (words: readonly string[]): string[] => [...new Set(words)];
   return [
-    `${first.level === 'fail' ? '**failure**' : 'warning'} ${first.id}, ${plain(names)}:`,
-    findingTexts(group).map(plain).join('; '),
-    ...once(group.flatMap((one) => (one.fix === null ? [] : [`→ ${plain(one.fix)}`]))),
-    ...once(group.flatMap((one) => one.commands)).map(code),
+    `${first.level === 'fail' ? '**failure**' : 'warning'} ${first.id}, ${escapeMarkdown(names)}:`,
+    findingTexts(group).map(escapeMarkdown).join('; '),
+    ...once(
+      group.flatMap((doctorFinding) =>
+        doctorFinding.fix === null ? [] : [`→ ${escapeMarkdown(doctorFinding.fix)}`],
+      ),
+    ),
+    ...once(group.flatMap((doctorFinding) => doctorFinding.commands)).map(code),
   ].join(' ');
 }

@@ -2,20 +2,24 @@
 import { decide } from '../../decide/decide.ts';
 import type { Consequence } from '../../decide/doctor/consequences.ts';
 import type { Diagnosis } from '../../decide/doctor/diagnose.ts';
-import type { Facts, Finding } from '../../decide/doctor/facts.ts';
-import { barredIn, standbyOverview, type StandbyOverview } from '../../decide/standby/overview.ts';
+import type { DoctorFacts, DoctorFinding } from '../../decide/doctor/facts.ts';
+import {
+  blockerFromObservation,
+  standbyOverview,
+  type StandbyOverview,
+} from '../../decide/standby/overview.ts';
 import type { Observation } from '../../model/observation.ts';
-import type { Decision, Incarnation } from '../../model/decision.ts';
-import type { Drilled } from '../../model/drill.ts';
-import type { Container, Inventory } from '../../model/inventory.ts';
-import { DAYS_KEPT, DAYS_WHOLE, type Day, type OldDay } from '../../state/availability.ts';
+import type { Decision, Copy } from '../../model/decision.ts';
+import type { DrillHistory } from '../../model/drill.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
+import { RETENTION_DAYS, DETAILED_DAYS, type Day, type DaySummary } from '../../state/availability.ts';
 import type { StandbyRecord } from '../../state/standbys.ts';
 import type { State } from '../../model/state.ts';
 import type { EventRecord, Operation } from '../../model/operation.ts';
 import { formatDuration } from '../../units.ts';
 import { auditOf, type NodeAudit } from '../audit/model.ts';
 import { pauseLines } from '../brakes.ts';
-import { outcomes, type Outcome } from '../consequences.ts';
+import { predictionRows, type PredictionRow } from '../consequences.ts';
 import { historyOf, type HistoryRow } from '../history.ts';
 import { nodeRows, type NodeRow } from '../node-table.ts';
 import { leftInventory, statusRows, type StatusRow } from '../status-table.ts';
@@ -31,7 +35,7 @@ import {
 } from './figures.ts';
 import { backupsOf, type Backup } from './backups.ts';
 import { outagesOf, type Outage } from './outages.ts';
-import { waitingOf, waitingTexts } from '../waiting.ts';
+import { requiredActions, requiredActionTexts } from '../waiting.ts';
 import { groupBy } from '../../lists.ts';
 
 /** How many operations are shown, the newest first. */
@@ -43,14 +47,14 @@ export interface ReportInput {
   readonly inventory: Inventory;
   readonly state: State;
   /** The facts of a look just now; null: there was none, and `last` is all there is. */
-  readonly looked: { readonly facts: Facts; readonly diagnosis: Diagnosis } | null;
+  readonly looked: { readonly facts: DoctorFacts; readonly diagnosis: Diagnosis } | null;
   readonly last: Observation | null;
   readonly days: readonly Day[];
-  readonly older: readonly OldDay[];
+  readonly older: readonly DaySummary[];
   /** The events, oldest first. */
   readonly events: readonly EventRecord[];
   /** The results of the containers' last tests. */
-  readonly drilled?: Readonly<Record<string, Drilled>> | undefined;
+  readonly drilled?: Readonly<Record<string, DrillHistory>> | undefined;
   /** Stopped copies that a failover can start. */
   readonly standbys?: StandbyRecord | undefined;
   readonly operations: readonly Operation[];
@@ -74,20 +78,20 @@ export interface Report {
   /** Important notes for the beginning, a sentence each. */
   readonly notices: readonly string[];
   readonly nodes: readonly NodeRow[];
-  readonly containers: readonly ReportContainer[];
+  readonly containers: readonly ReportGuest[];
   /** By node: the containers that would come back if it died. */
   readonly audit: readonly NodeAudit[];
   /** The predictions, by cluster. */
-  readonly consequences: readonly { readonly cluster: string; readonly rows: readonly Outcome[] }[];
+  readonly consequences: readonly { readonly cluster: string; readonly rows: readonly PredictionRow[] }[];
   /** The problems that `doctor` finds, the worst first. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly DoctorFinding[];
   /** The operations, newest first. */
   readonly operations: readonly HistoryRow[];
 }
 
-export interface ReportContainer extends Omit<StatusRow, 'cooldownUntil' | 'failoversWithinDay'> {
+export interface ReportGuest extends Omit<StatusRow, 'cooldownUntil' | 'failoversWithinDay'> {
   readonly cluster: string;
-  readonly current: Incarnation | null;
+  readonly current: Copy | null;
   readonly averages: { readonly day: Averages; readonly week: Averages; readonly month: Averages };
   /** The figures of the last 30 days, oldest first; null: no run has seen the container. */
   readonly days: readonly { readonly date: string; readonly figures: DayFigures | null }[];
@@ -99,19 +103,19 @@ export interface ReportContainer extends Omit<StatusRow, 'cooldownUntil' | 'fail
   readonly outages: readonly Outage[];
   readonly backup: Backup;
   /** The container's last tests; null: there was none. */
-  readonly drilled: Drilled | null;
+  readonly drilled: DrillHistory | null;
   /** Null: the container should have no standby, and has none. */
   readonly standby: StandbyOverview | null;
-  readonly nodeDies: Fate | null;
-  readonly serviceDies: Fate | null;
+  readonly nodeDies: PredictedOutcome | null;
+  readonly serviceDies: PredictedOutcome | null;
 }
 
-export interface Fate {
+export interface PredictedOutcome {
   readonly outcome: 'automatic' | 'by-hand' | 'nothing' | 'blocked';
   readonly text: string;
 }
 
-export function makeReport(input: ReportInput): Report {
+export function buildReport(input: ReportInput): Report {
   const { inventory, state, looked, operations, only, now } = input;
   const within = (name: string): boolean => only?.has(name) ?? true;
   const rows = statusOf(input).filter((row) => within(row.container));
@@ -120,13 +124,13 @@ export function makeReport(input: ReportInput): Report {
   const fates = groupBy(looked?.diagnosis.consequences ?? [], ({ container }) => container);
   const done = historyOf(operations.filter((op) => within(op.container)));
   const past = pastOf(input, done);
-  const containers = rows.flatMap((row) => {
-    const container = inventory.containers[row.container];
-    if (container === undefined) return [];
-    const { name } = container;
-    return [containerOf(row, container, input, backups.get(name), fates.get(name) ?? [], past(name))];
+  const guests = rows.flatMap((row) => {
+    const guest = inventory.guests[row.container];
+    if (guest === undefined) return [];
+    const { name } = guest;
+    return [guestOf(row, guest, input, backups.get(name), fates.get(name) ?? [], past(name))];
   });
-  const intervals = containers.map((c) => inventory.containers[c.container]?.intervalMs ?? 0);
+  const intervals = guests.map((c) => inventory.guests[c.container]?.intervalMs ?? 0);
   const stale =
     state.lastRunAt === null || now - state.lastRunAt > STALE_INTERVALS * Math.max(60_000, ...intervals);
   return {
@@ -138,7 +142,7 @@ export function makeReport(input: ReportInput): Report {
     paused: state.paused,
     notices: noticesOf(input, stale),
     nodes: nodesOf(input),
-    containers: containers.toSorted(
+    containers: guests.toSorted(
       (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
     ),
     audit:
@@ -155,7 +159,7 @@ export function makeReport(input: ReportInput): Report {
         ? []
         : Object.keys(inventory.clusters).flatMap((cluster) => {
             const of = looked.diagnosis.consequences.filter((c) => c.cluster === cluster);
-            return of.length === 0 ? [] : [{ cluster, rows: outcomes(of, now) }];
+            return of.length === 0 ? [] : [{ cluster, rows: predictionRows(of, now) }];
           }),
     findings: looked?.diagnosis.findings.filter((f) => f.level !== 'note') ?? [],
     operations: done.slice(0, OPERATIONS),
@@ -165,8 +169,8 @@ export function makeReport(input: ReportInput): Report {
 function nodesOf({ inventory, state, looked, last, only, now }: ReportInput): NodeRow[] {
   if (looked === null || looked.diagnosis.blind)
     return nodeRows({ inventory, state, observation: last, only, now });
-  const dead = looked.diagnosis.consequences.filter(({ event }) => event === 'node-dies');
-  const fates = new Map(dead.map(({ container, outcome }) => [container, outcome]));
+  const nodeFailures = looked.diagnosis.consequences.filter(({ event }) => event === 'node-dies');
+  const fates = new Map(nodeFailures.map(({ container, outcome }) => [container, outcome]));
   return nodeRows({ inventory, state, observation: looked.facts.observation, fates, only, now });
 }
 
@@ -183,45 +187,49 @@ function statusOf({ inventory, state, looked, last, cut, now }: ReportInput): St
 }
 
 function decisionsOf(inventory: Inventory, state: State, observation: Observation): Decision[] {
-  return decide({ inventory, observation, state, now: observation.at, busy: new Map(), underWay: [] });
+  return decide({ inventory, observation, state, now: observation.at, busy: new Map(), pendingCopies: [] });
 }
 
-type Past = Pick<ReportContainer, 'days' | 'history' | 'hours' | 'outages'>;
+type Past = Pick<ReportGuest, 'days' | 'history' | 'hours' | 'outages'>;
 
 /** Finds a container's past by its name. */
 function pastOf(
   { days, older, events, state, now }: ReportInput,
   done: readonly HistoryRow[],
 ): (name: string) => Past {
-  const last = lastDays(days, DAYS_WHOLE, now);
-  const all = lastDays([...older, ...days], DAYS_KEPT, now);
+  const last = lastDays(days, DETAILED_DAYS, now);
+  const all = lastDays([...older, ...days], RETENTION_DAYS, now);
   const first = Date.parse(all[0]?.date ?? '');
   const outages = outagesOf(events, done, state.containers);
   return (name) => ({
     days: daysOf(name, last),
     history: availabilityOf(name, all),
     hours: lastHours(name, last, now),
-    outages: (outages.get(name) ?? []).filter((one) => one.lasts || (one.until ?? one.since) >= first),
+    outages: (outages.get(name) ?? []).filter(
+      (outage) => outage.lasts || (outage.until ?? outage.since) >= first,
+    ),
   });
 }
 
-function containerOf(
+function guestOf(
   { cooldownUntil: _cooldown, failoversWithinDay: _flaps, ...row }: StatusRow,
-  container: Container,
+  guest: ProtectedGuest,
   { state, drilled, standbys, looked, last, now }: ReportInput,
   backup: Backup | undefined,
   own: readonly Consequence[],
   past: Past,
-): ReportContainer {
-  const fate = (event: 'node-dies' | 'service-dies'): Fate | null => {
-    const one = own.find((c) => c.event === event);
-    return one === undefined ? null : { outcome: one.outcome, text: outcomes([one], now)[0]?.text ?? '' };
+): ReportGuest {
+  const fate = (event: 'node-dies' | 'service-dies'): PredictedOutcome | null => {
+    const consequence = own.find((c) => c.event === event);
+    return consequence === undefined
+      ? null
+      : { outcome: consequence.outcome, text: predictionRows([consequence], now)[0]?.text ?? '' };
   };
   const figures = past.days.map((day) => day.figures);
   return {
     ...row,
-    cluster: container.cluster,
-    current: state.containers[container.name]?.current ?? null,
+    cluster: guest.cluster,
+    current: state.containers[guest.name]?.current ?? null,
     averages: {
       day: averages(figures.slice(-1)),
       week: averages(figures.slice(-7)),
@@ -231,19 +239,19 @@ function containerOf(
     backup: backup ?? {
       kind: 'unknown',
       at: null,
-      rpoMs: container.backup.maxAgeMs,
+      rpoMs: guest.backup.maxAgeMs,
       text: 'not looked at',
     },
-    drilled: drilled?.[container.name] ?? null,
+    drilled: drilled?.[guest.name] ?? null,
     standby:
       standbys === undefined
         ? null
         : (standbyOverview(
-            { [container.name]: container },
+            { [guest.name]: guest },
             standbys,
             state.containers,
-            barredIn((looked?.facts.observation ?? last)?.clusters),
-          ).find((one) => one.container === container.name) ?? null),
+            blockerFromObservation((looked?.facts.observation ?? last)?.clusters),
+          ).find((overview) => overview.container === guest.name) ?? null),
     nodeDies: fate('node-dies'),
     serviceDies: fate('service-dies'),
   };
@@ -256,7 +264,7 @@ function noticesOf(
   const busy = new Set(cut.map(({ container }) => container));
   return [
     ...pauseLines(state, now),
-    ...waitingTexts(waitingOf(state, busy, only)),
+    ...requiredActionTexts(requiredActions(state, busy, only)),
     ...(stale
       ? [
           state.lastRunAt === null
@@ -268,7 +276,7 @@ function noticesOf(
       ? ['no cluster could be seen: what is said here is what was known before']
       : []),
     ...(only === undefined ? leftInventory(inventory, state).map(({ text }) => text) : []),
-    ...Object.keys(inventory.containers).flatMap((name) => {
+    ...Object.keys(inventory.guests).flatMap((name) => {
       const text = state.containers[name]?.coverage?.problem ?? null;
       return text !== null && (only?.has(name) ?? true) ? [text] : [];
     }),
@@ -284,10 +292,10 @@ const RANKS: Readonly<Record<string, number>> = {
 };
 
 /** The rank of a container. Those in trouble come first. */
-function rankOf({ error, verdict }: ReportContainer): number {
+function rankOf({ error, verdict }: ReportGuest): number {
   return error === null ? (RANKS[verdict] ?? 4) : 0;
 }
 
-function priorityOf({ containers }: Inventory, { container }: ReportContainer): number {
-  return containers[container]?.priority ?? 0;
+function priorityOf({ guests }: Inventory, { container }: ReportGuest): number {
+  return guests[container]?.priority ?? 0;
 }

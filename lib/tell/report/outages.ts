@@ -23,32 +23,32 @@ const REMEDIES: ReadonlySet<HistoryRow['kind']> = new Set(['failover', 'restart'
 export function outagesOf(
   events: readonly EventRecord[],
   operations: readonly HistoryRow[],
-  containers: State['containers'],
+  guests: State['containers'],
 ): Map<string, Outage[]> {
   const remedies = operations.filter(({ kind }) => REMEDIES.has(kind)).toReversed();
   return new Map(
-    [...toldIn(events)].map(([container, told]) => {
-      const own = remedies.filter((op) => op.container === container);
-      const outages = told.toReversed().map((one, index): Outage => {
-        const { since, until } = one;
-        const lasts = until === null && index === 0 && containers[container]?.down === true;
+    [...outagesInEvents(events)].map(([guest, recorded]) => {
+      const own = remedies.filter((op) => op.container === guest);
+      const outages = recorded.toReversed().map((outage, index): Outage => {
+        const { since, until } = outage;
+        const lasts = until === null && index === 0 && guests[guest]?.down === true;
         const end = until ?? (lasts ? Number.POSITIVE_INFINITY : since);
         const done = own.filter(({ startedAt }) => startedAt >= since && startedAt <= end).map(remedyText);
-        return { ...one, lasts, done };
+        return { ...outage, lasts, done };
       });
-      return [container, outages];
+      return [guest, outages];
     }),
   );
 }
 
-type Told = Pick<Outage, 'since' | 'until' | 'cause'>;
+type RecordedOutage = Pick<Outage, 'since' | 'until' | 'cause'>;
 
 /**
  * The outages in the events, oldest first. Events of earlier versions don't say when an outage began or ended, which was some
  * runs before people were told.
  */
-function toldIn(events: readonly EventRecord[]): Map<string, Told[]> {
-  const found = new Map<string, Told[]>();
+function outagesInEvents(events: readonly EventRecord[]): Map<string, RecordedOutage[]> {
+  const found = new Map<string, RecordedOutage[]>();
   for (const event of events) {
     const { at, kind, container, since = at, until = at } = event;
     if (kind !== 'availability' || container === null) continue;
@@ -90,12 +90,12 @@ export interface OutageRow extends Outage {
 
 /** The outages of all containers together, newest first. */
 export function outageRows(
-  containers: readonly { readonly container: string; readonly outages: readonly Outage[] }[],
+  guests: readonly { readonly container: string; readonly outages: readonly Outage[] }[],
   now: number,
 ): OutageRow[] {
-  return containers
+  return guests
     .flatMap(({ container, outages }) =>
-      outages.map((one) => ({ container, ...one, lasted: lastedText(one, now) })),
+      outages.map((outage) => ({ container, ...outage, lasted: lastedText(outage, now) })),
     )
     .toSorted((a, b) => b.since - a.since);
 }

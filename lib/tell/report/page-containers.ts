@@ -1,25 +1,25 @@
 /** The page's table of containers. Pure. */
-import { ctOrVm, wordFor } from '../../model/guest-kind.ts';
-import { drilledText } from '../../decide/drill/verdict.ts';
+import { guestLabel, guestNoun } from '../../model/guest-kind.ts';
+import { drillHistoryText } from '../../decide/drill/verdict.ts';
 import { standbyText } from '../../decide/standby/overview.ts';
-import { capital } from '../../text.ts';
+import { capitalize } from '../../text.ts';
 import { bars, curve } from './charts.ts';
 import { latencyText, percentText } from './figures.ts';
 import { html, type Html, type Value } from './html.ts';
 import type { Backup } from './backups.ts';
-import type { Fate, Report, ReportContainer } from './model.ts';
-import { badge, cards, type Kind } from './parts.ts';
+import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
+import { badge, cards, type Severity } from './parts.ts';
 
-const VERDICTS: Readonly<Record<string, Kind>> = { healthy: 'ok', unhealthy: 'bad' };
+const VERDICTS: Readonly<Record<string, Severity>> = { healthy: 'ok', unhealthy: 'bad' };
 
-export function containersTable({ at, containers, looked }: Report): Html {
+export function guestsTable({ at, containers, looked }: Report): Html {
   return cards(
     {
       kind: 'containers',
       caption:
         'What is in trouble comes first. A bar is an hour, or a day. Latency: hour by hour, and 7 days’ median and 95th percentile.',
       columns: {
-        [capital(wordFor(containers))]: '',
+        [capitalize(guestNoun(containers))]: '',
         State: 'wide bare',
         'Last 3 days': 'wide',
         Latency: 'wide',
@@ -28,44 +28,44 @@ export function containersTable({ at, containers, looked }: Report): Html {
         'If it fails now': '',
       },
     },
-    containers.map((one) => [
-      html`${one.container}${one.mode === 'protect' ? null : html`<span class="sub">${one.mode} only</span>`}`,
-      stateOf(one),
-      hoursOf(one),
-      latencyOf(one),
-      daysOf(one),
-      backupOf(one, at),
-      looked ? fatesOf(one) : html`<span class="soft">not looked at</span>`,
+    containers.map((guest) => [
+      html`${guest.container}${guest.mode === 'protect' ? null : html`<span class="sub">${guest.mode} only</span>`}`,
+      stateOf(guest),
+      hoursOf(guest),
+      latencyOf(guest),
+      daysOf(guest),
+      backupOf(guest, at),
+      looked ? fatesOf(guest) : html`<span class="soft">not looked at</span>`,
     ]),
   );
 }
 
-function stateOf({ error, verdict, detail, current, cluster, where }: ReportContainer): Value {
+function stateOf({ error, verdict, detail, current, cluster, where }: ReportGuest): Value {
   const place =
     current === null
       ? where
-      : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${ctOrVm(current)}`;
+      : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${guestLabel(current)}`;
   return html`${badge(error === null ? (VERDICTS[verdict] ?? 'warn') : 'bad', error === null ? verdict : 'hands off')}
     ${place}<span class="sub">${detail}</span>`;
 }
 
 const NOTHING = html`<span class="soft">no runs yet</span>`;
 
-function hoursOf({ container, hours: { availability }, averages: { day } }: ReportContainer): Value {
+function hoursOf({ container, hours: { availability }, averages: { day } }: ReportGuest): Value {
   if (availability.every((share) => share === null)) return NOTHING;
   const failed = availability.filter((share) => share !== null && share < 1).length;
   return html`${bars(availability, 0.9, `${container}: ${failed} of the last ${availability.length} hours with a failure`)}
     <span class="sub">today ${percentText(day.availability)}</span>`;
 }
 
-function latencyOf({ container, hours: { latencyMs }, averages: { week } }: ReportContainer): Value {
+function latencyOf({ container, hours: { latencyMs }, averages: { week } }: ReportGuest): Value {
   const most = Math.max(...latencyMs.map((ms) => ms ?? 0));
   if (most === 0) return '–';
   return html`${curve(latencyMs, `${container}: latency, hour by hour, up to ${latencyText(most)}`)}
     <span class="sub">${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}</span>`;
 }
 
-function daysOf({ container, averages: { month }, days, history }: ReportContainer): Value {
+function daysOf({ container, averages: { month }, days, history }: ReportGuest): Value {
   if (month.runs === 0) return NOTHING;
   const known = days.flatMap(({ date, figures }) => (figures === null ? [] : [{ date, figures }]));
   const failed = history.filter((share) => share !== null && share < 1).length;
@@ -100,7 +100,7 @@ function daysOf({ container, averages: { month }, days, history }: ReportContain
     </details>`;
 }
 
-const BACKUPS: Readonly<Record<Backup['kind'], readonly [Kind, string]>> = {
+const BACKUPS: Readonly<Record<Backup['kind'], readonly [Severity, string]>> = {
   fresh: ['ok', 'fresh'],
   late: ['warn', 'soon too old'],
   old: ['bad', 'too old'],
@@ -108,23 +108,23 @@ const BACKUPS: Readonly<Record<Backup['kind'], readonly [Kind, string]>> = {
   unknown: ['mute', 'unknown'],
 };
 
-function backupOf({ backup: { kind, text }, drilled, standby }: ReportContainer, now: number): Value {
+function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now: number): Value {
   return html`${badge(...BACKUPS[kind])}<span class="sub">${text}</span
-    >${drilled === null ? null : html`<span class="sub">${drilledText(drilled, now)}</span>`}${standby === null ? null : html`<span class="sub">${standbyText(standby, now)}</span>`}`;
+    >${drilled === null ? null : html`<span class="sub">${drillHistoryText(drilled, now)}</span>`}${standby === null ? null : html`<span class="sub">${standbyText(standby, now)}</span>`}`;
 }
 
-const FATES: Readonly<Record<Fate['outcome'], readonly [Kind, string]>> = {
+const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
   automatic: ['ok', 'by itself'],
   'by-hand': ['warn', 'waits for you'],
   nothing: ['mute', 'nothing is done'],
   blocked: ['bad', 'blocked'],
 };
 
-function fatesOf({ mode, nodeDies, serviceDies }: ReportContainer): Value {
+function fatesOf({ mode, nodeDies, serviceDies }: ReportGuest): Value {
   if (mode !== 'protect') return html`<span class="soft">nothing: it is only observed</span>`;
-  const fate = (what: string, one: Fate | null): Html =>
-    html`<span class="line">${what}: ${one === null ? 'unknown' : badge(...FATES[one.outcome])}</span
-      >${one?.outcome === 'blocked' ? html`<span class="sub">${one.text}</span>` : null}`;
+  const fate = (what: string, outcome: PredictedOutcome | null): Html =>
+    html`<span class="line">${what}: ${outcome === null ? 'unknown' : badge(...FATES[outcome.outcome])}</span
+      >${outcome?.outcome === 'blocked' ? html`<span class="sub">${outcome.text}</span>` : null}`;
   // The container is down together with its node.
   if (nodeDies !== null && serviceDies === null) return fate('its node', nodeDies);
   return nodeDies?.outcome === serviceDies?.outcome && nodeDies?.outcome !== 'blocked'

@@ -2,9 +2,9 @@
 import { nodeCells } from '../node-table.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
-import { badge, cards, prose, type Kind } from './parts.ts';
+import { badge, cards, prose, type Severity } from './parts.ts';
 
-const STATES: Readonly<Record<string, Kind>> = { online: 'ok', offline: 'bad' };
+const STATES: Readonly<Record<string, Severity>> = { online: 'ok', offline: 'bad' };
 
 export function nodesTable({ nodes, at }: Pick<Report, 'nodes' | 'at'>): Html {
   if (nodes.length === 0) return html`<p class="soft">No run has seen a node yet.</p>`;

@@ -2,9 +2,9 @@
 import { formatDuration } from '../../units.ts';
 import type { HistoryRow } from '../history.ts';
 import { html, type Html } from './html.ts';
-import { badge, time, type Kind } from './parts.ts';
+import { badge, time, type Severity } from './parts.ts';
 
-const ENDS: Readonly<Record<HistoryRow['status'], Kind>> = {
+const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
   running: 'warn',
   done: 'ok',
   cancelled: 'warn',
@@ -17,21 +17,21 @@ export function timeline(operations: readonly HistoryRow[]): Html {
   if (operations.length === 0) return html`<p class="soft">Nothing has been done yet.</p>`;
   return html`<ol class="timeline">
     ${operations.map(
-      (one) =>
-        html` <li class="${ENDS[one.status]}">
-          ${time(one.startedAt)}
-          <h3>${one.kind} of ${one.container} ${badge(ENDS[one.status], one.status)}</h3>
-          <p class="small">${factsOf(one).join(' · ')}</p>
+      (row) =>
+        html` <li class="${ENDS[row.status]}">
+          ${time(row.startedAt)}
+          <h3>${row.kind} of ${row.container} ${badge(ENDS[row.status], row.status)}</h3>
+          <p class="small">${factsOf(row).join(' · ')}</p>
           <details>
             <summary>
-              ${String(one.steps.length)} step${one.steps.length === 1 ? '' : 's'}<span class="hidden">
-                of ${one.operation}</span
+              ${String(row.steps.length)} step${row.steps.length === 1 ? '' : 's'}<span class="hidden">
+                of ${row.operation}</span
               >
             </summary>
-            <p class="soft small">${one.reason}</p>
+            <p class="soft small">${row.reason}</p>
             <table>
               <caption class="hidden">
-                Steps of ${one.operation}
+                Steps of ${row.operation}
               </caption>
               <thead>
                 <tr>
@@ -41,7 +41,7 @@ export function timeline(operations: readonly HistoryRow[]): Html {
                 </tr>
               </thead>
               <tbody>
-                ${one.steps.map(
+                ${row.steps.map(
                   (step) =>
                     html`<tr>
                       <th scope="row">${step.step}</th>

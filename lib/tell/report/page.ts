@@ -1,13 +1,13 @@
 /** Writes the report as one HTML page that loads no font, picture or script from elsewhere. Pure. */
 import { zoneOf } from '../../units.ts';
-import { wordFor } from '../../model/guest-kind.ts';
-import { capital, counted } from '../../text.ts';
+import { guestNoun } from '../../model/guest-kind.ts';
+import { capitalize, counted } from '../../text.ts';
 import { groupedFindings, kindText } from '../doctor.ts';
 import { html, Html } from './html.ts';
 import type { Report } from './model.ts';
 import { liveHead, LIVE_SCRIPT } from './live.ts';
 import { auditTable } from './page-audit.ts';
-import { containersTable } from './page-containers.ts';
+import { guestsTable } from './page-containers.ts';
 import { outagesTable } from './page-outages.ts';
 import { nodesTable } from './page-nodes.ts';
 import { timeline } from './page-operations.ts';
@@ -18,16 +18,16 @@ import { findingTexts, headline, stateOf, tiles } from './summary.ts';
 /** The whole page. */
 export function reportPage(report: Report): string {
   const { containers, consequences, findings, operations } = report;
-  const word = wordFor(containers);
+  const guestWord = guestNoun(containers);
   const parts: readonly (readonly [id: string, title: string, body: Html])[] = [
     ['nodes', 'Nodes', nodesTable(report)],
-    ['containers', `${capital(word)}s`, containersTable(report)],
+    ['containers', `${capitalize(guestWord)}s`, guestsTable(report)],
     ['outages', 'Outages', outagesTable(report)],
     ...(report.looked
       ? [
           ['audit', 'If a node dies now', auditTable(report)] as const,
           ['what-if', 'What would happen', whatIf(consequences)] as const,
-          ['mend', `To mend (${findings.length})`, toMend(report)] as const,
+          ['mend', `To mend (${findings.length})`, findingsList(report)] as const,
         ]
       : []),
     ['operations', 'What was done', timeline(operations)],
@@ -46,7 +46,7 @@ export function reportPage(report: Report): string {
         </style>
       </head>
       <body>
-        <a class="skip" href="#containers">To the ${word}s</a>
+        <a class="skip" href="#containers">To the ${guestWord}s</a>
         <header>
           <p class="notice" id="old" role="alert" hidden>
             This page has not been renewed since ${time(report.at)}: what it shows is old. Does the machine
@@ -92,7 +92,7 @@ export function reportPage(report: Report): string {
           )}
         </main>
         <footer>
-          Made by <code>proxwarden report --format html</code> from ${counted(containers.length, word)}.
+          Made by <code>proxwarden report --format html</code> from ${counted(containers.length, guestWord)}.
           Latency is that of the slowest check; availability counts the time between runs that have seen the
           service. Days and hours are those of UTC.
         </footer>
@@ -122,7 +122,7 @@ function whatIf(consequences: Report['consequences']): Html {
   )}`;
 }
 
-function toMend({ findings, blind }: Report): Html {
+function findingsList({ findings, blind }: Report): Html {
   if (findings.length === 0)
     return html`<p class="soft">
       ${blind ? 'No cluster could be seen.' : 'Nothing: doctor has found no warning and no failure.'}
@@ -131,14 +131,14 @@ function toMend({ findings, blind }: Report): Html {
     ${groupedFindings(findings).map((group) => {
       const [first] = group;
       if (first === undefined) return null;
-      const names = [...new Set(group.map((one) => one.name))];
+      const names = [...new Set(group.map((finding) => finding.name))];
       return html`<li>
         ${badge(first.level === 'fail' ? 'bad' : 'warn', first.level === 'fail' ? 'failure' : 'warning')}
         <strong>${first.kind === names[0] ? '' : `${kindText(group)} `}${names.join(', ')}</strong>
         <span class="soft small">${first.id}</span>
         ${findingTexts(group).map((text) => html`<p>${prose(text)}</p>`)}
-        ${[...new Set(group.flatMap((one) => one.fix ?? []))].map((fix) => html`<p class="soft">→ ${prose(fix)}</p>`)}
-        ${[...new Set(group.flatMap((one) => one.commands))].map((command) => html`<code>${command}</code>`)}
+        ${[...new Set(group.flatMap((finding) => finding.fix ?? []))].map((fix) => html`<p class="soft">→ ${prose(fix)}</p>`)}
+        ${[...new Set(group.flatMap((finding) => finding.commands))].map((command) => html`<code>${command}</code>`)}
       </li>`;
     })}
   </ul>`;

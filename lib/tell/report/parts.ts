@@ -8,9 +8,9 @@ export function time(at: number): Html {
 }
 
 /** The meaning of a colour. The text always says the same. */
-export type Kind = 'ok' | 'warn' | 'bad' | 'mute';
+export type Severity = 'ok' | 'warn' | 'bad' | 'mute';
 
-export function badge(kind: Kind, text: string): Html {
+export function badge(kind: Severity, text: string): Html {
   return html`<span class="badge ${kind}">${text}</span>`;
 }
 

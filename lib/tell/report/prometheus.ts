@@ -6,7 +6,7 @@ import { redact } from '../../redact.ts';
 import type { HistoryRow } from '../history.ts';
 import type { NodeRow } from '../node-table.ts';
 import type { Averages } from './figures.ts';
-import type { Report, ReportContainer } from './model.ts';
+import type { Report, ReportGuest } from './model.ts';
 
 type Labels = Readonly<Record<string, string>>;
 interface Sample {
@@ -20,21 +20,21 @@ const KINDS: readonly HistoryRow['kind'][] = ['failover', 'backup', 'restore', '
 
 export function reportMetrics(report: Report): string {
   const { at, lastRunAt, paused, nodes, containers, findings, operations, looked } = report;
-  const each = (value: (one: ReportContainer) => number | null): Sample[] =>
-    containers.flatMap((one) => {
-      const number = value(one);
-      return number === null ? [] : [{ labels: labelsOf(one), value: number }];
+  const each = (value: (guest: ReportGuest) => number | null): Sample[] =>
+    containers.flatMap((guest) => {
+      const number = value(guest);
+      return number === null ? [] : [{ labels: labelsOf(guest), value: number }];
     });
-  const ofNodes = (value: (one: NodeRow) => number | null): Sample[] =>
-    nodes.flatMap((one) => {
-      const number = value(one);
-      return number === null ? [] : [{ labels: { cluster: one.cluster, node: one.node }, value: number }];
+  const ofNodes = (value: (row: NodeRow) => number | null): Sample[] =>
+    nodes.flatMap((row) => {
+      const number = value(row);
+      return number === null ? [] : [{ labels: { cluster: row.cluster, node: row.node }, value: number }];
     });
   const averaged = (of: (figures: Averages) => readonly (readonly [Labels, number | null])[]): Sample[] =>
-    containers.flatMap((one) =>
+    containers.flatMap((guest) =>
       (['day', 'week', 'month'] as const).flatMap((window) =>
-        of(one.averages[window]).flatMap(([more, value]) =>
-          value === null ? [] : [{ labels: { ...labelsOf(one), window, ...more }, value }],
+        of(guest.averages[window]).flatMap(([more, value]) =>
+          value === null ? [] : [{ labels: { ...labelsOf(guest), window, ...more }, value }],
         ),
       ),
     );
@@ -200,7 +200,7 @@ export function reportMetrics(report: Report): string {
   ].join('');
 }
 
-function labelsOf({ container, cluster }: Pick<ReportContainer, 'container' | 'cluster'>): Labels {
+function labelsOf({ container, cluster }: Pick<ReportGuest, 'container' | 'cluster'>): Labels {
   return { container, cluster };
 }
 

@@ -1,12 +1,12 @@
 /** Sums the report up in a few words, for the beginning of every format. Pure. */
 import { formatDuration } from '../../units.ts';
-import { wordFor } from '../../model/guest-kind.ts';
+import { guestNoun } from '../../model/guest-kind.ts';
 import { counted } from '../../text.ts';
 import type { Report } from './model.ts';
-import type { Kind } from './parts.ts';
+import type { Severity } from './parts.ts';
 
 /** The state of everything as one colour. `mute`: nobody knows the present state. */
-export function stateOf({ containers, nodes, looked, blind, stale, paused }: Report): Kind {
+export function stateOf({ containers, nodes, looked, blind, stale, paused }: Report): Severity {
   if (blind || (stale && !looked)) return 'mute';
   const left = containers.filter((c) => c.maintenance === null);
   if (left.some((c) => c.error !== null || c.verdict === 'unhealthy')) return 'bad';
@@ -19,7 +19,7 @@ export function stateOf({ containers, nodes, looked, blind, stale, paused }: Rep
 /** The headline: `all 12 containers healthy`, `10 of 12 containers healthy, 1 waits for you`. */
 export function headline({ containers, lastRunAt, looked }: Report): string {
   const { length } = containers;
-  const word = wordFor(containers);
+  const word = guestNoun(containers);
   const healthy = containers.filter((c) => c.verdict === 'healthy').length;
   const waiting = containers.filter((c) => c.error !== null).length;
   if (length === 0) return 'the inventory is empty';
@@ -55,7 +55,7 @@ export function tiles(report: Report): Tile[] {
           {
             what: 'If a node dies',
             figure: `${alone} of ${guarded.length}`,
-            note: `protected ${wordFor(guarded)}s go on by themselves`,
+            note: `protected ${guestNoun(guarded)}s go on by themselves`,
           },
           {
             what: 'Oldest backup',
@@ -63,7 +63,7 @@ export function tiles(report: Report): Tile[] {
               oldest === undefined ? 'none' : formatDuration(Math.max(at - (oldest.backup.at ?? at), 0)),
             note:
               without > 0
-                ? `${counted(without, wordFor(containers))} without one to use`
+                ? `${counted(without, guestNoun(containers))} without one to use`
                 : (oldest?.container ?? null),
           },
           {
@@ -83,6 +83,6 @@ export function tiles(report: Report): Tile[] {
 
 /** The texts of a group of findings, with names if it is about several subjects. */
 export function findingTexts(group: Report['findings']): string[] {
-  const many = new Set(group.map((one) => one.name)).size > 1;
-  return [...new Set(group.map((one) => (many ? `${one.name}: ${one.text}` : one.text)))];
+  const many = new Set(group.map((finding) => finding.name)).size > 1;
+  return [...new Set(group.map((finding) => (many ? `${finding.name}: ${finding.text}` : finding.text)))];
 }

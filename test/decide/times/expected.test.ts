@@ -1,20 +1,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  backText,
+  recoveryEstimateText,
   remainingText,
   startedText,
-  timesOf,
-  type Work,
+  createEstimator,
+  type ArchiveTask,
 } from '../../../lib/decide/times/expected.ts';
-import { ONLY_RUNS } from '../../../lib/model/only-runs.ts';
+import { STATUS_ONLY_TEXT } from '../../../lib/model/only-runs.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { ActBench } from '../../act/bench.ts';
 import type { FailoverAction } from '../../../lib/model/decision.ts';
 import { at, MINUTE, NOW, TESTED } from '../parts.ts';
 import { MB, operation, restored } from './journals.ts';
 
-const WORK: Work = { container: 'dns', verb: 'restore', node: 'pve2', storage: 'nas', bytes: 1_000 * MB };
+const WORK: ArchiveTask = {
+  container: 'dns',
+  verb: 'restore',
+  node: 'pve2',
+  storage: 'nas',
+  bytes: 1_000 * MB,
+};
 
 const ACTION: FailoverAction = {
   container: 'dns',
@@ -40,7 +46,7 @@ test('by the rate of this container, else of its storage and node, else of its s
     restored('web', 100, { node: 'pve3', storage: 'other' }),
   ];
   const seconds = (...operations: Operation[]): number =>
-    Math.round((timesOf(operations).task(WORK) ?? 0) / 1_000);
+    Math.round((createEstimator(operations).task(WORK) ?? 0) / 1_000);
   assert.equal(seconds(own, same, storage, any), 101);
   assert.equal(seconds(same, storage, any), 51);
   assert.equal(seconds(storage, any), 21);
@@ -50,15 +56,15 @@ test('by the rate of this container, else of its storage and node, else of its s
 
 test('the newest three of a kind, by their bytes', () => {
   const rates = [1, 100, 100, 100].map((rate) => restored('dns', rate));
-  assert.equal(Math.round((timesOf(rates).task(WORK) ?? 0) / 1_000), 11);
+  assert.equal(Math.round((createEstimator(rates).task(WORK) ?? 0) / 1_000), 11);
 });
 
 test('a vzdump’s size is known from the last one', () => {
   const dump = { ...WORK, verb: 'dump', bytes: null } as const;
-  assert.equal(timesOf([]).task(dump), null);
+  assert.equal(createEstimator([]).task(dump), null);
   const before = operation({ container: 'dns' });
   before.data.backupSize = 105 * MB;
-  assert.equal(timesOf([before]).task(dump), 2_000);
+  assert.equal(createEstimator([before]).task(dump), 2_000);
 });
 
 test('journals without times, of failures, and of a clock that was set back say nothing', () => {
@@ -72,19 +78,19 @@ test('journals without times, of failures, and of a clock that was set back say 
     const [step] = op.steps;
     if (step?.task == null) throw new Error('no task');
     Object.assign(step.task, patch);
-    assert.equal(Math.round((timesOf([op]).task(WORK) ?? 0) / 1_000), 12, JSON.stringify(patch));
+    assert.equal(Math.round((createEstimator([op]).task(WORK) ?? 0) / 1_000), 12, JSON.stringify(patch));
   }
 });
 
 test('a verification, by the container’s last one', () => {
-  assert.equal(timesOf([]).verify('dns'), null);
+  assert.equal(createEstimator([]).verify('dns'), null);
   const verified = (container: string, ms: number): Operation => ({
     ...operation({ container }),
     steps: [{ name: 'verify', status: 'done', startedAt: NOW, endedAt: NOW + ms, note: '', task: null }],
   });
   const both = [verified('dns', 3_000), verified('web', 9_000), verified('web', 11)];
-  assert.equal(timesOf(both).verify('dns'), 3_000);
-  assert.equal(timesOf(both).verify('other'), 9_000);
+  assert.equal(createEstimator(both).verify('dns'), 3_000);
+  assert.equal(createEstimator(both).verify('other'), 9_000);
 });
 
 test('a container’s start says nothing of a virtual machine, which has to boot, nor the other way round', () => {
@@ -104,19 +110,23 @@ test('a container’s start says nothing of a virtual machine, which has to boot
   const dns = started('dns', 'lxc', 3_000);
   const desk = started('desk', 'qemu', 90_000);
   const machine = { ...ACTION, container: 'home', from: { ...ACTION.from, type: 'qemu' as const } };
-  assert.deepEqual(timesOf([desk, dns]).wayBack(machine, 1_000 * MB), {
+  assert.deepEqual(createEstimator([desk, dns]).wayBack(machine, 1_000 * MB), {
     restoreMs: 51_000,
     answerMs: 90_000,
     answers: true,
   });
-  const { answerMs, answers } = timesOf([desk]).wayBack(machine, 1_000 * MB, true) ?? {};
+  const { answerMs, answers } = createEstimator([desk]).wayBack(machine, 1_000 * MB, true) ?? {};
   assert.deepEqual([answerMs, answers], [0, false], 'nothing is asked of it but whether it runs');
-  assert.equal(timesOf([dns, desk]).verify('web'), 3_000);
-  assert.equal(timesOf([dns]).verify('home', 'qemu'), null);
+  assert.equal(createEstimator([dns, desk]).verify('web'), 3_000);
+  assert.equal(createEstimator([dns]).verify('home', 'qemu'), null);
   const silent = started('old', 'qemu', 10_000);
-  for (const step of silent.steps) step.note = `VM 202 runs on pve2 and stays up; ${ONLY_RUNS}`;
-  assert.equal(timesOf([desk, silent]).verify('home', 'qemu'), 90_000, 'nobody has waited for its answer');
-  assert.equal(timesOf([dns]).wayBack(machine, 1_000 * MB)?.answers, false);
+  for (const step of silent.steps) step.note = `VM 202 runs on pve2 and stays up; ${STATUS_ONLY_TEXT}`;
+  assert.equal(
+    createEstimator([desk, silent]).verify('home', 'qemu'),
+    90_000,
+    'nobody has waited for its answer',
+  );
+  assert.equal(createEstimator([dns]).wayBack(machine, 1_000 * MB)?.answers, false);
 });
 
 test('an operation leaves what the next one’s estimate is made of, and tells its own', async (t) => {
@@ -135,42 +145,46 @@ test('an operation leaves what the next one’s estimate is made of, and tells i
 });
 
 test('the way back: the restore by its bytes, then start and first answer, of a test as of a failover', () => {
-  assert.equal(timesOf([]).wayBack(ACTION, 1_000 * MB), null, 'nothing was ever restored here');
+  assert.equal(createEstimator([]).wayBack(ACTION, 1_000 * MB), null, 'nothing was ever restored here');
   const drill = restored('dns', 10);
   const [step] = drill.steps;
   if (step?.task == null) throw new Error('no task');
   const start = { ...step.task, type: 'vzstart', requestedAt: NOW, endedAt: NOW + 3_000 };
   drill.steps.push({ ...step, name: 'start', task: start });
-  assert.deepEqual(timesOf([drill]).wayBack(ACTION, 500 * MB), {
+  assert.deepEqual(createEstimator([drill]).wayBack(ACTION, 500 * MB), {
     restoreMs: 51_000,
     answerMs: 3_000,
     answers: false,
   });
   drill.data.drill = { ...TESTED, answerMs: 14_000 };
-  const way = timesOf([drill]).wayBack(ACTION, null);
+  const way = createEstimator([drill]).wayBack(ACTION, null);
   assert.deepEqual(way, { restoreMs: 101_000, answerMs: 17_000, answers: true });
   assert.equal(
-    timesOf([drill]).verify('dns'),
+    createEstimator([drill]).verify('dns'),
     14_000,
     'a failover’s verification is expected to take as long',
   );
   const alive = { ...ACTION, sourceAlive: true, volid: null };
-  assert.equal(timesOf([drill]).wayBack(alive, 105 * MB)?.restoreMs, 11_500 + 2_000, 'it is backed up first');
+  assert.equal(
+    createEstimator([drill]).wayBack(alive, 105 * MB)?.restoreMs,
+    11_500 + 2_000,
+    'it is backed up first',
+  );
 });
 
 test('a standby has been restored already, whatever its size', () => {
   const standby = { vmid: 999_100_101, node: 'pve2', volid: 'nas:backup/x.tar.zst' };
-  const way = timesOf([restored('dns', 1)]).wayBack({ ...ACTION, standby }, 100_000 * MB);
+  const way = createEstimator([restored('dns', 1)]).wayBack({ ...ACTION, standby }, 100_000 * MB);
   assert.equal(way?.restoreMs, 0);
-  assert.equal(backText(way.answerMs, way), 'up again in about 5 s');
+  assert.equal(recoveryEstimateText(way.answerMs, way), 'up again in about 5 s');
 });
 
 test('what people read of it is no more exact than it can be', () => {
-  const said = (ms: number): string => backText(ms, { answers: true });
+  const said = (ms: number): string => recoveryEstimateText(ms, { answers: true });
   assert.equal(said(100), 'back in about 5 s');
   assert.equal(said(87_000), 'back in about 1 min 30 s');
   assert.equal(said(3_000_001), 'back in about 51 min');
-  assert.equal(backText(41_000, { answers: false }), 'up again in about 45 s');
+  assert.equal(recoveryEstimateText(41_000, { answers: false }), 'up again in about 45 s');
 });
 
 test('a journal tells how long it should take, for as long as that is to come', () => {

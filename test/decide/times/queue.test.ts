@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { queue, type Turn } from '../../../lib/decide/times/queue.ts';
+import { estimateRecoveryTimes, type QueuedFailover } from '../../../lib/decide/times/queue.ts';
 import type { Limits } from '../../../lib/model/inventory.ts';
 
 const MINUTE = 60_000;
 const LIMITS: Limits = { failoversPerRun: 3, failoversPerHour: 6, restoresPerNode: 1, restoresPerStorage: 2 };
 
-function turns(count: number, change: Partial<Turn> = {}): Turn[] {
+function turns(count: number, change: Partial<QueuedFailover> = {}): QueuedFailover[] {
   return Array.from({ length: count }, (_, index) => ({
     container: `app-${index}`,
-    byHand: false,
+    manual: false,
     alone: true,
     noticedMs: 3 * MINUTE,
     everyMs: MINUTE,
@@ -20,8 +20,10 @@ function turns(count: number, change: Partial<Turn> = {}): Turn[] {
   }));
 }
 
-function minutes(those: readonly Turn[], limits: Partial<Limits> = {}): number[] {
-  return [...queue(those, { ...LIMITS, ...limits }).values()].map((ms) => Math.floor(ms / MINUTE));
+function minutes(those: readonly QueuedFailover[], limits: Partial<Limits> = {}): number[] {
+  return [...estimateRecoveryTimes(those, { ...LIMITS, ...limits }).values()].map((ms) =>
+    Math.floor(ms / MINUTE),
+  );
 }
 
 test('one node restores one after the other, and as many from one storage as the limits say', () => {
@@ -36,7 +38,7 @@ test('a run begins only so many, and an hour', () => {
   const free = { restoresPerNode: 100, restoresPerStorage: 100 };
   assert.deepEqual(minutes(turns(8), free), [5, 5, 5, 6, 6, 6, 65, 65]);
   assert.deepEqual(minutes(turns(8, { alone: false }), free), Array(8).fill(5), 'of a node that is off');
-  assert.deepEqual(minutes(turns(8, { byHand: true, noticedMs: 0 }), free), Array(8).fill(2));
+  assert.deepEqual(minutes(turns(8, { manual: true, noticedMs: 0 }), free), Array(8).fill(2));
 });
 
 test('standbys are started side by side', () => {
@@ -45,7 +47,7 @@ test('standbys are started side by side', () => {
 
 test('limits of none let none begin by itself', () => {
   assert.deepEqual(minutes(turns(2), { failoversPerHour: 0 }), []);
-  assert.deepEqual(minutes(turns(2, { byHand: true }), { failoversPerHour: 0 }), [5, 7]);
+  assert.deepEqual(minutes(turns(2, { manual: true }), { failoversPerHour: 0 }), [5, 7]);
 });
 
 test('a node with thousands of them is no work', () => {

@@ -79,7 +79,9 @@ export const standbyInService = new Sequence(
 
     await step('it has left the test pool, or doctor names the command', async () => {
       const { findings } = await proxwarden.json('doctor', Findings, { exit: 'any' });
-      const commands = findings.filter(({ id }) => id === 'standby-in-pool').flatMap((one) => one.commands);
+      const commands = findings
+        .filter(({ id }) => id === 'standby-in-pool')
+        .flatMap((finding) => finding.commands);
       assert.deepEqual(commands, access === 'shell' ? [] : [leavePoolCommand(vmid)]);
       for (const command of commands)
         await cluster.root(other, command, (lab) => lab.shell(other, { kind: 'leave-pool', vmid }));

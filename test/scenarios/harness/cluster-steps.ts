@@ -82,7 +82,7 @@ export function job({ jobs }: Stage, id = '', vmids = ''): void {
 
 export function attached(stage: Stage, vmid = ''): void {
   const found = stage.lab.attachedTo(Number(vmid));
-  const type = stage.lab.status().containers.find((one) => one.vmid === Number(vmid))?.type;
+  const type = stage.lab.status().containers.find((guest) => guest.vmid === Number(vmid))?.type;
   stage.note('lab', `${type === 'qemu' ? 'VM' : 'CT'} ${vmid}: ${found.join('; ') || 'nothing names it'}`);
 }
 

@@ -1,5 +1,5 @@
 /** The labs of a scenario: one, or several clusters and stand-alone nodes that know nothing of each other. */
-import type { Shelves } from '../../../lib/lab/storage/shelf.ts';
+import type { SharedArchives } from '../../../lib/lab/storage/shelf.ts';
 import type { LabRequest, LabResponse, LabStatus, RunningCopy } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Network } from './prober.ts';
@@ -20,7 +20,7 @@ export class Labs implements Shared {
   readonly reads: string[] = [];
   garble: Shared['garble'] = null;
   garbled = 0;
-  readonly #shelves: Shelves = new Map();
+  readonly #shelves: SharedArchives = new Map();
 
   constructor(
     { others, twoSupplies, ...first }: WorldFile,
@@ -76,7 +76,9 @@ export class Labs implements Shared {
     const plugged =
       node === PLUGS ? /^\/plug\/([^/?]+?)(?:-b)?(?:[/?]|$)/.exec(request.path)?.[1] : undefined;
     const lab =
-      node === PLUGS ? (this.all.find((one) => one.hasNode(plugged ?? '')) ?? this.main) : this.of(node);
+      node === PLUGS
+        ? (this.all.find((stagedLab) => stagedLab.hasNode(plugged ?? '')) ?? this.main)
+        : this.of(node);
     return lab.serve(node, request, runner);
   }
 

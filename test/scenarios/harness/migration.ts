@@ -4,7 +4,7 @@ import type { Stage } from './stage.ts';
 const PATIENCE_SECONDS = 600;
 
 function request({ lab }: Stage, vmid: number, target: string): Promise<string> {
-  const guest = lab.status().containers.find((one) => one.vmid === vmid);
+  const guest = lab.status().containers.find((candidate) => candidate.vmid === vmid);
   if (guest === undefined) throw new Error(`the lab has no guest ${vmid}`);
   const [kind, ...mode] =
     guest.type === 'qemu' ? ['qemu', 'online=1', 'with-local-disks=1'] : ['lxc', 'restart=1'];
@@ -27,7 +27,9 @@ export async function migrate(stage: Stage, vmid = '', target = '', background =
 
 /** For random stories: starts to migrate the copy of a guest that serves, if there is one and Proxmox VE accepts it. */
 export async function migrationOf(stage: Stage, name = '', target = ''): Promise<void> {
-  const copy = stage.lab.running().find((one) => one.hostname === name && one.services.some(({ up }) => up));
+  const copy = stage.lab
+    .running()
+    .find((runningCopy) => runningCopy.hostname === name && runningCopy.services.some(({ up }) => up));
   if (copy === undefined || !stage.lab.status().containers.some(({ vmid }) => vmid === copy.vmid)) return;
   // The target may be the source, or the node may be out of reach or without quorum.
   await stage.run(request(stage, copy.vmid, target).catch(() => undefined));

@@ -2,7 +2,7 @@
  * People who look before they act, for random stories. They don't start an original after its failover, and confirm only facts.
  * Other scenarios cover the consequences of doing so.
  */
-import type { Asker } from '../../../lib/cli/ask.ts';
+import type { Prompter } from '../../../lib/cli/ask.ts';
 import { FailedError } from '../../../lib/errors.ts';
 import type { Stage } from './stage.ts';
 
@@ -13,13 +13,13 @@ function running({ lab }: Stage, name: string) {
 }
 
 function reachable(lab: Stage['lab'], node: string): boolean {
-  const found = lab.status().nodes.find((one) => one.name === node);
+  const found = lab.status().nodes.find((nodeStatus) => nodeStatus.name === node);
   return found !== undefined && found.power === 'on' && found.network === 'up' && found.api && !found.hung;
 }
 
 /** A container ends by itself. */
 export function crashOf(stage: Stage, name = ''): void {
-  const copy = stage.lab.running().find((one) => one.hostname === name);
+  const copy = stage.lab.running().find((runningCopy) => runningCopy.hostname === name);
   if (copy !== undefined && stage.lab.status().containers.some((c) => c.vmid === copy.vmid))
     stage.lab.crash(copy.vmid);
 }
@@ -34,10 +34,10 @@ export async function stopOf(stage: Stage, name = ''): Promise<void> {
 
 /** Starts a container that has only one copy, if that is on a node with quorum. */
 export async function startOf(stage: Stage, name = ''): Promise<void> {
-  const copies = stage.lab.status().containers.filter((one) => one.hostname === name);
+  const copies = stage.lab.status().containers.filter((guest) => guest.hostname === name);
   const [only, second] = copies;
   if (only === undefined || second !== undefined || only.state !== 'stopped') return;
-  const node = stage.lab.status().nodes.find((one) => one.name === only.node);
+  const node = stage.lab.status().nodes.find((nodeStatus) => nodeStatus.name === only.node);
   if (node?.quorate !== true || !reachable(stage.lab, only.node)) return;
   await tried(stage.lab.startByHand(only.vmid));
 }
@@ -67,12 +67,12 @@ export function hangOf({ lab }: Stage, name = ''): void {
 }
 
 function copiesOf(lab: Stage['lab'], name: string) {
-  return lab.status().containers.filter((one) => one.hostname === name);
+  return lab.status().containers.filter((guest) => guest.hostname === name);
 }
 
 /** Confirms that a node is off, after somebody has looked. */
 export async function wordOf(stage: Stage, node = ''): Promise<void> {
-  if (stage.lab.status().nodes.find((one) => one.name === node)?.power !== 'off') return;
+  if (stage.lab.status().nodes.find((nodeStatus) => nodeStatus.name === node)?.power !== 'off') return;
   await stage.command(['fence', 'confirm', node]);
 }
 
@@ -86,7 +86,7 @@ async function tried(task: Promise<void>): Promise<void> {
 }
 
 /** The person at a terminal, who gives these answers to the questions of a command. */
-export function personAt(answers: string[], say: (who: string, text: string) => void): Asker {
+export function personAt(answers: string[], say: (who: string, text: string) => void): Prompter {
   const ask = (question: string): Promise<string> => {
     say('err', question);
     const answer = answers.shift();

@@ -118,8 +118,8 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
     .flatMap((lab) =>
       lab
         .running()
-        .filter((one) => one.services.some((service) => service.host === host))
-        .map((one) => ({ ...one, lab })),
+        .filter((runningCopy) => runningCopy.services.some((service) => service.host === host))
+        .map((runningCopy) => ({ ...runningCopy, lab })),
     )
     .find(({ lab, node: on }) => isUp(lab, on));
   if (copy === undefined) return 'nothing';

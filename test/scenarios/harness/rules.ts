@@ -187,7 +187,7 @@ export class Rules {
   check(log: string): void {
     const violations = this.#labs.all
       .flatMap((lab) => lab.violations)
-      .filter((one) => !this.outdatedBoots.accepts(one));
+      .filter((violation) => !this.outdatedBoots.accepts(violation));
     for (const { text } of this.twoExpected ? [] : violations) this.#break(`1: ${text}`);
     for (const one of this.harmExpected ? [] : this.#labs.all.flatMap((lab) => lab.storages.harmed))
       this.#break(`11: ${placeOf(one)} is damaged, because ${one.storage} ran full`);

@@ -1,5 +1,5 @@
 /** A root shell on the nodes of the lab, in place of lib/shell/ssh.ts. */
-import type { ShellOrder, ShellResult } from '../../../lib/model/runtime.ts';
+import type { ShellCommand, ShellResult } from '../../../lib/model/runtime.ts';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Runner } from './runner.ts';
@@ -12,7 +12,7 @@ const CONNECT_MS = 300;
 interface Order {
   readonly clock: VirtualClock;
   readonly node: string;
-  readonly order: ShellOrder;
+  readonly order: ShellCommand;
   readonly runner: Runner;
 }
 

@@ -93,7 +93,7 @@ export class StagedLab extends Lab {
 
   /** A node with quorum, which can answer for the cluster. */
   get quorateNode(): string | undefined {
-    return this.status().nodes.find((one) => one.api && one.quorate)?.name;
+    return this.status().nodes.find((node) => node.api && node.quorate)?.name;
   }
 
   hasNode(name: string): boolean {

@@ -1,8 +1,8 @@
 /** Tests several runners that share a state, while each has inventory files of its own. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { amongRunners, needOfWithdrawn } from '../../../lib/tell/notify/broken-inventory.ts';
-import { foldNeeds } from '../../../lib/tell/notify/notices.ts';
+import { mergeAcrossHosts, withdrawnAlert } from '../../../lib/tell/notify/broken-inventory.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/notices.ts';
 import type { State } from '../../../lib/model/state.ts';
 
 const MINUTE_MS = 60_000;
@@ -14,9 +14,9 @@ function toldBy(runs: readonly (readonly [host: string, wrong: string | null])[]
   return runs.flatMap(([host, wrong], minute) => {
     const now = (minute + 1) * MINUTE_MS;
     runners[host] = now;
-    const found = wrong === null ? [] : [needOfWithdrawn(host, wrong)];
-    const seen = amongRunners({ needs, runners }, found, { host, now });
-    const folded = foldNeeds(seen.known, seen.needs, { now, repeatMs: null, unsettled: new Set() });
+    const found = wrong === null ? [] : [withdrawnAlert(host, wrong)];
+    const seen = mergeAcrossHosts({ needs, runners }, found, { host, now });
+    const folded = reconcileAlerts(seen.known, seen.needs, { now, repeatMs: null, unsettled: new Set() });
     needs = { ...seen.others, ...folded.ledger };
     return folded.notices.map(
       ({ title, text }) => `${minute} ${title.startsWith('Over') ? 'over' : text.split('.')[0]}`,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { State } from '../../../lib/model/state.ts';
 import { composeMessage, fillTemplate, messageText } from '../../../lib/tell/notify/message.ts';
-import { foldNeeds, noticeOf, noticeOfGap, type Need } from '../../../lib/tell/notify/notices.ts';
+import { reconcileAlerts, noticeOf, noticeOfGap, type Alert } from '../../../lib/tell/notify/notices.ts';
 import { EVENTS } from '../events.ts';
 import { about, NOW } from './about.ts';
 import { fc } from '../../seeded.ts';
@@ -35,10 +35,10 @@ test('backups and cleaning up wake nobody', () => {
 });
 
 /** Makes runs a minute apart, each with these needs; returns the messages as `minute title`. */
-function runs(needs: readonly (readonly Need[])[], unsettled: readonly string[] = []): string[] {
+function runs(needs: readonly (readonly Alert[])[], unsettled: readonly string[] = []): string[] {
   let known: State['needs'] = {};
   return needs.flatMap((list, minute) => {
-    const { ledger, notices } = foldNeeds(known, list, {
+    const { ledger, notices } = reconcileAlerts(known, list, {
       now: NOW + minute * 60_000,
       repeatMs: REPEAT,
       unsettled: new Set(unsettled),
@@ -48,7 +48,7 @@ function runs(needs: readonly (readonly Need[])[], unsettled: readonly string[] 
   });
 }
 
-const blocked: Need = { key: 'blocked web', container: 'web', title: 'web needs you', text: 'no backup' };
+const blocked: Alert = { key: 'blocked web', container: 'web', title: 'web needs you', text: 'no backup' };
 
 test('what needs a person is said at once, again on a schedule, and when it is over', () => {
   const day = Array.from({ length: 300 }, (_, minute) => (minute >= 1 && minute < 290 ? [blocked] : []));
@@ -66,7 +66,7 @@ test('without `repeat` an outage of two days is told less and less often', () =>
     const now = NOW + hour * HOUR;
     // The reason changes, but the need stays the same.
     const need = { ...blocked, text: `reason ${hour % 5}` };
-    const { ledger, notices } = foldNeeds(known, [need], { now, repeatMs: null, unsettled: new Set() });
+    const { ledger, notices } = reconcileAlerts(known, [need], { now, repeatMs: null, unsettled: new Set() });
     known = ledger;
     told.push(...notices.map(() => hour));
   }
@@ -88,12 +88,12 @@ test('that failures are counted anew is no end of a need', () => {
 });
 
 test('what may mend itself is said only when it lasts, and then it is not said to be over', () => {
-  const patient: Need = {
+  const patient: Alert = {
     key: 'net',
     container: null,
     title: 'nothing can be seen',
     text: '',
-    patienceMs: 600_000,
+    delayMs: 600_000,
   };
   assert.deepEqual(runs(Array.from({ length: 9 }, () => [patient])), []);
   assert.deepEqual(runs(Array.from({ length: 30 }, (_, n) => (n < 9 ? [patient] : []))), []);
@@ -102,19 +102,23 @@ test('what may mend itself is said only when it lasts, and then it is not said t
 
 test('what hurts nobody yet is said less and less often, and is a warning', () => {
   const DAY = 24 * HOUR;
-  const pause: Need = {
+  const pause: Alert = {
     key: 'p',
     container: null,
     title: 'paused',
     text: '',
-    patienceMs: DAY,
-    calmMs: DAY,
+    delayMs: DAY,
+    reminderMs: DAY,
   };
   let known: State['needs'] = {};
   const told: string[] = [];
   for (let day = 0; day < 60; day += 1) {
     const now = NOW + day * DAY;
-    const { ledger, notices } = foldNeeds(known, [pause], { now, repeatMs: REPEAT, unsettled: new Set() });
+    const { ledger, notices } = reconcileAlerts(known, [pause], {
+      now,
+      repeatMs: REPEAT,
+      unsettled: new Set(),
+    });
     known = ledger;
     told.push(...notices.map(({ urgency }) => `${day} ${urgency}`));
   }
@@ -142,7 +146,11 @@ test('a need is told at most once per schedule, whatever comes and goes, and clo
       let now = NOW;
       for (const { needs, passes } of list) {
         now += passes;
-        const { ledger, notices } = foldNeeds(known, needs, { now, repeatMs: REPEAT, unsettled: new Set() });
+        const { ledger, notices } = reconcileAlerts(known, needs, {
+          now,
+          repeatMs: REPEAT,
+          unsettled: new Set(),
+        });
         for (const { key, patienceMs = 0 } of needs) {
           const before = Object.hasOwn(known, key) ? known[key] : undefined;
           const said = notices.some((n) => n.key === `${key} ${now}`);

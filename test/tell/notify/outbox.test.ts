@@ -75,13 +75,13 @@ function bench(t: TestContext) {
 
 test('each target hears what it wants, once, in one message', async (t) => {
   const b = bench(t);
-  const one = b.notifier();
-  one.add([about('web is down'), about('web is up', { topic: 'up', urgency: 'info' })]);
-  one.add([about('web is down')]);
-  await one.flush();
-  await one.flush();
+  const notifier = b.notifier();
+  notifier.add([about('web is down'), about('web is up', { topic: 'up', urgency: 'info' })]);
+  notifier.add([about('web is down')]);
+  await notifier.flush();
+  await notifier.flush();
   assert.deepEqual(b.told, ['phone: web is down', 'log: web is down, is up']);
-  assert.deepEqual([one.failures(), b.outbox.waiting()], [[], []]);
+  assert.deepEqual([notifier.failures(), b.outbox.waiting()], [[], []]);
 });
 
 test('what can not be sent waits, longer each time, survives the process, and is sent when the network is back', async (t) => {

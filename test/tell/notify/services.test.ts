@@ -191,7 +191,7 @@ async function mailServer(t: TestContext, tls: 'smtps' | 'starttls' | 'none') {
         const { mailFrom, rcptTo } = session.envelope;
         mails.push({
           from: mailFrom === false ? '' : mailFrom.address,
-          to: rcptTo.map((one) => one.address),
+          to: rcptTo.map((smtpServerAddress) => smtpServerAddress.address),
           text,
           secure: session.secure,
           user: String(session.user ?? ''),

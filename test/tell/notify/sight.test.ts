@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RunResult } from '../../../lib/act/check-and-failover.ts';
-import { needsOf } from '../../../lib/tell/notify/needs.ts';
+import { alertsOf } from '../../../lib/tell/notify/needs.ts';
 import { probeOf } from '../../decide/parts.ts';
 import { world, type World } from '../../decide/world.ts';
 import { NOW } from './about.ts';
@@ -12,7 +12,7 @@ function told({ inventory, observation, state }: World, texts: readonly string[]
   state.inconclusive = { since: NOW, told: false };
   const problems = texts.map((text) => ({ kind: 'sight', text }) as const);
   const result: RunResult = { observation, state, problems, decisions: [], outcomes: [], findings: [] };
-  return needsOf(result, inventory, NOW).find(({ key }) => key === 'sight')?.text;
+  return alertsOf(result, inventory, NOW).find(({ key }) => key === 'sight')?.text;
 }
 
 test('a cluster that only lacks quorum is not the trouble of this machine’s network', () => {
@@ -35,7 +35,7 @@ test('what the last of two nodes lacks is told once: with the container that wai
   const gate = fail('quorum', 'pve2 has no quorum without pve1, and nothing proves pve1 off', null);
   const blocked = stopAt(w.decides(), 'blocked', gate);
   const titles = (decisions: RunResult['decisions']): string[] =>
-    needsOf({ observation, state, problems, decisions, outcomes: [], findings: [] }, inventory, NOW).map(
+    alertsOf({ observation, state, problems, decisions, outcomes: [], findings: [] }, inventory, NOW).map(
       ({ title }) => title,
     );
   assert.deepEqual(titles([blocked]), ['dns needs you']);

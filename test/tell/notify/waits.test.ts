@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
-import { needsOf } from '../../../lib/tell/notify/needs.ts';
+import { alertsOf } from '../../../lib/tell/notify/needs.ts';
 import { world } from '../../decide/world.ts';
 import { NOW } from './about.ts';
-import { notYet, stopAt } from '../../../lib/decide/gate.ts';
+import { waitGate, stopAt } from '../../../lib/decide/gate.ts';
 
 test('people are told after five minutes why a container is not moved yet: its node makes another backup', () => {
   const { inventory, observation, state } = world();
@@ -19,8 +19,8 @@ test('people are told after five minutes why a container is not moved yet: its n
     rejected: [],
     action: null,
   };
-  const decision = stopAt(undecided, 'wait', notYet('busy', evidence, 'wait until it is over'));
+  const decision = stopAt(undecided, 'wait', waitGate('busy', evidence, 'wait until it is over'));
   const result = { observation, state, problems: [], decisions: [decision], outcomes: [], findings: [] };
-  const need = needsOf(result, inventory, NOW).find(({ key }) => key === 'container web');
-  assert.deepEqual([need?.text, need?.next, need?.patienceMs], [evidence, 'wait until it is over', 300_000]);
+  const need = alertsOf(result, inventory, NOW).find(({ key }) => key === 'container web');
+  assert.deepEqual([need?.text, need?.next, need?.delayMs], [evidence, 'wait until it is over', 300_000]);
 });

@@ -7,7 +7,7 @@ const names = ['web', 'db', 'files', 'wiki', 'media'];
 const passed = { ...TESTED, level: 'answers' as const, answerMs: 14_000 };
 const INPUT: DrillsInput = {
   inventory: {
-    containers: Object.fromEntries(
+    guests: Object.fromEntries(
       names.map((name) => [name, containerOf({ name, mode: name === 'media' ? 'observe' : 'protect' })]),
     ),
   },

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { recordOf } from '../../../lib/cli/record.ts';
+import { toEventRecord } from '../../../lib/cli/record.ts';
 import type { EventRecord } from '../../../lib/model/operation.ts';
-import { emptyContainerState } from '../../../lib/model/state.ts';
+import { emptyGuestState } from '../../../lib/model/state.ts';
 import type { HistoryRow } from '../../../lib/tell/history.ts';
 import { outageRows, outagesOf } from '../../../lib/tell/report/outages.ts';
 
@@ -12,7 +12,7 @@ const AT = Date.UTC(2026, 10, 30, 9);
 /** An event as it is told at `at`. */
 function told(at: number, down: boolean, since: number | null): EventRecord {
   const lastedMs = down || since === null ? null : at - since;
-  return recordOf(
+  return toEventRecord(
     { kind: 'availability', container: 'web', down, reason: 'no: answer', since, lastedMs },
     at,
   );
@@ -61,14 +61,14 @@ test('it was over with the first answer, not when that was told', () => {
   const end = { kind: 'availability', container: 'web', down: false, reason: '' } as const;
   const events = [
     told(AT, true, AT - MINUTE),
-    recordOf({ ...end, since: AT - MINUTE, lastedMs: 100_000 }, AT + 3 * MINUTE),
+    toEventRecord({ ...end, since: AT - MINUTE, lastedMs: 100_000 }, AT + 3 * MINUTE),
   ];
   const [outage] = outagesOf(events, [], {}).get('web') ?? [];
   assert.equal(outage?.until, AT - MINUTE + 100_000);
 });
 
 test('one that lasts, and those of which another runner has seen the other half', () => {
-  const web = { ...emptyContainerState(), down: true };
+  const web = { ...emptyGuestState(), down: true };
   const events = [
     told(AT, false, AT - 9 * MINUTE),
     told(AT + MINUTE, true, null),

@@ -1,9 +1,9 @@
 /** The past of the sample's containers: days, hours and outages. */
 import {
   dateOf,
-  DAYS_KEPT,
-  DAYS_WHOLE,
-  type ContainerDay,
+  RETENTION_DAYS,
+  DETAILED_DAYS,
+  type GuestDay,
   type Day,
 } from '../../../lib/state/availability.ts';
 import type { EventRecord } from '../../../lib/model/operation.ts';
@@ -17,10 +17,10 @@ const DAY = 24 * HOUR;
 /** Some containers fail now and then, `web` in this very hour; the youngest, `vpn`, has not been there for long. */
 export function daysUpTo(names: readonly string[], now: number): Record<'days' | 'older', Day[]> {
   const random = numbers(7);
-  const all = Array.from({ length: DAYS_KEPT }, (_, index): Day => {
-    const left = DAYS_KEPT - 1 - index;
+  const all = Array.from({ length: RETENTION_DAYS }, (_, index): Day => {
+    const left = RETENTION_DAYS - 1 - index;
     const at = now - left * DAY;
-    const containers: Record<string, ContainerDay> = {};
+    const containers: Record<string, GuestDay> = {};
     for (const [n, name] of names.entries()) {
       if (name === 'vpn' && left > 8) continue;
       const base = 1 + n * 4;
@@ -51,7 +51,7 @@ export function daysUpTo(names: readonly string[], now: number): Record<'days' |
     }
     return { version: 1, date: dateOf(at), containers };
   });
-  return { days: all.slice(-DAYS_WHOLE), older: all.slice(0, -DAYS_WHOLE) };
+  return { days: all.slice(-DETAILED_DAYS), older: all.slice(0, -DETAILED_DAYS) };
 }
 
 /** Events as `check-and-failover` writes them. The first ones are from an earlier version, which did not say since when. */

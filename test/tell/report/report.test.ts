@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { before as first, test } from 'node:test';
 import { emptyState } from '../../../lib/model/state.ts';
 import { html } from '../../../lib/tell/report/html.ts';
-import { makeReport, type Report } from '../../../lib/tell/report/model.ts';
+import { buildReport, type Report } from '../../../lib/tell/report/model.ts';
 import { reportMarkdown } from '../../../lib/tell/report/markdown.ts';
 import { reportPage } from '../../../lib/tell/report/page.ts';
 import { reportMetrics } from '../../../lib/tell/report/prometheus.ts';
@@ -67,7 +67,7 @@ test('what is in trouble comes first, with its state, place, latency, availabili
 test('what a reader has to know first: a pause, runs that have ceased, what could not be read', async () => {
   const input = await sampleInput();
   const { state, now } = input;
-  const said = makeReport({
+  const said = buildReport({
     ...input,
     looked: null,
     problems: ['a journal can not be read'],
@@ -87,7 +87,7 @@ test('what a reader has to know first: a pause, runs that have ceased, what coul
     assert.doesNotMatch(text, /undefined|NaN/);
   assert.match(reportPage(said), /nothing was looked at/);
   assert.doesNotMatch(reportMetrics(said), /backup_usable|failover_outcome|findings/);
-  const never = makeReport({
+  const never = buildReport({
     ...input,
     days: [],
     operations: [],
@@ -120,7 +120,7 @@ test('one colour for all of it: red, amber for what is doubtful, grey when nobod
 });
 
 test('one container alone, and its node', async () => {
-  const { nodes, containers, operations } = makeReport({
+  const { nodes, containers, operations } = buildReport({
     ...(await sampleInput()),
     only: new Set(['mail']),
   });
@@ -210,7 +210,7 @@ test('every metric has its words once, in one block, and the rules ask only for 
 
 test('a guest that somebody has stopped stays off when its node dies', () => {
   const why = 'stopped by root@pam (qmstop)';
-  const audit = report.audit.map((one) => ({ ...one, off: [{ container: 'desk', why }] }));
+  const audit = report.audit.map((nodeAudit) => ({ ...nodeAudit, off: [{ container: 'desk', why }] }));
   const text = `desk is off, and stays off when ${audit[0]?.node ?? ''} dies: ${why}.`;
   for (const shown of [
     { ...report, audit },

@@ -1,8 +1,8 @@
 /** A report of a small company's cluster: most of it is well, some is not, and a stranger has chosen some of the words. */
 import { decide } from '../../../lib/decide/decide.ts';
-import { emptyContainerState } from '../../../lib/model/state.ts';
+import { emptyGuestState } from '../../../lib/model/state.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
-import { makeReport, type Report, type ReportInput } from '../../../lib/tell/report/model.ts';
+import { buildReport, type Report, type ReportInput } from '../../../lib/tell/report/model.ts';
 import { healthyInventory, visit, type Patient } from '../../doctor/clinic.ts';
 import { draftOperation, elsewhere } from '../../state/fixtures.ts';
 import { loadFrom } from './load.ts';
@@ -45,10 +45,10 @@ export async function sampleInput(): Promise<ReportInput> {
     state,
     now,
     busy: new Map(),
-    underWay: [],
+    pendingCopies: [],
   }))
     state.containers[d.container] = {
-      ...emptyContainerState(),
+      ...emptyGuestState(),
       verdict: d.verdict,
       current: d.current,
       failures: d.verdict.kind === 'unhealthy' ? 2 : 0,
@@ -76,7 +76,7 @@ export async function sampleInput(): Promise<ReportInput> {
 }
 
 export async function sampleReport(): Promise<Report> {
-  return makeReport(await sampleInput());
+  return buildReport(await sampleInput());
 }
 
 function operationsUpTo(now: number): Operation[] {

@@ -1,15 +1,15 @@
 /** `proxwarden audit`: says of every node what would come back if it failed now. */
 import type { Invocation } from '../../../cli/command.ts';
-import { lookClosely } from '../../../cli/examine.ts';
-import { lookAsIf } from '../../../cli/look-as-if.ts';
-import { show, warn } from '../../../cli/print.ts';
+import { runDiagnosis } from '../../../cli/examine.ts';
+import { diagnoseProposed } from '../../../cli/look-as-if.ts';
+import { printOut, printWarnings } from '../../../cli/print.ts';
 import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
-import { narrow, openInventory } from '../../../cli/session.ts';
+import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { EXIT, FailedError, type ExitCode } from '../../../errors.ts';
 import { loadInventory } from '../../../inventory/load.ts';
-import { readVersion } from '../../../inventory/version.ts';
+import { readInventoryVersion } from '../../../inventory/version.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../../../tell/audit/changes.ts';
-import { auditOf, bootRisks, staysDown, stepsToLess } from '../../../tell/audit/model.ts';
+import { auditOf, bootRisks, staysDown, rpoAdvice } from '../../../tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../../../tell/audit/text.ts';
 import { toJson } from '../../../tell/json.ts';
 
@@ -23,32 +23,32 @@ interface AuditArgs extends CommonArgs {
 export async function runAudit(args: AuditArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
   const inventory = await openInventory(args, invocation);
-  const only = narrow(inventory, args.names, args.cluster);
+  const only = selectGuests(inventory, args.names, args.cluster);
   const input = { inventory, stateDir: stateDir(args, invocation), cluster: args.cluster, only };
-  const { facts, diagnosis } = await lookClosely(input, invocation);
+  const { facts, diagnosis } = await runDiagnosis(input, invocation);
   if (diagnosis.blind)
     throw new FailedError('no cluster can be seen, so nothing can be said of its nodes', {
       hint: '`proxwarden doctor` says why',
     });
-  warn(io, inventory.warnings);
+  printWarnings(io, inventory.warnings);
   const nodes = auditOf({ ...diagnosis, observation: facts.observation, only, now: facts.at });
   if (args.with !== undefined) {
     const { runtime, signal, cwd } = invocation;
     const wanted = { version: args.with, flag: '--with', dir: inventory.dir, cwd };
-    const then = await readVersion(wanted, runtime, signal, (folder) =>
+    const then = await readInventoryVersion(wanted, runtime, signal, (folder) =>
       loadInventory(folder, { env: runtime.env }),
     );
-    const other = await lookAsIf(then, input, invocation);
+    const other = await diagnoseProposed(then, input, invocation);
     const changes = auditChanges(
       nodes,
       auditOf({ ...other.diagnosis, observation: other.facts.observation, only, now: other.facts.at }),
     );
     if (args.json) io.out(toJson({ at: facts.at, changes }));
     else if (args.markdown) io.out(auditChangesMarkdown(changes));
-    else for (const line of auditChangesText(changes)) show(io, line);
+    else for (const line of auditChangesText(changes)) printOut(io, line);
     return changes.some(({ kind }) => kind === 'worse') ? EXIT.unhealthy : EXIT.ok;
   }
-  const steps = stepsToLess(diagnosis.findings);
+  const steps = rpoAdvice(diagnosis.findings);
   const risks = bootRisks(diagnosis.findings);
   io.out(
     args.json

@@ -1,9 +1,9 @@
 /** `proxwarden doctor`: checks that a failover would work, and prints the findings. */
 import type { Invocation } from '../../../cli/command.ts';
-import { lookClosely } from '../../../cli/examine.ts';
-import { warn } from '../../../cli/print.ts';
+import { runDiagnosis } from '../../../cli/examine.ts';
+import { printWarnings } from '../../../cli/print.ts';
 import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
-import { narrow, openInventory } from '../../../cli/session.ts';
+import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { EXIT, type ExitCode } from '../../../errors.ts';
 import { doctorJson, doctorReport } from '../../../tell/doctor.ts';
 import { toJson } from '../../../tell/json.ts';
@@ -16,16 +16,16 @@ interface DoctorArgs extends CommonArgs {
 export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
   const inventory = await openInventory(args, invocation);
-  const { facts, diagnosis } = await lookClosely(
+  const { facts, diagnosis } = await runDiagnosis(
     {
       inventory,
       stateDir: stateDir(args, invocation),
       cluster: args.cluster,
-      only: narrow(inventory, args.names, args.cluster),
+      only: selectGuests(inventory, args.names, args.cluster),
     },
     invocation,
   );
-  warn(io, inventory.warnings);
+  printWarnings(io, inventory.warnings);
   io.out(
     args.json
       ? toJson(doctorJson(diagnosis, facts.at))

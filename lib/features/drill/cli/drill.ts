@@ -1,17 +1,17 @@
 /** `proxwarden drill`: runs test restores, and prints their results. */
-import { clearDrills } from '../../../act/drill/clear.ts';
-import { planDrill, type DrillWish } from '../../../act/drill/plan.ts';
+import { cleanUpInterruptedDrills } from '../../../act/drill/clear.ts';
+import { planDrill, type DrillOptions } from '../../../act/drill/plan.ts';
 import { drillSeries } from '../../../act/drill/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { show, showOutcome, warn } from '../../../cli/print.ts';
-import { containerNamed, openSession, type Session } from '../../../cli/session.ts';
-import { durationOf, endOf } from '../../../cli/until.ts';
-import { oldestFirst } from '../../../decide/drill/due.ts';
-import { drillText } from '../../../decide/drill/verdict.ts';
+import { printOut, printOutcome, printWarnings } from '../../../cli/print.ts';
+import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
+import { parseDurationFlag, parseEndTime } from '../../../cli/until.ts';
+import { leastRecentlyTestedFirst } from '../../../decide/drill/due.ts';
+import { drillResultText } from '../../../decide/drill/verdict.ts';
 import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { ctOrVm } from '../../../model/guest-kind.ts';
-import type { Container } from '../../../model/inventory.ts';
-import { readDrilled } from '../../../state/drilled.ts';
+import { guestLabel } from '../../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../../model/inventory.ts';
+import { readDrillResults } from '../../../state/drilled.ts';
 import { toJson } from '../../../tell/json.ts';
 import { formatAgo } from '../../../units.ts';
 import type { CommonArgs } from '../../../cli/folders.ts';
@@ -29,32 +29,32 @@ interface DrillArgs extends CommonArgs {
 export async function runDrill(args: DrillArgs, invocation: Invocation): Promise<ExitCode> {
   const { io, runtime } = invocation;
   const now = runtime.clock.now();
-  const until = endOf({ for: args.for }, now);
-  const keepMs = args.keep === undefined ? 0 : durationOf('--keep', args.keep);
+  const until = parseEndTime({ for: args.for }, now);
+  const keepMs = args.keep === undefined ? 0 : parseDurationFlag('--keep', args.keep);
   const session = await openSession(args, invocation, { steps: true });
   try {
-    const containers = chosen(session, args);
+    const guests = chosen(session, args);
     if (args.dryRun) {
-      for (const one of containers) io.out(await preview(session, one, { ...args, keepMs }));
+      for (const guest of guests) io.out(await preview(session, guest, { ...args, keepMs }));
       return EXIT.unhealthy;
     }
-    await clearDrills(session);
-    const { tested, problems, left } = await drillSeries(session, containers, { ...args, until, keepMs });
+    await cleanUpInterruptedDrills(session);
+    const { tested, problems, left } = await drillSeries(session, guests, { ...args, until, keepMs });
     // A single problem is reported in the usual way.
     const [only] = problems;
-    if (only !== undefined && containers.length === 1) throw only.error;
-    await session.teller.end();
+    if (only !== undefined && guests.length === 1) throw only.error;
+    await session.reporter.end();
     const said = tested.map(({ container, result }) => ({
       container,
       ...result,
-      text: drillText(result, runtime.clock.now()),
+      text: drillResultText(result, runtime.clock.now()),
     }));
     if (args.json) io.out(toJson(said));
     // With several problems, a thrown error would leave only the last one on the screen.
     else
       for (const { container, text } of said)
-        (said.length > 1 ? show : showOutcome)(io, `${container}: ${text}`);
-    warn(io, [
+        (said.length > 1 ? printOut : printOutcome)(io, `${container}: ${text}`);
+    printWarnings(io, [
       ...problems.map(({ error: { message, hint } }) =>
         hint === undefined ? message : `${message} → ${hint}`,
       ),
@@ -82,21 +82,21 @@ function chosen(
     readonly backup?: string | undefined;
     readonly keep?: string | undefined;
   },
-): Container[] {
+): ProtectedGuest[] {
   if (all === names.length > 0)
     throw new InputError(all ? "names and --all don't go together" : 'which guest? Name it, or say --all');
-  if (!all && new Set(names).size === 1) return [containerNamed(inventory, names[0] ?? '')];
+  if (!all && new Set(names).size === 1) return [requireGuest(inventory, names[0] ?? '')];
   if (backup !== undefined || keep !== undefined)
     throw new InputError(`${backup === undefined ? '--keep' : '--backup'} goes with one name`);
-  if (!all) return [...new Set(names)].map((name) => containerNamed(inventory, name));
-  const own = Object.values(inventory.containers).filter(({ mode }) => mode === 'protect');
-  return oldestFirst(own, readDrilled(state.dir));
+  if (!all) return [...new Set(names)].map((name) => requireGuest(inventory, name));
+  const own = Object.values(inventory.guests).filter(({ mode }) => mode === 'protect');
+  return leastRecentlyTestedFirst(own, readDrillResults(state.dir));
 }
 
-async function preview(session: Session, container: Container, wish: DrillWish): Promise<string> {
-  const { backup, copy, volid, standby } = await planDrill(session, container, wish);
+async function preview(session: Session, guest: ProtectedGuest, wish: DrillOptions): Promise<string> {
+  const { backup, copy, volid, standby } = await planDrill(session, guest, wish);
   const from = `${volid}, the backup of ${formatAgo(backup.at, session.runtime.clock.now())}`;
   return standby === undefined
-    ? `would restore ${from}, on ${copy.node} as ${ctOrVm(copy)} without a network, start it, and delete it again`
-    : `would start the standby ${ctOrVm(copy)} on ${copy.node}, which holds ${from}, without a network, and stop it again`;
+    ? `would restore ${from}, on ${copy.node} as ${guestLabel(copy)} without a network, start it, and delete it again`
+    : `would start the standby ${guestLabel(copy)} on ${copy.node}, which holds ${from}, without a network, and stop it again`;
 }

@@ -1,15 +1,15 @@
 /** `proxwarden rehearse`: asks for confirmation, then rehearses the failure of a node. */
-import { nodeNamed } from '../../../act/fence/word.ts';
+import { resolveNode } from '../../../act/fence/word.ts';
 import { planRehearsal } from '../../../act/rehearsal/plan.ts';
-import { endCutRehearsals } from '../../../act/rehearsal/put-back.ts';
+import { endInterruptedRehearsals } from '../../../act/rehearsal/put-back.ts';
 import { rehearse } from '../../../act/rehearsal/rehearse.ts';
-import type { Person } from '../../../act/rehearsal/steps.ts';
-import { terminalAsker } from '../../../cli/ask.ts';
+import type { Operator } from '../../../act/rehearsal/steps.ts';
+import { terminalPrompter } from '../../../cli/ask.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { foresee, refuseWithoutQuorum } from '../../../cli/foresee.ts';
-import { showOutcome } from '../../../cli/print.ts';
+import { predictRehearsalObstacle, assertQuorumWithoutNode } from '../../../cli/foresee.ts';
+import { printOutcome } from '../../../cli/print.ts';
 import { openSession } from '../../../cli/session.ts';
-import { personName } from '../../../cli/user-name.ts';
+import { operatorName } from '../../../cli/user-name.ts';
 import { BlockedError, EXIT, InputError, rethrowUnlessExpected, type ExitCode } from '../../../errors.ts';
 import { toJson } from '../../../tell/json.ts';
 import { rehearsalText } from '../../../tell/rehearsal.ts';
@@ -30,12 +30,12 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
     });
   const session = await openSession(args, invocation);
   try {
-    const place = nodeNamed(session.inventory, args.node);
-    const [unfinished] = args.dryRun ? [] : await endCutRehearsals(session);
+    const place = resolveNode(session.inventory, args.node);
+    const [unfinished] = args.dryRun ? [] : await endInterruptedRehearsals(session);
     if (unfinished !== undefined)
       throw new BlockedError(unfinished.why, { hint: `${unfinished.fix}; then type this again` });
     const plan = await planRehearsal(session, place);
-    await refuseWithoutQuorum(session, place, invocation);
+    await assertQuorumWithoutNode(session, place, invocation);
     const text = rehearsalText(plan);
     if (askers === null || args.dryRun) {
       const { guests, vmids, held, make } = plan;
@@ -49,13 +49,13 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
     io.err(wrapLines(text, io.columns));
     const typed = await askers(invocation.signal).ask(`Type ${place.node} to begin:`);
     if (typed !== place.node) throw new InputError(`nothing was done: that was not ${place.node}`);
-    const person = personAt(askers, invocation);
+    const operator = personAt(askers, invocation);
     const result = await rehearse(session, plan, {
-      person,
-      foresee: (own, container) => foresee(own, container, invocation),
+      operator,
+      predict: (own, guest) => predictRehearsalObstacle(own, guest, invocation),
     });
-    await session.teller.end();
-    showOutcome(io, args.json ? toJson(result) : [result.text, ...result.problems].join('; '));
+    await session.reporter.end();
+    printOutcome(io, args.json ? toJson(result) : [result.text, ...result.problems].join('; '));
     return result.problems.length === 0 ? EXIT.ok : EXIT.failed;
   } finally {
     await session.close();
@@ -68,14 +68,14 @@ type Askers = NonNullable<Invocation['asker']>;
 function askersOf({ asker }: Invocation): Askers | null {
   if (asker !== undefined) return asker;
   const there = process.stdin.isTTY && process.stderr.isTTY;
-  return there ? (signal) => terminalAsker(process.stdin, process.stderr, signal) : null;
+  return there ? (signal) => terminalPrompter(process.stdin, process.stderr, signal) : null;
 }
 
-function personAt(askers: Askers, { io, runtime }: Invocation): Person {
+function personAt(askers: Askers, { io, runtime }: Invocation): Operator {
   return {
-    name: personName(runtime.env),
+    name: operatorName(runtime.env),
     hears: (text) => io.err(wrapLines(text, io.columns)),
-    async agrees(question, signal) {
+    async confirm(question, signal) {
       try {
         await askers(signal).ask(wrapLines(question, io.columns));
         return true;

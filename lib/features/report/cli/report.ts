@@ -1,24 +1,24 @@
 /** `proxwarden report`: collects the data of the report, and writes it in the chosen format. */
 import { resolve } from 'node:path';
-import { busyContainers } from '../../../act/operation/running.ts';
+import { busyGuests } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { lookClosely } from '../../../cli/examine.ts';
-import { writeOut } from '../../../cli/out-file.ts';
-import { show, warn } from '../../../cli/print.ts';
+import { runDiagnosis } from '../../../cli/examine.ts';
+import { writeOutputFile } from '../../../cli/out-file.ts';
+import { printOut, printWarnings } from '../../../cli/print.ts';
 import { recordedEvents } from '../../../cli/record.ts';
 import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
-import { narrow, openInventory } from '../../../cli/session.ts';
+import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
 import { redact } from '../../../redact.ts';
 import { readDays } from '../../../state/availability.ts';
-import { readDrilled, readUntested } from '../../../state/drilled.ts';
+import { readDrillResults, readUntested } from '../../../state/drilled.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { openState } from '../../../state/store.ts';
 import { toJson } from '../../../tell/json.ts';
 import { drillLines, drillsMarkdown } from '../../../tell/report/drills.ts';
-import { makeReport, type Report } from '../../../tell/report/model.ts';
+import { buildReport, type Report } from '../../../tell/report/model.ts';
 import { printable } from '../../../text.ts';
 
 export const FORMATS = ['md', 'html', 'prometheus'] as const;
@@ -37,24 +37,24 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
   const { runtime, io, cwd } = invocation;
   const inventory = await openInventory(args, invocation);
   const dir = stateDir(args, invocation);
-  const only = narrow(inventory, args.names, args.cluster);
+  const only = selectGuests(inventory, args.names, args.cluster);
   const write = (text: string): void => {
     // Text from outside must not move the cursor or turn the text around, in a page neither.
     if (args.out === undefined) return io.out(text.trimEnd());
-    writeOut(
+    writeOutputFile(
       resolve(cwd, args.out),
       `${printable(redact(text), '\n\t').trimEnd()}\n`,
       'name another file with --out, or leave --out away to print it',
     );
     // Cron would mail it every time.
-    if (io.tty) show(io, `${args.out} is written`);
+    if (io.tty) printOut(io, `${args.out} is written`);
   };
   if (args.drills) {
     if (args.format !== 'md')
       throw new InputError('--drills is a page in Markdown', { hint: 'leave --format away' });
     const tests = {
       inventory,
-      drilled: readDrilled(dir),
+      drilled: readDrillResults(dir),
       untested: readUntested(dir),
       only,
       now: runtime.clock.now(),
@@ -66,13 +66,13 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
   const state = store.read();
   const looked = args.offline
     ? null
-    : await lookClosely({ inventory, stateDir: dir, cluster: args.cluster, only }, invocation);
+    : await runDiagnosis({ inventory, stateDir: dir, cluster: args.cluster, only }, invocation);
   const operations = openOperations(dir, { clock: runtime.clock });
-  const { cut, problems } = busyContainers({ operations, inventory });
+  const { cut, problems } = busyGuests({ operations, inventory });
   const now = runtime.clock.now();
   const { days, older, problems: unread } = readDays(store.local, now);
   const { events, problems: untold } = recordedEvents(store.local);
-  const made = makeReport({
+  const made = buildReport({
     inventory,
     state,
     looked,
@@ -80,7 +80,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     days,
     older,
     events,
-    drilled: readDrilled(dir),
+    drilled: readDrillResults(dir),
     standbys: readStandbys(dir),
     operations: operations.list().operations,
     cut,
@@ -90,7 +90,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
   });
   const text = args.json ? toJson(made) : await formatted(made, args.format);
   write(text);
-  warn(io, made.notices);
+  printWarnings(io, made.notices);
   return made.blind ? EXIT.inconclusive : EXIT.ok;
 }
 

@@ -1,25 +1,25 @@
 /** `proxwarden init`: chooses the step of the setup that the flags ask for. */
 import { dirname, relative, resolve } from 'node:path';
-import { askerAt } from '../../../cli/ask.ts';
+import { prompterFor } from '../../../cli/ask.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { counted } from '../../../text.ts';
 import type { Io, Invocation } from '../../../cli/command.ts';
 import { toJson } from '../../../tell/json.ts';
 import { init } from '../../../cli/init/init.ts';
-import { installHold } from '../../../cli/init/boot-hold.ts';
+import { installBootHold } from '../../../cli/init/boot-hold.ts';
 import {
-  clusterOf,
-  commandsToBegin,
-  commandsToComplete,
-  completeCluster,
+  selectCluster,
+  initialSetupCommands,
+  missingPrivilegeCommands,
+  updateClusterPrivileges,
 } from '../../../cli/init/complete.ts';
-import { letAct } from '../../../cli/init/auto.ts';
+import { enableAutoFailover } from '../../../cli/init/auto.ts';
 import { existingInventory } from '../../../cli/init/target.ts';
 import { initJson, initSummary } from '../../../cli/init/summary.ts';
-import { say, show } from '../../../cli/print.ts';
+import { printErr, printOut } from '../../../cli/print.ts';
 import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/folders.ts';
 import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { quoted } from '../../../system/sh.ts';
+import { shellQuote } from '../../../system/sh.ts';
 
 interface InitArgs extends CommonArgs {
   readonly endpoint: readonly string[];
@@ -45,7 +45,7 @@ interface InitArgs extends CommonArgs {
 
 export async function runInit(args: InitArgs, invocation: Invocation, commands: Commands): Promise<ExitCode> {
   const { io, cwd } = invocation;
-  const asker = askerAt(invocation);
+  const asker = prompterFor(invocation);
   const dir = args.output === undefined ? inventoryDir(args, invocation) : resolve(cwd, args.output);
   const context = {
     flags: { ...args, ports: portsOf(args.ports) },
@@ -53,27 +53,27 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     stateDir: stateDir(args, invocation),
     invocation,
     asker,
-    tell: (text: string) => say(io, text),
+    log: (text: string) => printErr(io, text),
   };
   if (args.bootHold) {
     if (args.rights) throw new InputError('--boot-hold and --rights are separate steps: run one at a time');
-    return installHold(clusterOf(existingInventory(context), args.cluster), context, args.print);
+    return installBootHold(selectCluster(existingInventory(context), args.cluster), context, args.print);
   }
   if (args.print) {
     const { commands: lines, about } = args.rights
-      ? await commandsToComplete(context)
-      : commandsToBegin(context);
-    for (const text of about) say(io, text);
+      ? await missingPrivilegeCommands(context)
+      : initialSetupCommands(context);
+    for (const text of about) printErr(io, text);
     io.out(args.json ? toJson({ commands: lines }) : lines.join('\n'));
     return EXIT.ok;
   }
   if (args.rights) {
-    tellDone(io, await completeCluster(context));
+    tellDone(io, await updateClusterPrivileges(context));
     return EXIT.ok;
   }
   const existing = args.auto && args.endpoint.length === 0 ? existingInventory(context) : null;
   if (existing !== null) {
-    tellDone(io, await letAct(existing, context));
+    tellDone(io, await enableAutoFailover(existing, context));
     return EXIT.ok;
   }
   const result = await init(context);
@@ -88,17 +88,20 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   const goesOn = result.isNew && !args.json && !args.dryRun && (args.yes || (asker !== null && !isScript));
   if (args.json) io.out(initJson(result, args.dryRun));
   else if (args.dryRun) io.out(result.text.trimEnd());
-  else show(io, initSummary(result, file, where, !goesOn));
+  else printOut(io, initSummary(result, file, where, !goesOn));
   if (!goesOn) return EXIT.ok;
-  const { goOn } = await import('../../../cli/init/onward.ts');
+  const { runGuidedSetup } = await import('../../../cli/init/onward.ts');
   // `install` finds the owner of a state by itself if no folder was named.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
   const practises = isLab(result.draft.endpoints);
-  const lines = await goOn({
+  const lines = await runGuidedSetup({
     context: {
       ...context,
-      asker: askerAt(invocation, `${file} is written; \`proxwarden doctor${where}\` says what is left to do`),
+      asker: prompterFor(
+        invocation,
+        `${file} is written; \`proxwarden doctor${where}\` says what is left to do`,
+      ),
     },
     result,
     run: (words) => main([...words, ...folders], commands, invocation),
@@ -108,17 +111,17 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
         ? null
         : 'as root, type',
   });
-  show(io, ['', ...lines].join('\n'));
+  printOut(io, ['', ...lines].join('\n'));
   if (result.reviews > 0)
-    show(io, `Look at ${counted(result.reviews, 'place')} marked REVIEW in ${file} when you have time.`);
+    printOut(io, `Look at ${counted(result.reviews, 'place')} marked REVIEW in ${file} when you have time.`);
   if (practises && where !== '')
-    io.out(`All commands use this inventory after\n  export PROXWARDEN_INVENTORY=${quoted(dir)}`);
+    io.out(`All commands use this inventory after\n  export PROXWARDEN_INVENTORY=${shellQuote(dir)}`);
   return EXIT.ok;
 }
 
 function tellDone(io: Io, text: string): void {
   if (io.json === true) io.out(toJson({ text }));
-  else show(io, text);
+  else printOut(io, text);
 }
 
 /** Whether all endpoints are on this machine. A person who practises in the lab needs no service. */

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import type { Argv } from 'yargs';
 import { InputError } from '../../../errors.ts';
-import { DEFAULT_DIR, NAMES } from '../../../install/places.ts';
-import { systemdRuns } from '../../../install/systemd.ts';
-import type { Kind } from '../../../install/texts.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../install/places.ts';
+import { isSystemdRunning } from '../../../install/systemd.ts';
+import type { SchedulerKind } from '../../../install/texts.ts';
 
 /** The flags --systemd, --cron and --dir of `install` and `uninstall`. */
 export function kindFlags<T>(yargs: Argv<T>) {
@@ -22,8 +22,10 @@ export function kindFlags<T>(yargs: Argv<T>) {
  * Chooses between systemd and cron: the requested one, else the installed one, else the one that this machine has. Throws
  * InputError if both were requested.
  */
-export function kindOf(args: { readonly systemd: boolean; readonly cron: boolean }): Kind {
+export function kindOf(args: { readonly systemd: boolean; readonly cron: boolean }): SchedulerKind {
   if (args.systemd && args.cron) throw new InputError('choose one: --systemd or --cron');
   if (args.systemd || args.cron) return args.systemd ? 'systemd' : 'cron';
-  return systemdRuns() && !existsSync(`${DEFAULT_DIR.cron}/${NAMES.cron[0]}`) ? 'systemd' : 'cron';
+  return isSystemdRunning() && !existsSync(`${SERVICE_DIRS.cron}/${SERVICE_FILES.cron[0]}`)
+    ? 'systemd'
+    : 'cron';
 }

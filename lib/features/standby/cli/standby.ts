@@ -1,16 +1,16 @@
 /** `proxwarden standby`: lists, refreshes and drops standbys. */
-import { clearStandbys } from '../../../act/standby/clear.ts';
+import { cleanUpInterruptedRefreshes } from '../../../act/standby/clear.ts';
 import { findStandbys } from '../../../act/standby/find.ts';
 import { planStandby } from '../../../act/standby/plan.ts';
-import { dropSeries, refreshSeries, type Series } from '../../../act/standby/series.ts';
+import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../../../act/standby/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { show, warn } from '../../../cli/print.ts';
-import { containerNamed, openSession, type Session } from '../../../cli/session.ts';
+import { printOut, printWarnings } from '../../../cli/print.ts';
+import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
 import { isWanted } from '../../../decide/standby/due.ts';
-import { barredByLock, standbyOverview } from '../../../decide/standby/overview.ts';
+import { blockerFromLocks, standbyOverview } from '../../../decide/standby/overview.ts';
 import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { ctOrVm, pctOrQm } from '../../../model/guest-kind.ts';
-import type { Container } from '../../../model/inventory.ts';
+import { guestLabel, guestCommand } from '../../../model/guest-kind.ts';
+import type { ProtectedGuest } from '../../../model/inventory.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { toJson } from '../../../tell/json.ts';
 import { standbyTable } from '../../../tell/standby-table.ts';
@@ -32,7 +32,7 @@ export async function runStandby(args: StandbyArgs, invocation: Invocation): Pro
   const session = await openSession(args, invocation, { steps: true });
   try {
     if (action === 'drop') return await drop(session, names, args.dryRun);
-    const wanted = [...names].map((name) => containerNamed(session.inventory, name));
+    const wanted = [...names].map((name) => requireGuest(session.inventory, name));
     return action === 'refresh' ? await refresh(session, wanted, args.dryRun) : await list(session, names);
   } finally {
     await session.close();
@@ -43,38 +43,44 @@ async function list(session: Session, names: ReadonlySet<string>): Promise<ExitC
   const { inventory, state, runtime, invocation, args } = session;
   const { io } = invocation;
   const { locked, problems } = await findStandbys(session);
-  await session.teller.end();
+  await session.reporter.end();
   const rows = standbyOverview(
-    inventory.containers,
+    inventory.guests,
     readStandbys(state.dir),
     state.read().containers,
-    barredByLock(locked),
+    blockerFromLocks(locked),
   ).filter(({ container }) => names.size === 0 || names.has(container));
   if (args.json) io.out(toJson(rows));
   else if (rows.length === 0)
-    show(io, 'no guest has a standby; to keep one ready, write standby: { node: NODE } to its entry');
+    printOut(io, 'no guest has a standby; to keep one ready, write standby: { node: NODE } to its entry');
   else io.out(standbyTable(rows, runtime.clock.now(), io.columns));
-  warn(io, problems);
+  printWarnings(io, problems);
   return problems.length > 0 ? EXIT.inconclusive : EXIT.ok;
 }
 
 /** Without names, refreshes all standbys that the inventory wants, and deletes those that it no longer wants. */
-async function refresh(session: Session, named: readonly Container[], dryRun: boolean): Promise<ExitCode> {
+async function refresh(
+  session: Session,
+  named: readonly ProtectedGuest[],
+  dryRun: boolean,
+): Promise<ExitCode> {
   const { inventory } = session;
-  const all = Object.values(inventory.containers).filter((one) => one.standby !== undefined);
-  const containers = named.length > 0 ? named : all;
+  const all = Object.values(inventory.guests).filter((guest) => guest.standby !== undefined);
+  const guests = named.length > 0 ? named : all;
   if (dryRun) {
-    const previews = await Promise.all(containers.map((one) => preview(session, one)));
-    for (const { text } of previews) show(session.invocation.io, text);
+    const previews = await Promise.all(guests.map((guest) => preview(session, guest)));
+    for (const { text } of previews) printOut(session.invocation.io, text);
     return previews.some(({ changes }) => changes) ? EXIT.unhealthy : EXIT.ok;
   }
-  await clearStandbys(session);
-  const refreshed = await refreshSeries(session, containers);
+  await cleanUpInterruptedRefreshes(session);
+  const refreshed = await refreshStandbys(session, guests);
   const { standbys } = await findStandbys(session);
   if (named.length > 0 || refreshed.left.length > 0) return told(session, refreshed);
-  const unwanted = standbys.filter((one) => one.kept === null && !isWanted(inventory.containers, one));
+  const unwanted = standbys.filter(
+    (standby) => standby.kept === null && !isWanted(inventory.guests, standby),
+  );
   if (unwanted.length === 0) return told(session, refreshed);
-  const dropped = await dropSeries(session, unwanted);
+  const dropped = await removeStandbys(session, unwanted);
   await findStandbys(session);
   return told(session, {
     done: [...refreshed.done, ...dropped.done],
@@ -85,19 +91,19 @@ async function refresh(session: Session, named: readonly Container[], dryRun: bo
 
 async function preview(
   session: Session,
-  container: Container,
+  guest: ProtectedGuest,
 ): Promise<{ readonly text: string; readonly changes: boolean }> {
-  const { name, standby: place } = container;
+  const { name, standby: place } = guest;
   if (place === undefined) return { text: `${name}: the inventory wants no standby`, changes: false };
-  const { make, old, none } = await planStandby(session, container, place);
+  const { make, old, none } = await planStandby(session, guest, place);
   const now = session.runtime.clock.now();
   const steps = [
     ...(make === null
       ? []
       : [
-          `restore ${make.volid}, the backup of ${formatAgo(make.backup.at, now)}, on ${make.copy.node} as ${ctOrVm(make.copy)}`,
+          `restore ${make.volid}, the backup of ${formatAgo(make.backup.at, now)}, on ${make.copy.node} as ${guestLabel(make.copy)}`,
         ]),
-    ...old.map((one) => `delete ${ctOrVm(one)}`),
+    ...old.map((one) => `delete ${guestLabel(one)}`),
   ];
   if (steps.length > 0) return { text: `${name}: would ${steps.join(', then ')}`, changes: true };
   return { text: `${name}: ${none ?? 'has a standby of its newest backup'}`, changes: false };
@@ -106,42 +112,42 @@ async function preview(
 async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolean): Promise<ExitCode> {
   const { io } = session.invocation;
   if (names.size === 0) throw new InputError('whose standby? `proxwarden standby drop NAME`');
-  await clearStandbys(session);
+  await cleanUpInterruptedRefreshes(session);
   const { standbys } = await findStandbys(session);
   const own = standbys.filter(({ container }) => names.has(container));
   for (const name of names)
     if (!own.some(({ container }) => container === name)) {
-      if (session.inventory.containers[name] === undefined) containerNamed(session.inventory, name);
-      show(io, `${name} has no standby`);
+      if (session.inventory.guests[name] === undefined) requireGuest(session.inventory, name);
+      printOut(io, `${name} has no standby`);
     }
   const kept = own.filter((one) => one.kept !== null);
-  warn(
+  printWarnings(
     io,
     kept.map(
       ({ container, node, kept: why, ...one }) =>
-        `${container}: ${ctOrVm(one)} stays: ${why ?? ''} → see what is in it, then on ${node}, \`${pctOrQm(one, 'destroy')}\``,
+        `${container}: ${guestLabel(one)} stays: ${why ?? ''} → see what is in it, then on ${node}, \`${guestCommand(one, 'destroy')}\``,
     ),
   );
   const going = own.filter((one) => one.kept === null);
   if (dryRun) {
     for (const { container, node, ...one } of going)
-      show(io, `${container}: would delete ${ctOrVm(one)} on ${node}`);
+      printOut(io, `${container}: would delete ${guestLabel(one)} on ${node}`);
     return going.length > 0 ? EXIT.unhealthy : EXIT.ok;
   }
-  const code = await told(session, await dropSeries(session, going));
+  const code = await told(session, await removeStandbys(session, going));
   await findStandbys(session);
   return code === EXIT.ok && kept.length > 0 ? EXIT.blocked : code;
 }
 
 /** Prints the results. If there was only one container, its error is thrown in the usual way. */
-async function told(session: Session, { done, failed, left }: Series): Promise<ExitCode> {
+async function told(session: Session, { done, failed, left }: StandbySeriesResult): Promise<ExitCode> {
   const { io } = session.invocation;
   const [only] = failed;
   if (only !== undefined && done.length + failed.length === 1) throw only.error;
-  await session.teller.end();
+  await session.reporter.end();
   if (session.args.json) io.out(toJson(done));
-  else for (const { container, text } of done) show(io, `${container}: ${text}`);
-  warn(io, [
+  else for (const { container, text } of done) printOut(io, `${container}: ${text}`);
+  printWarnings(io, [
     ...failed.map(({ error: { message, hint } }) => (hint === undefined ? message : `${message} → ${hint}`)),
     ...(left.length === 0 ? [] : [`not this time, a failover goes first: ${left.join(', ')}`]),
   ]);
