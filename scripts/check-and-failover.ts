@@ -1,5 +1,5 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, dryRunFlag, guestFilterFlags } from '../lib/cli/options.ts';
+import { commonFlags, dryRunFlag, guestFilterFlags } from '../lib/cli/arguments/options.ts';
 import { runCheckAndFailover } from '../lib/cli/commands/check-and-failover.ts';
 import { RUN_FEATURES } from '../lib/features/each-run.ts';
 

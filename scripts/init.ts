@@ -1,5 +1,5 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags } from '../lib/cli/options.ts';
+import { commonFlags } from '../lib/cli/arguments/options.ts';
 import { runInit } from '../lib/features/setup/cli/init.ts';
 
 export const init = defineCommand({

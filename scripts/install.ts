@@ -1,6 +1,6 @@
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags } from '../lib/cli/options.ts';
-import { SERVICE_USER } from '../lib/install/users.ts';
+import { commonFlags } from '../lib/cli/arguments/options.ts';
+import { SERVICE_USER } from '../lib/features/setup/install/users.ts';
 import { kindFlags } from '../lib/features/setup/cli/service-kind.ts';
 import { runInstall } from '../lib/features/setup/cli/install.ts';
 

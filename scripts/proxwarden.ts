@@ -2,14 +2,14 @@
 import { setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
-import { colorize, supportsColor } from '../lib/cli/paint.ts';
-import { EXIT, messageOf, type ExitCode } from '../lib/errors.ts';
-import { redact } from '../lib/redact.ts';
+import { colorize, supportsColor } from '../lib/cli/terminal/paint.ts';
+import { EXIT, messageOf, type ExitCode } from '../lib/util/errors.ts';
+import { redact } from '../lib/util/redact.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';
-import { isUtf8, toAscii } from '../lib/tell/ascii.ts';
-import { oneLine } from '../lib/text.ts';
+import { isUtf8, toAscii } from '../lib/tell/formats/ascii.ts';
+import { oneLine } from '../lib/util/text.ts';
 import { COMMANDS } from './commands.ts';
-import { openWaitLine } from '../lib/cli/wait-line.ts';
+import { openWaitLine } from '../lib/cli/terminal/wait-line.ts';
 
 // A diagnostic report contains the whole environment, and so the secrets that `env:NAME` names.
 Object.assign(process.report, {

@@ -1,6 +1,6 @@
-import { cleanUpInterruptedDrills } from '../lib/act/drill/clear.ts';
+import { cleanUpInterruptedDrills } from '../lib/features/drill/act/clear.ts';
 import { defineCommand } from '../lib/cli/command.ts';
-import { commonFlags, dryRunFlag } from '../lib/cli/options.ts';
+import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { runReconcile } from '../lib/cli/commands/reconcile.ts';
 
 export const reconcileCommand = defineCommand({

@@ -1,106 +1,155 @@
-/** Checks that imports go one way: a folder of `lib/` imports only from itself and from those before it. */
+/** Checks the direction of imports: between layers, between the core and the features, and from scripts/. Types count, too. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 
-/** First come the tools, `lib/*.ts`. */
-const ROOMS = [
-  'tools',
-  'model',
-  'system',
-  'inventory',
-  'pve',
-  'fence',
-  'shell',
-  'state',
-  'decide',
-  'observe',
-  'act',
-  'tell',
-  'install',
-  'cli',
-  'features',
-];
-/** Two folders have an order inside: their folders and files, each of which may import from those before it. */
-const FLOORS = {
-  decide:
-    'gate copies case canaries nodes proof limits brakes calm backups health source lock elsewhere rehearsal in-place ' +
-    'alone-again target drill standby failover-gates gates failover reuse restart-order needs unasked leftovers recovery decide ' +
-    'brake-begin plan view-problems copy-proofs several node-down times doctor',
-  // The parts that a failover needs come first, so it reaches no file of a test, a standby or a rehearsal.
-  act: 'operation backup fence copy original failover run drill standby rehearsal check-and-failover exit-code',
+/** The folders of the core, and of each feature. A file imports only from its own layer and from those before it. */
+const LAYERS = 'util model system inventory pve fence shell state decide observe act tell install cli'.split(
+  ' ',
+);
+
+/** Two layers of the core have an order among their folders. The files directly in the layer are not ordered. */
+const FOLDERS = {
+  decide: 'copies nodes proof backups health target standby leftovers times'.split(' '),
+  act: 'operation backup fence copy original failover run'.split(' '),
 };
+
+/** The other features that each feature may import. Each one names only features above it, so there is no cycle. */
+const FEATURES: Readonly<Record<string, readonly string[]>> = {
+  drill: [],
+  standby: ['drill'],
+  doctor: ['standby'],
+  // A rehearsal begins only if doctor predicts that it can end well.
+  rehearsal: ['drill', 'doctor'],
+  report: ['doctor'],
+  setup: ['doctor'],
+};
+
+/** Combines what the features add to check-and-failover. Only scripts/ imports it. */
+const EACH_RUN = 'lib/features/each-run.ts';
+
 /**
- * The lab is a program of its own: it must not know the code whose errors it has to show. It shares the tools, and the form of
- * orders to a root shell.
+ * The simulator must not depend on the code whose errors it has to show. It shares only lib/util/, the form of orders to a root
+ * shell, and the roles that its example token gets. Its commands (lib/lab/cli/) use the core like any other command.
  */
-const LAB_SHARES = 'lib/model/runtime.ts';
+const LAB_SHARES = ['lib/model/runtime.ts', 'lib/model/cluster/roles.ts'];
+
+/** The entry point and the table of commands. Every other file directly in scripts/ is one command. */
+const ENTRY = ['scripts/proxwarden.ts', 'scripts/commands.ts'];
+/** Enough for the flags of `init`, which has the most. */
+const SCRIPT_LINES = 125;
+
+interface Import {
+  readonly from: string;
+  readonly to: string;
+}
 
 const SOURCES = readdirSync('lib', { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.ts'))
   .map((file) => join('lib', file));
+const IMPORTS = SOURCES.flatMap(importsOf);
+const COMMAND_SCRIPTS = readdirSync('scripts')
+  .map((file) => join('scripts', file))
+  .filter((file) => file.endsWith('.ts') && !ENTRY.includes(file));
 
-function roomOf(file: string): string {
-  const [, room = '', inner] = file.split('/');
-  return inner === undefined ? 'tools' : room;
-}
-
-/** The files of `lib/` that a file imports, types included. */
-function importsOf(file: string): string[] {
-  const text = readFileSync(file, 'utf8');
-  return [...text.matchAll(/(?:from|import)\s*\(?\s*'(\.{1,2}\/[^']+)'/g)].map(([, path = '']) =>
-    join(dirname(file), path),
+function importsOf(from: string): Import[] {
+  return [...readFileSync(from, 'utf8').matchAll(/(?:from|import)\s*\(?\s*'(\.{1,2}\/[^']+)'/g)].map(
+    ([, path = '']) => ({ from, to: join(dirname(from), path) }),
   );
 }
 
-test('a room of lib/ imports only from itself and from those before it', () => {
-  const known = new Set([...ROOMS, 'lab']);
+/** `core`, `lab`, or the name of a feature. */
+function partOf(file: string): string {
+  const [, top, feature = ''] = file.split('/');
+  if (top === 'features') return feature;
+  return top === 'lab' ? 'lab' : 'core';
+}
+
+function layerOf(file: string): string {
+  return file.split('/')[file.startsWith('lib/features/') ? 3 : 1] ?? '';
+}
+
+function isLayered(file: string): boolean {
+  return partOf(file) !== 'lab' && file !== EACH_RUN;
+}
+
+function assertNoImport(isWrong: (one: Import) => boolean, among: readonly Import[] = IMPORTS): void {
+  assert.ok(among.length > 0, 'no import was found');
   assert.deepEqual(
-    SOURCES.filter((file) => !known.has(roomOf(file))),
+    among.filter(isWrong).map(({ from, to }) => `${from} imports ${to}`),
     [],
-    'a new room has to be given its place in ROOMS',
   );
-  const wrong = SOURCES.flatMap((file) => {
-    const room = roomOf(file);
-    if (room === 'lab') return [];
-    return importsOf(file)
-      .filter(
-        (target) =>
-          !target.startsWith('lib/') ||
-          !(ROOMS.indexOf(roomOf(target)) <= ROOMS.indexOf(room)) ||
-          roomOf(target) === 'lab',
-      )
-      .map((target) => `${file} imports ${target}`);
-  });
-  assert.deepEqual(wrong, []);
+}
+
+test('every file of lib/ is in a known layer of the core or of a known feature', () => {
+  const parts = ['core', ...Object.keys(FEATURES)];
+  assert.deepEqual(
+    SOURCES.filter(isLayered).filter(
+      (file) => !parts.includes(partOf(file)) || !LAYERS.includes(layerOf(file)),
+    ),
+    [],
+    'add a new layer to LAYERS, and a new feature to FEATURES',
+  );
 });
 
-for (const [room, order] of Object.entries(FLOORS))
-  test(`a folder of lib/${room}/ imports only from itself and from those before it`, () => {
-    const floors = order.split(' ');
-    const floorOf = (file: string): string => file.split('/')[2]?.replace(/\.ts$/, '') ?? '';
-    const files = SOURCES.filter((file) => roomOf(file) === room);
+test('lib/ imports nothing from outside lib/', () => {
+  assertNoImport(({ to }) => !to.startsWith('lib/'));
+});
+
+test('the core imports no feature and nothing of the lab', () => {
+  assertNoImport(({ from, to }) => partOf(from) === 'core' && partOf(to) !== 'core');
+});
+
+test('a feature imports only itself, the core and the features that are listed for it', () => {
+  assertNoImport(({ from, to }) => {
+    if (from === EACH_RUN) return partOf(to) === 'lab';
+    const allowed = FEATURES[partOf(from)];
+    return allowed !== undefined && !['core', partOf(from), ...allowed].includes(partOf(to));
+  });
+});
+
+test('a file imports only from its own layer and from those before it, in the core and in the features', () => {
+  assertNoImport(
+    ({ from, to }) => isLayered(from) && LAYERS.indexOf(layerOf(to)) > LAYERS.indexOf(layerOf(from)),
+  );
+});
+
+for (const [layer, order] of Object.entries(FOLDERS))
+  test(`a folder of lib/${layer}/ imports no folder that comes after it`, () => {
+    const folderOf = (file: string): string => new RegExp(`^lib/${layer}/([^/]+)/`).exec(file)?.[1] ?? '';
     assert.deepEqual(
-      [...new Set(files.map(floorOf))].toSorted(),
-      floors.toSorted(),
-      'what is new has to be given its place in FLOORS, what is gone taken out',
+      [...new Set(SOURCES.map(folderOf))].filter((folder) => folder !== '').toSorted(),
+      order.toSorted(),
+      'FOLDERS must list exactly the folders that exist',
     );
-    const wrong = files.flatMap((file) =>
-      importsOf(file)
-        .filter((target) => roomOf(target) === room)
-        .filter((target) => floors.indexOf(floorOf(target)) > floors.indexOf(floorOf(file)))
-        .map((target) => `${file} imports ${target}`),
+    assertNoImport(
+      ({ from, to }) => folderOf(from) !== '' && order.indexOf(folderOf(to)) > order.indexOf(folderOf(from)),
     );
-    assert.deepEqual(wrong, []);
   });
 
-test('the lab imports only the tools and the words that it shares', () => {
-  const wrong = SOURCES.filter((file) => roomOf(file) === 'lab' && !file.startsWith('lib/lab/cli/')).flatMap(
-    (file) =>
-      importsOf(file)
-        .filter((target) => !['lab', 'tools'].includes(roomOf(target)) && target !== LAB_SHARES)
-        .map((target) => `${file} imports ${target}`),
+test('the simulator imports only the utilities and the files that it shares', () => {
+  assertNoImport(({ from, to }) => {
+    if (partOf(from) !== 'lab') return false;
+    if (from.startsWith('lib/lab/cli/')) return !['lab', 'core'].includes(partOf(to));
+    if (partOf(to) === 'lab') return to.startsWith('lib/lab/cli/');
+    return layerOf(to) !== 'util' && !LAB_SHARES.includes(to);
+  });
+});
+
+test('the script of a command imports only lib/ and the table of commands', () => {
+  assertNoImport(
+    ({ to }) => !to.startsWith('lib/') && to !== 'scripts/commands.ts',
+    COMMAND_SCRIPTS.flatMap(importsOf),
   );
-  assert.deepEqual(wrong, []);
+});
+
+test('the script of a command holds its flags and one call', () => {
+  const withLogic = COMMAND_SCRIPTS.filter((file) => {
+    const text = readFileSync(file, 'utf8');
+    const declarations = text.match(/^(?:export|const|let|function|async|class)\b/gm) ?? [];
+    const isOneCall = /^ {2}run: (?:async )?\(\w+, \w+\) =>\s+run\w+\(/m.test(text);
+    return declarations.length !== 1 || !isOneCall || text.split('\n').length > SCRIPT_LINES;
+  });
+  assert.deepEqual(withLogic, [], "move the logic to lib/cli/commands/, or to the feature's cli/");
 });

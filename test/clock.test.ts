@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { DeadlineError, systemClock, withDeadline } from '../lib/clock.ts';
+import { DeadlineError, systemClock, withDeadline } from '../lib/util/clock.ts';
 
 /** Blocks the whole process, as a slow disk does, or pmxcfs while membership changes. */
 function standStill(ms: number): void {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DeadlineError } from '../lib/clock.ts';
+import { DeadlineError } from '../lib/util/clock.ts';
 import {
   BlockedError,
   FailedError,
@@ -16,7 +16,7 @@ import {
   rethrowUnlessStepFailed,
   StandbyError,
   StateError,
-} from '../lib/errors.ts';
+} from '../lib/util/errors.ts';
 
 type Policy = (error: unknown, signal: AbortSignal | undefined) => void;
 
@@ -96,10 +96,10 @@ test('the check of the sources finds spelled-out policies, and allows specific c
   assert.deepEqual(spelledOut(specific.join('\n')), []);
 });
 
-test('catch clauses call a policy of lib/errors.ts and do not spell one out', () => {
+test('catch clauses call a policy of lib/util/errors.ts and do not spell one out', () => {
   const found = ['lib', 'scripts']
     .flatMap((dir) => readdirSync(dir, { recursive: true, encoding: 'utf8' }).map((file) => join(dir, file)))
-    .filter((file) => file.endsWith('.ts') && file !== 'lib/errors.ts')
+    .filter((file) => file.endsWith('.ts') && file !== 'lib/util/errors.ts')
     .flatMap((file) => spelledOut(readFileSync(file, 'utf8')).map((statement) => `${file}: ${statement}`));
   assert.deepEqual(found, []);
 });

@@ -7,8 +7,8 @@ import { createServer, type Server } from 'node:https';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { InputError, PveError } from '../lib/errors.ts';
-import type { Tls } from '../lib/model/inventory.ts';
+import { InputError, PveError } from '../lib/util/errors.ts';
+import type { Tls } from '../lib/model/inventory/inventory.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';
 import { identity, listen, probe, tempFolder, type Identity } from './observe/probe-helpers.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { InputError } from '../lib/errors.ts';
-import { registerSecret, redact } from '../lib/redact.ts';
+import { InputError } from '../lib/util/errors.ts';
+import { registerSecret, redact } from '../lib/util/redact.ts';
 import {
   DURATION_PATTERN,
   formatAgo,
@@ -12,7 +12,7 @@ import {
   formatUntil,
   parseDuration,
   zoneOf,
-} from '../lib/units.ts';
+} from '../lib/util/units.ts';
 import { fc } from './seeded.ts';
 
 test('durations are read', () => {

@@ -2,7 +2,7 @@
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/brakes.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
 import { withoutSurvivorGuests } from '../decide/nodes/left-alone.ts';
-import type { Observation } from '../model/observation.ts';
+import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
 import {
   LockedError,
@@ -10,10 +10,10 @@ import {
   DeferredError,
   rethrowUnlessExpected,
   type ProxwardenError,
-} from '../errors.ts';
+} from '../util/errors.ts';
 import { observe } from '../observe/observe.ts';
 import { writeObservation } from '../state/observation.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import type { Operation } from '../model/operation.ts';
 import { executeDecisions, reportOtherOutcomes } from './run/batch.ts';
 import { busyGuests } from './operation/running.ts';

@@ -1,8 +1,8 @@
 /** Chooses the exit code of a run of check-and-failover. Pure. */
 import { isStalePause } from '../decide/brakes.ts';
-import { EXIT, type ExitCode } from '../errors.ts';
+import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Decision } from '../model/decision.ts';
-import { SYSTEM_AUTHOR, type State } from '../model/state.ts';
+import { SYSTEM_AUTHOR, type State } from '../model/state/state.ts';
 import type { RunResult } from './check-and-failover.ts';
 
 /** The exit code of a run: the worst of its results. */

@@ -1,8 +1,8 @@
 /** The types of a command: a yargs description of its flags, and a run function that returns the exit code. */
 import type { ArgumentsCamelCase, Argv } from 'yargs';
-import type { ExitCode } from '../errors.ts';
+import type { ExitCode } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { Prompter } from './ask.ts';
+import type { Prompter } from './terminal/ask.ts';
 
 /** Where results and progress go. It is injected, so that scenarios can run commands in one process. */
 export interface Io {

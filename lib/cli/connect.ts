@@ -1,10 +1,10 @@
 /** Makes API clients with the credentials that the inventory names. */
-import { InputError } from '../errors.ts';
+import { InputError } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
-import type { Cluster, Inventory } from '../model/inventory.ts';
-import type { SecretRef } from '../model/references.ts';
+import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
+import type { SecretRef } from '../model/inventory/references.ts';
 import type { PveApi } from '../pve/api.ts';
-import type { PveCredentials } from '../pve/login.ts';
+import type { PveCredentials } from '../pve/http/login.ts';
 import type { Invocation } from './command.ts';
 
 /**
@@ -45,7 +45,7 @@ export async function connectCluster(
   { runtime }: Pick<Invocation, 'runtime'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { createPveClient } = await import('../pve/client.ts');
-  const { identityOf } = await import('../pve/login.ts');
+  const { identityOf } = await import('../pve/http/login.ts');
   const { name, endpoints, tls, timeoutMs } = cluster;
   const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
   const credentials: PveCredentials =

@@ -1,10 +1,10 @@
 /** Finds the folders of the inventory and the state. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { installedDirs } from '../install/places.ts';
+import { installedDirs } from '../system/service-places.ts';
 import type { Invocation } from './command.ts';
 import { findLabDir } from './lab-folder.ts';
-import type { LogLevel } from './options.ts';
+import type { LogLevel } from './arguments/options.ts';
 
 export interface CommonArgs {
   readonly inventory?: string | undefined;

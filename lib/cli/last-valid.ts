@@ -1,13 +1,13 @@
 /** Handles the last valid inventory: whole runs store it, and use it while the files are broken. */
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { messageOf, StateError } from '../errors.ts';
+import { messageOf, StateError } from '../util/errors.ts';
 import { readInventoryDirectory } from '../inventory/files.ts';
 import type { OpenedInventory } from '../inventory/memo.ts';
 import { inventoryPrograms } from '../inventory/program-digests.ts';
-import type { Inventory } from '../model/inventory.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import { errnoOf } from '../state/durable.ts';
 import { stateLocation } from '../state/folder/place.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';

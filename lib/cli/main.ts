@@ -1,19 +1,19 @@
 /** Runs the command line: finds the command, loads only that one, and turns errors into one line and an exit code. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { EXIT, messageOf, ProxwardenError, PveError, type ExitCode } from '../errors.ts';
-import { redact } from '../redact.ts';
-import { annotationCommand, problemAnnotations, escapeWorkflowCommands } from '../tell/actions.ts';
-import { oneLine, printable } from '../text.ts';
+import { EXIT, messageOf, ProxwardenError, PveError, type ExitCode } from '../util/errors.ts';
+import { redact } from '../util/redact.ts';
+import { annotationCommand, problemAnnotations, escapeWorkflowCommands } from '../tell/progress/actions.ts';
+import { oneLine, printable } from '../util/text.ts';
 import type { CommandHelp, Invocation, Io, RegisteredCommand } from './command.ts';
-import { formatHelp } from './help.ts';
-import { completions } from './complete.ts';
-import { shortHelp, fullHelp, type CommandGroup } from './overview.ts';
-import { toCommandFailure, printErr, printFailure } from './print.ts';
-import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './usage.ts';
+import { formatHelp } from './arguments/help.ts';
+import { completions } from './arguments/complete.ts';
+import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
+import { toCommandFailure, printErr, printFailure } from './terminal/print.ts';
+import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
-import type { Inventory } from '../model/inventory.ts';
-import { plainText } from '../text.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
+import { plainText } from '../util/text.ts';
 
 /** The bundler fills this in; sources that Node runs directly have none. */
 declare const PROXWARDEN_VERSION: string | undefined;

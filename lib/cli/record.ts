@@ -1,10 +1,10 @@
 /** Writes the log of events, for people. If that is impossible, the run goes on. */
-import { LockedError, messageOf, StateError } from '../errors.ts';
+import { LockedError, messageOf, StateError } from '../util/errors.ts';
 import { appendEvents, readEvents } from '../state/events.ts';
 import type { Event } from '../model/events.ts';
 import type { EventRecord } from '../model/operation.ts';
-import { formatEvent } from '../tell/format.ts';
-import { oneLine } from '../text.ts';
+import { formatEvent } from '../tell/progress/format.ts';
+import { oneLine } from '../util/text.ts';
 
 /** The record of an event that people were told at `at` (epoch ms). */
 export function toEventRecord(event: Event, at: number): EventRecord {

@@ -1,11 +1,11 @@
 /** Opens everything that a command works with: inventory, state, API clients, and the teller. */
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
-import { InputError, StateError } from '../errors.ts';
+import { InputError, StateError } from '../util/errors.ts';
 import { findWorldWritable } from '../inventory/files.ts';
 import { openCachedInventory, type OpenedInventory } from '../inventory/memo.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { ActContext } from '../act/operation/context.ts';
 import { SlotSignal } from '../act/operation/wake-up.ts';
 import { withGuestProbes } from '../observe/ask-guests.ts';
@@ -17,16 +17,16 @@ import { isTransition, type Event, type Reporter } from '../model/events.ts';
 import { createDelayedNotices } from '../tell/notify/late.ts';
 import { createNotifier, type Notifier } from '../tell/notify/notifier.ts';
 import { noticeOf } from '../tell/notify/notices.ts';
-import { createReporter } from '../tell/teller.ts';
+import { createReporter } from '../tell/progress/teller.ts';
 import { openOutbox } from '../tell/notify/outbox.ts';
 import type { Invocation } from './command.ts';
 import { inventoryDir, stateDir, type CommonArgs } from './folders.ts';
 import { loadFallbackInventory, lastValidSaver, type RunDirs } from './last-valid.ts';
 import { connectClusters } from './connect.ts';
 import { recordEvents, toEventRecord } from './record.ts';
-import { printWarnings } from './print.ts';
-import { plainText } from '../text.ts';
-import { getOwn } from '../lists.ts';
+import { printWarnings } from './terminal/print.ts';
+import { plainText } from '../util/text.ts';
+import { getOwn } from '../util/lists.ts';
 
 /** Loads the inventory, or takes the one that the last command has remembered. Rejects with InventoryError. */
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {

@@ -1,9 +1,9 @@
 /** The Runtime of a real machine: its clock, environment, network and processes. */
-import { systemClock } from '../clock.ts';
+import { systemClock } from '../util/clock.ts';
 import { uptime } from 'node:os';
-import { once } from '../once.ts';
+import { once } from '../util/once.ts';
 import type { ExecRequest, ExecResult, Runtime } from '../model/runtime.ts';
-import { waitingFor } from '../waits.ts';
+import { waitingFor } from '../util/waits.ts';
 
 /** The path for cron jobs, which often have none. `ping` and plugins are here. */
 const FALLBACK_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -52,7 +52,7 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
       return detachProcess(argv, { ...env, ...variables });
     },
     machine: async () => ({
-      ...(await import('../observe/doctor/runner.ts')).hostAddresses(),
+      ...(await import('../system/own-addresses.ts')).hostAddresses(),
       upMs: uptime() * 1000,
     }),
     shell: async (request) => {

@@ -4,15 +4,15 @@
  * only where the other node has certainly had no power ever since. Else that node may have gone on meanwhile, and the
  * containers that start here would run twice, or go on from old data. Pure.
  */
-import { findOffReading, switchesPower } from '../model/fence.ts';
-import { MAX_CLOCK_SKEW_MS } from '../model/clock-skew.ts';
-import type { Inventory, Target } from '../model/inventory.ts';
-import type { BootedAlone, OffSince } from '../model/left-alone.ts';
-import { fencesOf } from '../model/node.ts';
-import type { ClusterView, FenceStatus, Observation } from '../model/observation.ts';
+import { findOffReading, switchesPower } from '../model/inventory/fence.ts';
+import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
+import type { Inventory, Target } from '../model/inventory/inventory.ts';
+import type { BootedAlone, OffSince } from '../model/cluster/left-alone.ts';
+import { fencesOf } from '../model/cluster/node.ts';
+import type { ClusterView, FenceStatus, Observation } from '../model/cluster/observation.ts';
 import { labelWithName } from '../model/rehearsal.ts';
-import type { State } from '../model/state.ts';
-import { formatAgo } from '../units.ts';
+import type { State } from '../model/state/state.ts';
+import { formatAgo } from '../util/units.ts';
 import { nodeInMaintenance, pauseText } from './brakes.ts';
 import { mayHaveVmid } from './copies/clusters-and-vmids.ts';
 import { canaryRatio, canaryShortfall } from './canaries.ts';

@@ -1,10 +1,10 @@
 /** Begins a pause or a maintenance in the state. Pure. */
-import { InputError } from '../errors.ts';
-import type { Inventory } from '../model/inventory.ts';
+import { InputError } from '../util/errors.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import { closestMatch } from '../inventory/problems.ts';
-import { plainText } from '../text.ts';
-import { Reason, type Suspension, type State } from '../model/state.ts';
-import { parseNodeKey } from '../model/node.ts';
+import { plainText } from '../util/text.ts';
+import { Reason, type Suspension, type State } from '../model/state/state.ts';
+import { parseNodeKey } from '../model/cluster/node.ts';
 
 /**
  * Joins a new brake with the present one. Repeating it never shortens it: a person who types `pause` relies on it

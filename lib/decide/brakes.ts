@@ -2,16 +2,16 @@
  * People's brakes: the pause of everything, and the maintenance of a container or a node. Pure. A brake holds as long
  * as it is in the state. The first counting run after its end removes it and begins with fresh counts.
  */
-import type { Inventory } from '../model/inventory.ts';
-import type { Suspension, GuestState, State } from '../model/state.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
+import type { Suspension, GuestState, State } from '../model/state/state.ts';
 import type { Operation } from '../model/operation.ts';
-import { formatAgo, formatUntil } from '../units.ts';
+import { formatAgo, formatUntil } from '../util/units.ts';
 import { fail } from './gate.ts';
-import { apiResponds } from '../model/alive.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
 import { recordWrongPlugs } from './nodes/wrong-plug.ts';
-import type { Observation } from '../model/observation.ts';
+import type { Observation } from '../model/cluster/observation.ts';
 import type { Gate, Copy } from '../model/decision.ts';
-import { parseNodeKey } from '../model/node.ts';
+import { parseNodeKey } from '../model/cluster/node.ts';
 
 /** The state with the brakes, and the container's current copy. */
 export interface SuspensionInput {

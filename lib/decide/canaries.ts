@@ -4,15 +4,15 @@
  * between the runner and the nodes. Pure.
  */
 import { isIP } from 'node:net';
-import { isLoopback, isPublic } from '../address.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
-import type { ProbeSpec } from '../model/probe.ts';
-import { guestsAt } from '../model/lookup.ts';
-import type { ClusterView, GuestDetail, Observation, ProbeResult } from '../model/observation.ts';
-import { probeHost } from '../model/probe.ts';
+import { isLoopback, isPublic } from '../util/address.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
+import { guestsAt } from '../model/cluster/lookup.ts';
+import type { ClusterView, GuestDetail, Observation, ProbeResult } from '../model/cluster/observation.ts';
+import { probeHost } from '../model/inventory/probe.ts';
 
-import type { NetworkContext } from '../model/outside.ts';
-import type { GuestState } from '../model/state.ts';
+import type { NetworkContext } from '../model/state/outside.ts';
+import type { GuestState } from '../model/state/state.ts';
 
 /** A part of a whole: canaries that answer, containers that fail. */
 export interface Ratio {

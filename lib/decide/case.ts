@@ -1,8 +1,8 @@
 /** The input of a decision: everything that a run knows, and its part about one container. */
 import type { Situation } from '../model/situation.ts';
-import type { ProtectedGuest, Inventory, Target } from '../model/inventory.ts';
-import type { GuestState } from '../model/state.ts';
-import type { Reservations, PendingCopy } from '../model/under-way.ts';
+import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
+import type { GuestState } from '../model/state/state.ts';
+import type { Reservations, PendingCopy } from '../model/copies/under-way.ts';
 import type { Copies } from './copies/incarnations.ts';
 import type { FailoverRequest, Verdict } from '../model/decision.ts';
 

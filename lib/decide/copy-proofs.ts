@@ -1,6 +1,6 @@
 /** Proves for every copy of every container how sure it is that it does not run. `--explain` shows this. Pure. */
 import type { Situation } from '../model/situation.ts';
-import type { RequiredProof } from '../model/inventory.ts';
+import type { RequiredProof } from '../model/inventory/inventory.ts';
 import { assess } from './decide.ts';
 import { copyKey } from './copies/names.ts';
 import type { Proof } from '../model/decision.ts';

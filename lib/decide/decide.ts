@@ -2,16 +2,16 @@
  * Decides what to do for each container, and why. Pure: inventory, observation, state and the time in, decisions out.
  * Every decision names its gates, the evidence, and the smallest change that would flip it.
  */
-import type { ProtectedGuest, Inventory, Target } from '../model/inventory.ts';
-import { once } from '../once.ts';
-import { emptyGuestState, type State } from '../model/state.ts';
+import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
+import { once } from '../util/once.ts';
+import { emptyGuestState, type State } from '../model/state/state.ts';
 import { startAfterBootReason } from './health/after-boot.ts';
 import { fenceMaintenanceGate, maintenanceGate } from './brakes.ts';
 import { safetyGates } from './gates.ts';
 import { fail, stopAt } from './gate.ts';
 import { copiesOf } from './copies/incarnations.ts';
 import { failoversWithinDay, nodeNeedingFence } from './limits.ts';
-import type { Observation } from '../model/observation.ts';
+import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
 import { existingReservations } from './target/reservations.ts';
 import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
@@ -29,7 +29,7 @@ import { decideWithReusableCopy } from './reuse.ts';
 import { decideInPlace, fallbackStartReason } from './in-place.ts';
 import { serializeRestarts, errorResponsesLast } from './restart-order.ts';
 import type { DecideInput, Assessment, GuestCase } from './case.ts';
-import { outdatedAt } from '../model/outdated.ts';
+import { outdatedAt } from '../model/cluster/outdated.ts';
 import { outdatedGate } from './copies/outdated.ts';
 import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './recovery.ts';
 import { ruleOf } from '../model/gate-rules.ts';

@@ -1,10 +1,10 @@
 /** Recognises a service whose own page answers while its check of something else fails: its trouble is elsewhere. Pure. */
 import { isIP } from 'node:net';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
-import type { ProbeSpec } from '../model/probe.ts';
-import type { ProbeResult } from '../model/observation.ts';
-import type { State } from '../model/state.ts';
-import { hostIn } from '../url.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
+import type { ProbeResult } from '../model/cluster/observation.ts';
+import type { State } from '../model/state/state.ts';
+import { hostIn } from '../util/url.ts';
 
 type InventoryPart = Pick<Inventory, 'clusters' | 'guests'>;
 

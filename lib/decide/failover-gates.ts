@@ -1,8 +1,8 @@
 /** The gates of a failover, beyond those that every action has to pass. Pure. */
-import { guestLabel } from '../model/guest-kind.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { knownMacs } from './backups/identity.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import { formatDuration } from '../units.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { formatDuration } from '../util/units.ts';
 import {
   acceptLossCommand,
   acceptedBackup,
@@ -12,17 +12,17 @@ import {
   type BackupChoice,
   type BackupRules,
 } from './backups/choose.ts';
-import type { BackupView } from '../model/storage.ts';
+import type { BackupView } from '../model/cluster/storage.ts';
 import type { GuestCase } from './case.ts';
 import { fail, waitGate, pass } from './gate.ts';
 import { mayHaveWrittenUntil } from './nodes/silent-since.ts';
 import { withConfirmation } from './nodes/confirmation.ts';
 import { whyNotFence, fenceBackoffReason } from './nodes/may-fence.ts';
 import { copyName } from './copies/names.ts';
-import type { ClusterView, Observation } from '../model/observation.ts';
+import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
-import type { ArchivedConfig } from '../model/guest-config.ts';
-import type { ObservedStandby } from '../model/standby.ts';
+import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
+import type { ObservedStandby } from '../model/copies/standby.ts';
 import type { Placement } from './target/placement.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from './proof/proof.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/words.ts';
@@ -33,7 +33,7 @@ import { freshBackupGate, backupListProblem } from './backups/fresh.ts';
 import { configMoveGate } from './copies/same-vmid.ts';
 import { sourceStoppedBy } from './source.ts';
 import { unlistedBackup } from './standby/choose.ts';
-import { archiveOf } from '../model/volid.ts';
+import { archiveOf } from '../model/cluster/volid.ts';
 import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog.ts';
 import { INTERNAL } from '../model/internal.ts';
 

@@ -1,16 +1,16 @@
 /** Decides on a failover itself: source, proof, return, backup, place. Pure. */
-import { guestLabel } from '../model/guest-kind.ts';
-import { detailOf } from '../model/lookup.ts';
-import { formatAgo } from '../units.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { detailOf } from '../model/cluster/lookup.ts';
+import { formatAgo } from '../util/units.ts';
 import { abandonedCopies } from './gates.ts';
 import type { GuestCase } from './case.ts';
 import { fail } from './gate.ts';
 import { copyName } from './copies/names.ts';
 import { nextEpoch, nextVmid, vmidInOtherCluster } from './copies/next-copy.ts';
-import type { ClusterView } from '../model/observation.ts';
-import type { BackupView } from '../model/storage.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { BackupView } from '../model/cluster/storage.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
-import type { ArchivedConfig } from '../model/guest-config.ts';
+import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import { homeOf } from './copies/home.ts';
 import { nodesOccupiedByGroup } from './target/keep-apart.ts';
 import { choosePlacement, type PlacementInput } from './target/placement.ts';
@@ -19,14 +19,14 @@ import { reserve } from './target/reservations.ts';
 import { homeTarget } from './target/way-home.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './target/container-issues.ts';
-import { isNodeOnline } from '../model/alive.ts';
+import { isNodeOnline } from '../model/cluster/alive.ts';
 import { sourceGate, sourceStoppedBy } from './source.ts';
 import { backupBusyGate } from './backups/one-at-a-time.ts';
 import { standbyName, usableStandbys, type StandbyChoice } from './standby/choose.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
 import { nodesUnableToRead } from './target/unreadable.ts';
-import type { ObservedStandby } from '../model/standby.ts';
+import type { ObservedStandby } from '../model/copies/standby.ts';
 import {
   unobservedClusterGate,
   returnGate,

@@ -1,8 +1,8 @@
 /** Decides when a container is started again on its own node. Pure. */
-import { guestLabel } from '../model/guest-kind.ts';
-import { detailOf } from '../model/lookup.ts';
-import { apiResponds } from '../model/alive.ts';
-import type { GuestState } from '../model/state.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { detailOf } from '../model/cluster/lookup.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
+import type { GuestState } from '../model/state/state.ts';
 import { fullStorageText } from './health/standstill.ts';
 import { unexpectedResponse } from './health/answers.ts';
 import type { Copy } from '../model/decision.ts';

@@ -1,11 +1,11 @@
 /** Limits the number of failovers: of one container, in a run, an hour and a day. Pure. */
-import type { GuestState, State } from '../model/state.ts';
+import type { GuestState, State } from '../model/state/state.ts';
 import type { Gate } from '../model/decision.ts';
-import { isNodeOnline } from '../model/alive.ts';
+import { isNodeOnline } from '../model/cluster/alive.ts';
 import { isProofSufficient, proofOf } from './proof/proof.ts';
 import { pass, fail } from './gate.ts';
 import type { GuestCase } from './case.ts';
-import { counted } from '../text.ts';
+import { counted } from '../util/text.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -2,8 +2,8 @@
  * The gate for locked containers. They can be neither stopped, backed up nor started: something is, or was, at work
  * on them. Pure.
  */
-import { guestLabel, guestCommand } from '../model/guest-kind.ts';
-import { detailOf } from '../model/lookup.ts';
+import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
+import { detailOf } from '../model/cluster/lookup.ts';
 import type { Gate } from '../model/decision.ts';
 import { fail, waitGate, pass } from './gate.ts';
 import type { GuestCase } from './case.ts';

@@ -1,9 +1,9 @@
 /** Handles `needs:` of the inventory: if a container lacks something that it needs, its own failure says nothing. Pure. */
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { Gate } from '../model/decision.ts';
-import type { GuestState } from '../model/state.ts';
-import { apiResponds } from '../model/alive.ts';
-import { detailOf } from '../model/lookup.ts';
+import type { GuestState } from '../model/state/state.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
+import { detailOf } from '../model/cluster/lookup.ts';
 import { fail, waitGate } from './gate.ts';
 import { hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs } from './health/starts.ts';

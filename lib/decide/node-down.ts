@@ -1,10 +1,10 @@
 /** Works out what `failover --node` would do for guests that wait for an operator since their node is down. Pure. */
-import { isNodeOnline } from '../model/alive.ts';
+import { isNodeOnline } from '../model/cluster/alive.ts';
 import type { Decision, FailoverRequest } from '../model/decision.ts';
-import type { Target } from '../model/inventory.ts';
-import type { Observation } from '../model/observation.ts';
+import type { Target } from '../model/inventory/inventory.ts';
+import type { Observation } from '../model/cluster/observation.ts';
 import type { Situation } from '../model/situation.ts';
-import { groupBy } from '../lists.ts';
+import { groupBy } from '../util/lists.ts';
 import { withConfirmation } from './nodes/confirmation.ts';
 import { nodesToConfirmTogether } from './nodes/wrong-plug.ts';
 import { decideBatch } from './several.ts';

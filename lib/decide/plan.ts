@@ -1,6 +1,6 @@
 /** Plans: the decisions of one run, with an id that stays the same as long as the actions are the same. Pure. */
 import { createHash } from 'node:crypto';
-import type { Inventory } from '../model/inventory.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/decision.ts';
 
 const LIFETIME_MS = 30 * 60_000;

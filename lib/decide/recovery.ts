@@ -1,13 +1,13 @@
 /** The ways out of an outdated view: a failover from the recorded copy's backup, or its saved config. Pure. */
-import { apiResponds } from '../model/alive.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
 import type { Decision, Gate, Copy } from '../model/decision.ts';
-import { configPath, guestLabel } from '../model/guest-kind.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import { detailOfCopy, guestsAt } from '../model/lookup.ts';
-import type { ClusterView } from '../model/observation.ts';
-import type { OutdatedEntry } from '../model/outdated.ts';
+import { configPath, guestLabel } from '../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { detailOfCopy, guestsAt } from '../model/cluster/lookup.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { OutdatedEntry } from '../model/cluster/outdated.ts';
 import { shellQuote } from '../system/sh.ts';
-import { formatAgo } from '../units.ts';
+import { formatAgo } from '../util/units.ts';
 import type { GuestCase } from './case.ts';
 import { homeOf } from './copies/home.ts';
 import { onlineNodesText, outdatedText } from './copies/outdated.ts';

@@ -3,8 +3,8 @@
  * one has to be restarted: mostly the silent one, while the others send pages about it. Pure.
  */
 import type { Decision } from '../model/decision.ts';
-import type { Observation } from '../model/observation.ts';
-import { formatAgo } from '../units.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import { formatAgo } from '../util/units.ts';
 import { waitGate, stopAt } from './gate.ts';
 import type { Assessment, DecideInput } from './case.ts';
 import { respondsWithError } from './health/answers.ts';

@@ -1,9 +1,9 @@
 /** Decides on a failover for which an earlier one has kept a copy (copies/kept.ts): it starts that copy, or replaces it. Pure. */
-import { guestLabel } from '../model/guest-kind.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { reusableCopies, withoutReusableCopies } from './copies/kept.ts';
 import type { GuestCase } from './case.ts';
 import { decideFailover, type FailoverOutcome } from './failover.ts';
-import { archiveOf } from '../model/volid.ts';
+import { archiveOf } from '../model/cluster/volid.ts';
 
 /** Like `decideFailover`, as if the kept copies were not there. */
 export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {

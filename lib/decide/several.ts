@@ -1,12 +1,12 @@
 /** Decides on a person's request for several containers at once. Pure. */
 import type { Decision, FailoverRequest } from '../model/decision.ts';
-import type { ProtectedGuest, Target } from '../model/inventory.ts';
-import type { Observation } from '../model/observation.ts';
-import type { State } from '../model/state.ts';
+import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import type { State } from '../model/state/state.ts';
 import { decide, managedGuests } from './decide.ts';
 import type { Assessment, DecideInput } from './case.ts';
 import { limitGate } from './limits.ts';
-import { isNodeOnline } from '../model/alive.ts';
+import { isNodeOnline } from '../model/cluster/alive.ts';
 import { plannedCopyOf } from './target/restore-slots.ts';
 import { stopAt } from './gate.ts';
 

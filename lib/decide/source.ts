@@ -1,13 +1,13 @@
 /** The first gate of a failover: the state of the source. Pure. */
-import { guestLabel } from '../model/guest-kind.ts';
-import { detailOf } from '../model/lookup.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { detailOf } from '../model/cluster/lookup.ts';
 import type { GuestCase } from './case.ts';
 import { fail, pass } from './gate.ts';
-import { isNodeOnline } from '../model/alive.ts';
+import { isNodeOnline } from '../model/cluster/alive.ts';
 import { powerOffAdvice } from './nodes/say-off.ts';
-import type { ClusterView } from '../model/observation.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
-import { outdatedAt } from '../model/outdated.ts';
+import { outdatedAt } from '../model/cluster/outdated.ts';
 
 /** Decides whether the source is alive (stop it, back it up), dead (prove it, take a backup), or in between (hands off). */
 export function sourceGate(

@@ -1,7 +1,7 @@
 /** The gates for every automatic action on a container, beyond those of the action itself. Pure. */
-import { guestLabel } from '../model/guest-kind.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import { formatDuration } from '../units.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { formatDuration } from '../util/units.ts';
 import { unexpectedResponse } from './health/answers.ts';
 import { graceLeftMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/starts.ts';

@@ -1,7 +1,7 @@
 /** Describes problems with the views of the clusters, for people. Pure. */
 import type { Decision } from '../model/decision.ts';
-import type { ClusterView, Observation } from '../model/observation.ts';
-import type { State } from '../model/state.ts';
+import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import type { State } from '../model/state/state.ts';
 import { clusterDownAlert, type ClusterDownInput } from './nodes/all-silent.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
 import { outdatedText } from './copies/outdated.ts';

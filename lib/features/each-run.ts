@@ -1,11 +1,11 @@
 /** What the features add to each run of check-and-failover. */
-import { cleanUpInterruptedDrills } from '../act/drill/clear.ts';
-import { endInterruptedRehearsals } from '../act/rehearsal/put-back.ts';
-import { cleanUpInterruptedRefreshes } from '../act/standby/clear.ts';
+import { cleanUpInterruptedDrills } from './drill/act/clear.ts';
+import { endInterruptedRehearsals } from './rehearsal/act/put-back.ts';
+import { cleanUpInterruptedRefreshes } from './standby/act/clear.ts';
 import type { RunFeatures } from '../cli/commands/check-and-failover.ts';
-import { startDueDrill } from '../cli/due-drill.ts';
-import { startDueStandbyRefresh } from '../cli/due-standby.ts';
-import { runDailyCheck } from '../cli/look-ahead.ts';
+import { startDueDrill } from './drill/cli/due-drill.ts';
+import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
+import { runDailyCheck } from './doctor/cli/look-ahead.ts';
 
 export const RUN_FEATURES: RunFeatures = {
   async cleanUp(context, { observation, isHeld, mayDelete }) {

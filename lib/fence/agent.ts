@@ -3,13 +3,13 @@
  * ClusterLabs' contract (FenceAgentAPI.md): options as `name=value` lines on standard input, so that no secret is in
  * an argument; `action=status` ends with 0 for on and 2 for off, `action=off` with 0 once it is off.
  */
-import { fenceName } from '../model/fence.ts';
-import { FailedError } from '../errors.ts';
+import { fenceName } from '../model/inventory/fence.ts';
+import { FailedError } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
-import type { SwitchConfig } from '../model/fence.ts';
-import { redact } from '../redact.ts';
+import type { SwitchConfig } from '../model/inventory/fence.ts';
+import { redact } from '../util/redact.ts';
 import type { ExecResult, Runtime } from '../model/runtime.ts';
-import { plainText } from '../text.ts';
+import { plainText } from '../util/text.ts';
 import type { PowerSwitch } from './switch.ts';
 
 type AgentFence = Extract<SwitchConfig, { driver: 'agent' }>;

@@ -1,5 +1,5 @@
 /** Drives a node with several power supplies, each behind a switch of its own: the node is off only when every one of them is. */
-import { FailedError, messageOf } from '../errors.ts';
+import { FailedError, messageOf } from '../util/errors.ts';
 import type { PowerRead, PowerSwitch } from './switch.ts';
 
 /** Asks and orders all parts at the same time. If one is on, the result is on; if one is silent, it is unknown. */

@@ -2,8 +2,8 @@
  * Builds the drivers of fences, which switch nodes off and prove it. Each driver has a file here; `fenceDrivers` builds them
  * from the inventory.
  */
-import { DeadlineError, withDeadline, type Clock } from '../clock.ts';
-import type { FenceConfig, SwitchConfig } from '../model/fence.ts';
+import { DeadlineError, withDeadline, type Clock } from '../util/clock.ts';
+import type { FenceConfig, SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { createAgentFence } from './agent.ts';
 import { createAllFence } from './all.ts';

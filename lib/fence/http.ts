@@ -1,7 +1,7 @@
 /** Smart plugs, power strips and hubs with an HTTP interface: one call switches off, another one reads back. */
 import * as z from 'zod';
-import { fenceName } from '../model/fence.ts';
-import { plainText } from '../text.ts';
+import { fenceName } from '../model/inventory/fence.ts';
+import { plainText } from '../util/text.ts';
 import type { PowerSwitch } from './switch.ts';
 import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 

@@ -2,15 +2,15 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Dispatcher } from 'undici';
-import { withDeadline } from '../clock.ts';
-import { FailedError, messageOf } from '../errors.ts';
+import { withDeadline } from '../util/clock.ts';
+import { FailedError, messageOf } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
-import type { HttpCall, SwitchConfig } from '../model/fence.ts';
+import type { HttpCall, SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { digestAuthorization } from './digest.ts';
 import type { PowerRead } from './switch.ts';
-import { hostIn } from '../url.ts';
-import { waitingFor } from '../waits.ts';
+import { hostIn } from '../util/url.ts';
+import { waitingFor } from '../util/waits.ts';
 
 export type HttpFence = Extract<SwitchConfig, { driver: 'http' }>;
 export type PlugRuntime = Pick<Runtime, 'clock' | 'env' | 'httpDispatcher' | 'randomHex'>;
@@ -34,7 +34,7 @@ export interface Plug {
 export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
   async function call(what: HttpCall, signal: AbortSignal | undefined): Promise<string> {
     // Loaded before the clock runs.
-    const { request } = await import('../undici.ts');
+    const { request } = await import('../util/undici.ts');
     const dispatcher = await runtime.httpDispatcher();
     const url = new URL(what.url);
     const send: Send = async (authorization, inner) =>

@@ -3,14 +3,14 @@
  * ComputerSystem, and switches off by `ComputerSystem.Reset` with ForceOff.
  */
 import * as z from 'zod';
-import { withDeadline } from '../clock.ts';
-import { FailedError, messageOf } from '../errors.ts';
+import { withDeadline } from '../util/clock.ts';
+import { FailedError, messageOf } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
-import type { SwitchConfig } from '../model/fence.ts';
+import type { SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { plainText } from '../text.ts';
+import { plainText } from '../util/text.ts';
 import type { PowerSwitch } from './switch.ts';
-import { waitingFor } from '../waits.ts';
+import { waitingFor } from '../util/waits.ts';
 
 type RedfishFence = Extract<SwitchConfig, { driver: 'redfish' }>;
 
@@ -44,7 +44,7 @@ export function createRedfishFence(
   runtime: Pick<Runtime, 'clock' | 'env' | 'dispatcher'>,
 ): PowerSwitch {
   async function call(path: string, body: object | null, signal: AbortSignal): Promise<string> {
-    const { request } = await import('../undici.ts');
+    const { request } = await import('../util/undici.ts');
     const pair = `${config.user}:${readSecret(config.password, runtime.env)}`;
     const dispatcher = await runtime.dispatcher(config.url, config.tls);
     let to = path;

@@ -3,9 +3,9 @@
  * relay says POWER (POWER1 with SetOption26), one with several POWER1, POWER2 …; the word for off is in StateText1.
  */
 import * as z from 'zod';
-import { FailedError } from '../errors.ts';
-import { fenceName } from '../model/fence.ts';
-import { plainText } from '../text.ts';
+import { FailedError } from '../util/errors.ts';
+import { fenceName } from '../model/inventory/fence.ts';
+import { plainText } from '../util/text.ts';
 import type { PowerSwitch } from './switch.ts';
 import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 

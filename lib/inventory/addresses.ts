@@ -1,6 +1,6 @@
 /** Parses hosts, ports and URLs as people write them. Each function returns undefined for text that isn't one. */
 import { isIPv4, isIPv6 } from 'node:net';
-import { hostIn } from '../url.ts';
+import { hostIn } from '../util/url.ts';
 
 export interface HostPort {
   readonly host: string;

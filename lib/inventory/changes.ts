@@ -1,7 +1,7 @@
 /** Describes in words how a change of the inventory changes each container's protection, for a reviewer. Pure. */
-import { formatDuration } from '../units.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
-import { getOwn } from '../lists.ts';
+import { formatDuration } from '../util/units.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import { getOwn } from '../util/lists.ts';
 
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 

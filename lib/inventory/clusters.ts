@@ -2,8 +2,8 @@
 import { closestMatch, type YamlPath } from './problems.ts';
 import { wasRejected, type ParsedFile } from './parts.ts';
 import { sourceLocation, type ProblemCollector } from './report.ts';
-import type { Cluster, Credentials, NodeConfig } from '../model/inventory.ts';
-import type { ProbeSpec } from '../model/probe.ts';
+import type { Cluster, Credentials, NodeConfig } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
 import {
   type ResolveContext,
   resolveSecret,

@@ -4,8 +4,8 @@ import { validGuestEntries, entryPath } from './entries.ts';
 import type { ParsedFile } from './parts.ts';
 import type { YamlPath } from './problems.ts';
 import type { GuestInput, Settings } from './schema/container.ts';
-import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../model/inventory.ts';
-import type { Hook } from '../model/references.ts';
+import { DEFAULT_MAX_AGE_MS, type ProtectedGuest } from '../model/inventory/inventory.ts';
+import type { Hook } from '../model/inventory/references.ts';
 import {
   type SettingsLayer,
   type GuestResolveContext,

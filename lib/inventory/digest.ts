@@ -1,7 +1,7 @@
 /** Makes a fingerprint of the inventory's meaning. It is the same on every machine, however the files are written. */
 import { createHash } from 'node:crypto';
 import { sep } from 'node:path';
-import type { Inventory } from '../model/inventory.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 
 /** The SHA-256 (hexadecimal) of the resolved inventory. The places of its entries (file, line) don't count. */
 export function inventoryDigest(

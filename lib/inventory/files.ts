@@ -1,8 +1,8 @@
 /** Finds and reads the inventory's files: only ordinary, small files directly in the folder. */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { NotAFileError, readRegularFile } from '../file.ts';
-import { printable } from '../text.ts';
+import { NotAFileError, readRegularFile } from '../util/file.ts';
+import { printable } from '../util/text.ts';
 import type { InventoryProblem } from './problems.ts';
 
 const MAX_FILES = 200;

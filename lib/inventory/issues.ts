@@ -2,7 +2,7 @@
 import type * as z from 'zod';
 import { closestMatch, formatPath, quoteValue, type YamlPath, type InventoryProblem } from './problems.ts';
 import type { JsonMap, YamlFile } from './yaml.ts';
-import { getOwn } from '../lists.ts';
+import { getOwn } from '../util/lists.ts';
 
 type Issue = z.core.$ZodIssue;
 

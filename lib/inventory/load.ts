@@ -14,7 +14,7 @@ import { nodeTypoWarnings } from './slips.ts';
 import { ProblemCollector } from './report.ts';
 import { resolveHeartbeat, resolveNotify } from './notify-resolve.ts';
 import { HookLists, resolveLimits } from './shared.ts';
-import type { Inventory } from '../model/inventory.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import { VmidClaims } from './vmids.ts';
 import { MAX_YAML_NODES, readYaml, type JsonMap } from './yaml.ts';
 

@@ -7,10 +7,10 @@
  */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { sha256Hex, readCacheFile, writeCacheFile } from '../remember.ts';
+import { sha256Hex, readCacheFile, writeCacheFile } from '../util/remember.ts';
 import { readInventoryDirectory, type InventoryDirectory } from './files.ts';
 import { allowedPrograms, FileFinder, type FileLookup } from './programs.ts';
-import type { Inventory } from '../model/inventory.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 

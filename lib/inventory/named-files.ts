@@ -4,9 +4,9 @@ import type { YamlPath } from './problems.ts';
 import type { ParsedFile } from './parts.ts';
 import type { FileFinder } from './programs.ts';
 import type { ProblemCollector } from './report.ts';
-import type { FenceConfig, SwitchConfig } from '../model/fence.ts';
-import type { ProbeSpec } from '../model/probe.ts';
-import type { SecretRef, Tls } from '../model/references.ts';
+import type { FenceConfig, SwitchConfig } from '../model/inventory/fence.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
+import type { SecretRef, Tls } from '../model/inventory/references.ts';
 
 export interface ResolveContext {
   readonly finder: FileFinder;

@@ -3,8 +3,8 @@ import { resolveSecret, resolveTls, type ResolveContext } from './named-files.ts
 import type { ParsedFile } from './parts.ts';
 import type { YamlPath } from './problems.ts';
 import { sourceLocation } from './report.ts';
-import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../model/references.ts';
-import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../model/notify.ts';
+import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../model/inventory/references.ts';
+import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../model/inventory/notify.ts';
 
 /** Resolves who is told. It reports two entries of one name, and two files that differ in `repeat`. */
 export function resolveNotify(parts: readonly ParsedFile[], context: ResolveContext): NotifyConfig {

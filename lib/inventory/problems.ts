@@ -1,6 +1,6 @@
 /** The problems of an inventory, collected from every file and printed together. */
-import { InputError } from '../errors.ts';
-import { printable } from '../text.ts';
+import { InputError } from '../util/errors.ts';
+import { printable } from '../util/text.ts';
 
 export interface InventoryProblem {
   /** The file (or folder), named as seen from the person's working directory. */

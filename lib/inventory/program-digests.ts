@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
-import type { ProbeSpec } from '../model/probe.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
 
 /** Absolute paths of all programs that an inventory names. */
 export function inventoryPrograms({ clusters, guests, notify }: Inventory): string[] {

@@ -4,7 +4,7 @@
  */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize, relative, sep } from 'node:path';
-import { printable } from '../text.ts';
+import { printable } from '../util/text.ts';
 import { errorCode } from './files.ts';
 
 /** The variable with which the runner's owner allows programs outside of the inventory folder: absolute paths separated by `:`. */

@@ -1,5 +1,5 @@
 /** Tells whether broken files still say the same about a container as the last valid ones. Pure. */
-import { getOwn } from '../lists.ts';
+import { getOwn } from '../util/lists.ts';
 import { canonicalJson } from './digest.ts';
 import { entryPathMatcher, rawGuestEntries } from './entries.ts';
 import type { RawFile } from './load.ts';

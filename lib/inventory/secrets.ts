@@ -1,10 +1,10 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
-import { InputError } from '../errors.ts';
-import { NotAFileError, readRegularFile } from '../file.ts';
-import { registerSecret } from '../redact.ts';
-import { printable } from '../text.ts';
+import { InputError } from '../util/errors.ts';
+import { NotAFileError, readRegularFile } from '../util/file.ts';
+import { registerSecret } from '../util/redact.ts';
+import { printable } from '../util/text.ts';
 import { errorCode } from './files.ts';
-import type { SecretRef } from '../model/references.ts';
+import type { SecretRef } from '../model/inventory/references.ts';
 
 const MAX_SECRET_BYTES = 4096;
 

@@ -3,8 +3,8 @@ import type { ResolveContext } from './named-files.ts';
 import type { ParsedFile } from './parts.ts';
 import type { YamlPath } from './problems.ts';
 import { sourceLocation } from './report.ts';
-import type { Limits } from '../model/inventory.ts';
-import type { Hook } from '../model/references.ts';
+import type { Limits } from '../model/inventory/inventory.ts';
+import type { Hook } from '../model/inventory/references.ts';
 
 type HookPhase = 'before' | 'after';
 const HOOK_PHASES: readonly HookPhase[] = ['before', 'after'];

@@ -1,5 +1,5 @@
 /** Finds names of nodes that look mistyped. Pure; these are only warnings, since an inventory need not list every node. */
-import type { Cluster, ProtectedGuest } from '../model/inventory.ts';
+import type { Cluster, ProtectedGuest } from '../model/inventory/inventory.ts';
 import { closestMatch } from './problems.ts';
 
 /** Finds a node that only one container names, that is not listed, and whose name is almost that of a listed one. */

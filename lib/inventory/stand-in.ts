@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { basename, isAbsolute, join } from 'node:path';
-import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory.ts';
-import { getOwn } from '../lists.ts';
+import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import { getOwn } from '../util/lists.ts';
 import { entryPathMatcher } from './entries.ts';
 import type { InventoryDirectory } from './files.ts';
 import { assembleInventory } from './load.ts';
@@ -168,7 +168,7 @@ function checkSettingsOf({
   return { mode, checks, require };
 }
 
-/** Whether the copies of two containers could have the same vmids. The vmids of a container's copies end alike (model/vmid-pool.ts). */
+/** Whether the copies of two containers could have the same vmids. The vmids of a container's copies end alike (model/inventory/vmid-pool.ts). */
 function mayClash(guest: ProtectedGuest, other: ProtectedGuest): boolean {
   return guest.cluster === other.cluster && guest.vmid % 1_000_000 === other.vmid % 1_000_000;
 }

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { parseFingerprint } from './addresses.ts';
 import * as f from './schema/fields.ts';
-import type { Tls, UrlRef } from '../model/references.ts';
+import type { Tls, UrlRef } from '../model/inventory/references.ts';
 
 const fingerprint = z
   .string()

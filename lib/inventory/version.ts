@@ -2,11 +2,11 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { InputError } from '../errors.ts';
+import { InputError } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { InventoryError } from './problems.ts';
 import { sh, type Sh } from '../system/sh.ts';
-import { plainText } from '../text.ts';
+import { plainText } from '../util/text.ts';
 
 const GIT_TIMEOUT_MS = 30_000;
 

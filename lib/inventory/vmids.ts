@@ -4,8 +4,8 @@ import { wasRejected, type ParsedFile } from './parts.ts';
 import type { YamlPath } from './problems.ts';
 import { sourceLocation, type ProblemCollector } from './report.ts';
 import { isJsonMap } from './yaml.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import { derivedIndex, derivedVmids, POOL_STEP } from '../model/vmid-pool.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { derivedIndex, derivedVmids, POOL_STEP } from '../model/inventory/vmid-pool.ts';
 
 /**
  * In other clusters, copies get 10000101, 20000101, … so that they don't look like copies of a container there whose original

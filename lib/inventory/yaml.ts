@@ -3,7 +3,7 @@
  * mappings with text keys, lists and scalars; aliases within limits; no tags, no merge keys.
  */
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair } from 'yaml';
-import { hasUnprintable, isReserved } from '../text.ts';
+import { hasUnprintable, isReserved } from '../util/text.ts';
 import { formatPath, quoteValue, type YamlPath, type InventoryProblem } from './problems.ts';
 import {
   describeSyntax,

@@ -1,5 +1,5 @@
 import { Dispatcher } from 'undici';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../util/clock.ts';
 import { NO_ROUTE_MS } from './cluster/power.ts';
 import { LabUnreachable } from './types.ts';
 import type { LabControl, LabResponse } from './types.ts';

@@ -3,7 +3,7 @@
  * the world and answers API requests. server.ts puts real sockets in front of it, dispatcher.ts an in-memory connection for
  * virtual time.
  */
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../util/clock.ts';
 import type { Checker } from './checker.ts';
 import type { Kind } from './guests/kind.ts';
 import type { QuickOrder, QuickResult } from './guests/shell.ts';

@@ -1,5 +1,5 @@
-import { abortReason } from '../clock.ts';
-import type { Clock } from '../clock.ts';
+import { abortReason } from '../util/clock.ts';
+import type { Clock } from '../util/clock.ts';
 
 interface Timer {
   readonly at: number;

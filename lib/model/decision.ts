@@ -1,9 +1,9 @@
 /** The conclusions from an observation: copies, verdicts, proofs, gates, decisions, plans. */
 import * as z from 'zod';
 import type { GateName } from './gate-rules.ts';
-import { GuestKind } from './guest-kind.ts';
+import { GuestKind } from './cluster/guest-kind.ts';
 import type { INTERNAL } from './internal.ts';
-import { SurvivingNode } from './left-alone.ts';
+import { SurvivingNode } from './cluster/left-alone.ts';
 
 /** A copy of a container in a cluster. */
 export const Copy = z.object({

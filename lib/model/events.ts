@@ -1,4 +1,4 @@
-/** Everything that is told while a command runs. A new kind without a formatter does not compile (format.ts). */
+/** Everything that is told while a command runs. A new kind without a formatter does not compile (progress/format.ts). */
 import type { Decision, Verdict } from './decision.ts';
 import type { Operation } from './operation.ts';
 

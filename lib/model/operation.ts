@@ -1,8 +1,8 @@
 /** An operation as its journal has it, and as people are told of it. */
 import * as z from 'zod';
 import { FailoverAction, Copy } from './decision.ts';
-import { guestLabel, GuestKind } from './guest-kind.ts';
-import { DrillResult } from './drill.ts';
+import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
+import { DrillResult } from './copies/drill.ts';
 import { Rehearsal } from './rehearsal.ts';
 
 /** Who executes an operation. A dead owner's operation is resumed by the next run. */
@@ -102,7 +102,7 @@ export const Operation = z.object({
   status: z.enum(['running', 'done', 'cancelled', 'failed', 'error']),
   reason: z.string(),
   inventory: z.string(),
-  /** The resolved inventory entry it started with (opaque here; model/resolved-container.ts reads it back). */
+  /** The resolved inventory entry it started with (opaque here; model/inventory/resolved-container.ts reads it back). */
   entry: z.unknown(),
   action: FailoverAction.nullable(),
   lease: Lease,

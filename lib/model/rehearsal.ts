@@ -1,6 +1,6 @@
 /** A rehearsal of a node's death. Its journal keeps this, so that any later run can put everything back. */
 import * as z from 'zod';
-import { guestLabel, GuestKind } from './guest-kind.ts';
+import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 
 export const Rehearsal = z.object({
   cluster: z.string(),

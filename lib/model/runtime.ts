@@ -1,8 +1,8 @@
 import type { Dispatcher } from 'undici';
-import type { Clock } from '../clock.ts';
-import type { ProbeResult } from './observation.ts';
-import type { ProbeSpec } from './probe.ts';
-import type { ShellConfig, Tls } from './inventory.ts';
+import type { Clock } from '../util/clock.ts';
+import type { ProbeResult } from './cluster/observation.ts';
+import type { ProbeSpec } from './inventory/probe.ts';
+import type { ShellConfig, Tls } from './inventory/inventory.ts';
 import type { Lease } from './operation.ts';
 
 /** How many probes of a kind run at the same time: tcp, http and dns are `sockets`. */
@@ -168,7 +168,7 @@ export type ShellCommand =
   | { readonly kind: 'forget-vm'; readonly vmid: number }
   /** Powers the node off, in order, right after it has answered. */
   | { readonly kind: 'power-off' }
-  /** Installs or removes the boot hold (boot-hold.ts). */
+  /** Installs or removes the boot hold (cluster/boot-hold.ts). */
   | { readonly kind: 'install-hold' }
   | { readonly kind: 'remove-hold' }
   /**

@@ -1,14 +1,14 @@
 /** Adds details to a cluster's view, for containers that are in trouble or have more than one copy. Reads only. */
-import { storedKind } from '../model/guest-kind.ts';
-import { apiResponds } from '../model/alive.ts';
+import { storedKind } from '../model/cluster/guest-kind.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
 import pLimit from 'p-limit';
 import { requiredCpuFlags, versionedMachineType } from '../decide/target/hardware.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import { detailOf, lineagesAt } from '../model/lookup.ts';
-import { parseLineage } from '../model/lineage.ts';
-import type { ArchivedConfig } from '../model/guest-config.ts';
-import type { ClusterView, NodeView } from '../model/observation.ts';
-import type { CallOptions } from '../pve/transport.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { detailOf, lineagesAt } from '../model/cluster/lookup.ts';
+import { parseLineage } from '../model/copies/lineage.ts';
+import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
+import type { ClusterView, NodeView } from '../model/cluster/observation.ts';
+import type { CallOptions } from '../pve/http/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /** How long a look waits for a node to say whether a container runs. One that is starting would make the whole look too old. */

@@ -1,9 +1,9 @@
 /** Lets `runtime.probe` ask guest agents, and whether a guest runs. A cluster's API answers both, and no address does. */
-import { FailedError } from '../errors.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import type { GuestProbe } from '../model/probe.ts';
+import { FailedError } from '../util/errors.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import type { GuestProbe } from '../model/inventory/probe.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import type { PveApi } from '../pve/api.ts';
 
 /** A node reports a silent agent after three seconds. If the endpoint itself is silent, this leaves time for the others. */

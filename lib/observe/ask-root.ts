@@ -1,8 +1,8 @@
 /** Asks a root shell on a node for facts that the API does not give. Reads only. */
 import * as z from 'zod';
-import { AutostartGuest } from '../model/left-alone.ts';
+import { AutostartGuest } from '../model/cluster/left-alone.ts';
 import type { ShellCommand } from '../model/runtime.ts';
-import { plainText } from '../text.ts';
+import { plainText } from '../util/text.ts';
 import type { ViewDeps } from './view.ts';
 
 export type ShellReadDeps = Pick<ViewDeps, 'cluster' | 'runtime' | 'signal'>;

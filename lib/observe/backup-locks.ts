@@ -1,7 +1,7 @@
 /** Finds guests that a backup has locked, and whether that backup is over: its lock stays when its node or the quorum is lost. */
-import { rethrowUnlessRequestFailed } from '../errors.ts';
-import { isLockedForBackup, mayBeBackupLock } from '../model/backup-lock.ts';
-import type { ClusterView, GuestDetail } from '../model/observation.ts';
+import { rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { isLockedForBackup, mayBeBackupLock } from '../model/cluster/backup-lock.ts';
+import type { ClusterView, GuestDetail } from '../model/cluster/observation.ts';
 import type { ViewDeps } from './view.ts';
 
 /** An open console is a task of the guest, but holds no lock. */

@@ -1,20 +1,20 @@
 /** Lists the backups on a storage, through a living node that sees it, and reads the configs inside the newest ones. Reads only. */
-import { apiResponds } from '../model/alive.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
 import pLimit from 'p-limit';
 import { parseDamageMark } from '../decide/backups/damaged.ts';
 import { clusterClock } from '../decide/backups/clocks.ts';
 import { backupCreatedAt } from '../decide/backups/made-at.ts';
 import { encryptionKeyProblem } from '../decide/backups/encryption.ts';
-import type { ClusterView } from '../model/observation.ts';
-import type { BackupView, StorageDefinition } from '../model/storage.ts';
-import type { State } from '../model/state.ts';
-import { archiveOf, isPbsSnapshot } from '../model/volid.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { BackupView, StorageDefinition } from '../model/cluster/storage.ts';
+import type { State } from '../model/state/state.ts';
+import { archiveOf, isPbsSnapshot } from '../model/cluster/volid.ts';
 import { macMismatch } from '../decide/backups/identity.ts';
-import { messageOf, PveError, rethrowUnlessRequestFailed } from '../errors.ts';
-import { isNoResponse } from '../pve/failure.ts';
+import { messageOf, PveError, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { isNoResponse } from '../pve/http/failure.ts';
 import type { PveReads, TaskListEntry } from '../pve/api.ts';
-import { groupBy } from '../lists.ts';
-import { listed as inWords } from '../text.ts';
+import { groupBy } from '../util/lists.ts';
+import { listed as inWords } from '../util/text.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
 /** Makes `Promise.any` go on to the next node. Each node's own error is kept beside it. */

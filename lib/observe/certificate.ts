@@ -1,12 +1,12 @@
 /** Reads the certificate that an HTTPS endpoint shows, by a TLS handshake that sends nothing else. */
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { isIP } from 'node:net';
-import { abortReason, withDeadline, type Clock } from '../clock.ts';
-import { FailedError } from '../errors.ts';
+import { abortReason, withDeadline, type Clock } from '../util/clock.ts';
+import { FailedError } from '../util/errors.ts';
 import type { PeerCertificateInfo } from '../model/runtime.ts';
-import { describeNetworkError } from '../pve/failure.ts';
-import { plainText } from '../text.ts';
-import { hostIn } from '../url.ts';
+import { describeNetworkError } from '../pve/http/failure.ts';
+import { plainText } from '../util/text.ts';
+import { hostIn } from '../util/url.ts';
 
 const HANDSHAKE_TIMEOUT_MS = 5000;
 

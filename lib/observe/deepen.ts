@@ -1,18 +1,18 @@
 /** Reads more than the lists: single copies, and the backups of containers in trouble. */
-import { apiResponds } from '../model/alive.ts';
-import { guestsAt, guestsInVmidFamily } from '../model/lookup.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
+import { guestsAt, guestsInVmidFamily } from '../model/cluster/lookup.ts';
 import { assess } from '../decide/decide.ts';
 import type { Assessment } from '../decide/case.ts';
 import { trackedGuests } from '../decide/copies/left-inventory.ts';
-import type { ClusterView, GuestView, Observation } from '../model/observation.ts';
-import type { ProtectedGuest, Target } from '../model/inventory.ts';
-import { standbyVmids } from '../model/standby.ts';
-import { emptyGuestState } from '../model/state.ts';
+import type { ClusterView, GuestView, Observation } from '../model/cluster/observation.ts';
+import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
+import { standbyVmids } from '../model/copies/standby.ts';
+import { emptyGuestState } from '../model/state/state.ts';
 import { clustersOf, entriesOnCopyVmids, viewsOf } from '../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../decide/copies/home.ts';
 import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/resting.ts';
 import { readDueBackups } from './due-backups.ts';
-import { mayBeBackupLock } from '../model/backup-lock.ts';
+import { mayBeBackupLock } from '../model/cluster/backup-lock.ts';
 import { addBackupLocks } from './backup-locks.ts';
 import { addZfsReservations } from './zfs-reservations.ts';
 import { addRunningBackups } from './dumps.ts';
@@ -29,9 +29,9 @@ import {
 import { addOfflineConfigs } from './silent-configs.ts';
 import type { ViewDeps } from './view.ts';
 import type { ObserveInput } from './input.ts';
-import { addTo } from '../lists.ts';
+import { addTo } from '../util/lists.ts';
 import { allCopies } from '../decide/copies/incarnations.ts';
-import { outdatedCopy } from '../model/outdated.ts';
+import { outdatedCopy } from '../model/cluster/outdated.ts';
 
 /** A container's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
 const IDENTITY_STALE_MS = 3_600_000;

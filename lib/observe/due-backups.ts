@@ -5,10 +5,10 @@ import { knownMacs } from '../decide/backups/identity.ts';
 import { guestForCluster } from '../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../decide/copies/incarnations.ts';
 import type { Copy } from '../model/decision.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import type { Observation } from '../model/observation.ts';
-import type { BackupView } from '../model/storage.ts';
-import { vmidOfVolid } from '../model/volid.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import type { BackupView } from '../model/cluster/storage.ts';
+import { vmidOfVolid } from '../model/cluster/volid.ts';
 import { readBackupStorage } from './backups.ts';
 import type { ObserveInput } from './input.ts';
 

@@ -1,7 +1,7 @@
 /** Finds running backups on nodes from which a container may be moved: the container's own backup would have to wait for them. */
-import { apiResponds } from '../model/alive.ts';
-import { rethrowUnlessRequestFailed } from '../errors.ts';
-import type { ClusterView } from '../model/observation.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
+import { rethrowUnlessRequestFailed } from '../util/errors.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
 import type { ViewDeps } from './view.ts';
 
 /** Adds the running backups. If they can't be read, they stay unknown; a backup that must not wait is then refused. */

@@ -1,12 +1,12 @@
 /** Reads the fences of silent nodes, and people's words about those nodes. Reads only. */
 import { fenceDrivers, readPower } from '../fence/driver.ts';
 import type { PowerRead } from '../fence/switch.ts';
-import { parseNodeKey } from '../model/node.ts';
-import type { ClusterView, FenceStatus } from '../model/observation.ts';
+import { parseNodeKey } from '../model/cluster/node.ts';
+import type { ClusterView, FenceStatus } from '../model/cluster/observation.ts';
 import { readWatchdog } from '../decide/nodes/watchdog.ts';
 import { confirmationStatus } from '../decide/nodes/confirmed-off.ts';
 import { fenceDoubt, type FenceDoubt } from '../decide/nodes/wrong-plug.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import type { ViewDeps } from './view.ts';
 
 /** Reads back the fences of `nodes`, and adds people's confirmations that are still valid. */

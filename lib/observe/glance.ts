@@ -1,7 +1,7 @@
 /** Asks only the services, which is enough between two runs. It reads nothing of the clusters. */
 import { probesPass } from '../decide/health/verdict.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import type { ProbeSpec } from '../model/probe.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { probeAll } from './prober.ts';
 

@@ -1,9 +1,9 @@
 /** Reads the state of Proxmox VE's own HA manager in a cluster. */
 import { supportsHaRules } from '../decide/nodes/ha-guard.ts';
-import type { ClusterView } from '../model/observation.ts';
-import type { HaEntry, HaGroup, HaRule } from '../model/ha.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import type { Cluster } from '../model/inventory.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { HaEntry, HaGroup, HaRule } from '../model/cluster/ha.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import type { Cluster } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 
 interface HaState {

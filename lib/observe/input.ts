@@ -1,8 +1,8 @@
 /** The input of an observation. */
-import type { Inventory } from '../model/inventory.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import type { TimeoutCache } from './silences.ts';
 
 export interface ObserveInput {

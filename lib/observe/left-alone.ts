@@ -1,14 +1,14 @@
 /** Reads what the last of two nodes shows, if its expected votes may be lowered. Without a third vote it has no quorum. Reads only. */
 import { labelWithName } from '../model/rehearsal.ts';
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../decide/nodes/left-alone.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import type { Inventory } from '../model/inventory.ts';
-import { QDEVICE_STOPPED_MARKER } from '../model/left-alone.ts';
-import type { ClusterView } from '../model/observation.ts';
-import type { State } from '../model/state.ts';
-import { listed } from '../text.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
+import { QDEVICE_STOPPED_MARKER } from '../model/cluster/left-alone.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { State } from '../model/state/state.ts';
+import { listed } from '../util/text.ts';
 import { NODE_DEADLINE_MS, viewThrough, type ViewDeps } from './view.ts';
-import { hostIn } from '../url.ts';
+import { hostIn } from '../util/url.ts';
 import { shellOutput, readAutostartGuests } from './ask-root.ts';
 import { viewOfLoneBootedNode } from './booted-alone.ts';
 

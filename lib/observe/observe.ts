@@ -1,8 +1,8 @@
 /** Reads everything that a run needs to know into one serialisable value. Never writes. */
 import type { Assessment } from '../decide/case.ts';
 import { trackedClusters } from '../decide/copies/left-inventory.ts';
-import type { ClusterView, Observation, ProbeResult } from '../model/observation.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
+import type { ClusterView, Observation, ProbeResult } from '../model/cluster/observation.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
 import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/resting.ts';
 import { withLastUpsState } from '../decide/health/battery.ts';

@@ -2,23 +2,23 @@
  * Lists the volumes with the containers' vmids on the nodes' storages. Runs only on request: it takes a call per node, storage
  * and vmid.
  */
-import { apiResponds } from '../model/alive.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
 import pLimit from 'p-limit';
 import { assess } from '../decide/decide.ts';
-import type { Observation } from '../model/observation.ts';
-import type { Volume } from '../model/storage.ts';
-import { heldAt, type Privileges } from '../model/privileges.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import type { Volume } from '../model/cluster/storage.ts';
+import { heldAt, type Privileges } from '../model/cluster/privileges.ts';
 import { oldDisks, type OldDisk } from '../decide/leftovers/old-disks.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import { addDetails } from './additions.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { allCopies } from '../decide/copies/incarnations.ts';
 import { nextEpoch } from '../decide/copies/next-copy.ts';
-import { guestLabel, type GuestKind } from '../model/guest-kind.ts';
-import { vmidOfEpoch } from '../model/vmid-pool.ts';
+import { guestLabel, type GuestKind } from '../model/cluster/guest-kind.ts';
+import { vmidOfEpoch } from '../model/inventory/vmid-pool.ts';
 
 const CONCURRENCY = 8;
 

@@ -1,13 +1,13 @@
 /** Marks the views that lack a current copy which the state has recorded. Reads only. */
 import { findOutdatedEntries } from '../decide/copies/outdated.ts';
-import { rethrowUnlessRequestFailed } from '../errors.ts';
-import { apiResponds } from '../model/alive.ts';
+import { rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
 import type { Copy } from '../model/decision.ts';
-import { diskContent, isTask } from '../model/guest-kind.ts';
-import { guestsAt } from '../model/lookup.ts';
-import type { ClusterView, Observation } from '../model/observation.ts';
-import type { OutdatedEntry } from '../model/outdated.ts';
-import { isSuccessStatus } from '../pve/guest.ts';
+import { diskContent, isTask } from '../model/cluster/guest-kind.ts';
+import { guestsAt } from '../model/cluster/lookup.ts';
+import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import type { OutdatedEntry } from '../model/cluster/outdated.ts';
+import { isSuccessStatus } from '../pve/replies/guest.ts';
 import type { ObserveInput } from './input.ts';
 import { areDisksHidden } from './old-disks.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';

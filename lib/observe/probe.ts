@@ -1,12 +1,12 @@
 /** Runs one probe: its attempts, each with a hard deadline, and a result for people and for decisions. */
 import { isIP } from 'node:net';
-import { abortReason, DeadlineError, withDeadline } from '../clock.ts';
-import type { ProbeResult } from '../model/observation.ts';
-import { messageOf } from '../errors.ts';
-import type { ProbeSpec } from '../model/probe.ts';
-import { once } from '../once.ts';
-import { plainText } from '../text.ts';
-import { formatDuration } from '../units.ts';
+import { abortReason, DeadlineError, withDeadline } from '../util/clock.ts';
+import type { ProbeResult } from '../model/cluster/observation.ts';
+import { messageOf } from '../util/errors.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
+import { once } from '../util/once.ts';
+import { plainText } from '../util/text.ts';
+import { formatDuration } from '../util/units.ts';
 import { ProbeError, type Attempt, type AttemptOutcome, type ProbeDeps } from './probes/attempt.ts';
 import { dnsAttempt } from './probes/dns.ts';
 import { execAttempt } from './probes/exec.ts';

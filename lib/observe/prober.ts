@@ -7,11 +7,11 @@
  * slots, they delay nobody.
  */
 import pLimit from 'p-limit';
-import { abortReason, type Clock } from '../clock.ts';
-import type { ProbeResult } from '../model/observation.ts';
-import type { ProbeSpec } from '../model/probe.ts';
+import { abortReason, type Clock } from '../util/clock.ts';
+import type { ProbeResult } from '../model/cluster/observation.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
 import type { ProbeConcurrency } from '../model/runtime.ts';
-import { addTo } from '../lists.ts';
+import { addTo } from '../util/lists.ts';
 
 export interface KeyedProbe {
   /** The owner of the probe: a container's name, or a cluster's canaries. */

@@ -1,15 +1,15 @@
 /** Decides how long to wait for a service, or a canary, that does not answer. That depends on the purpose of the look. */
-import { onAbort } from '../abort.ts';
-import { abortReason } from '../clock.ts';
-import type { ProtectedGuest, Inventory } from '../model/inventory.ts';
-import type { ProbeSpec } from '../model/probe.ts';
-import { guestsAt } from '../model/lookup.ts';
-import type { ClusterView, Observation, ProbeResult } from '../model/observation.ts';
+import { onAbort } from '../util/abort.ts';
+import { abortReason } from '../util/clock.ts';
+import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
+import { guestsAt } from '../model/cluster/lookup.ts';
+import type { ClusterView, Observation, ProbeResult } from '../model/cluster/observation.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { State } from '../model/state.ts';
+import type { State } from '../model/state/state.ts';
 import { PAUSE_BETWEEN_ATTEMPTS_MS } from './probe.ts';
 import { probeKey, type TimeoutCache } from './silences.ts';
-import { hostIn } from '../url.ts';
+import { hostIn } from '../util/url.ts';
 
 /** A check with a longer timeout is asked anew by each look, since a remembered silence would be too old. */
 const MAX_CACHED_TIMEOUT_MS = 5_000;

@@ -4,10 +4,10 @@
  * by now, it answers at once.
  */
 import { setMaxListeners } from 'node:events';
-import { onAbort } from '../abort.ts';
-import { abortReason, type Clock } from '../clock.ts';
-import type { ProbeSpec } from '../model/probe.ts';
-import type { ClusterView, ProbeResult } from '../model/observation.ts';
+import { onAbort } from '../util/abort.ts';
+import { abortReason, type Clock } from '../util/clock.ts';
+import type { ProbeSpec } from '../model/inventory/probe.ts';
+import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
 import type { PveReads } from '../pve/api.ts';
 
 /** A living address that is not busy answers within this time. */

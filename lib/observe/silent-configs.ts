@@ -3,15 +3,15 @@
  * the node died, or the state was lost. The API would ask that very node, but a root shell on any living one finds the configs
  * in the cluster's file system.
  */
-import { configPath, type GuestRef, storedKind } from '../model/guest-kind.ts';
+import { configPath, type GuestRef, storedKind } from '../model/cluster/guest-kind.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
 import { copiesOf } from '../decide/copies/incarnations.ts';
 import { clustersOf, entriesOnCopyVmids } from '../decide/copies/clusters-and-vmids.ts';
-import { apiResponds } from '../model/alive.ts';
-import type { ProtectedGuest } from '../model/inventory.ts';
-import { guestsAt, guestsInVmidFamily } from '../model/lookup.ts';
-import type { ClusterView, Observation } from '../model/observation.ts';
-import { parseArchivedConfig } from '../pve/guest.ts';
+import { apiResponds } from '../model/cluster/alive.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { guestsAt, guestsInVmidFamily } from '../model/cluster/lookup.ts';
+import type { ClusterView, Observation } from '../model/cluster/observation.ts';
+import { parseArchivedConfig } from '../pve/replies/guest.ts';
 import type { ObserveInput } from './input.ts';
 import type { ViewDeps } from './view.ts';
 

@@ -1,20 +1,20 @@
 /** Reads a cluster through its own API, in a number of calls that does not grow with its containers. Reads only. */
-import { guestLabel, storedKind } from '../model/guest-kind.ts';
+import { guestLabel, storedKind } from '../model/cluster/guest-kind.ts';
 import pLimit from 'p-limit';
-import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../model/lineage.ts';
-import type { ClusterView, EndpointView, GuestView, NodeView } from '../model/observation.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import type { Cluster } from '../model/inventory.ts';
+import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../model/copies/lineage.ts';
+import type { ClusterView, EndpointView, GuestView, NodeView } from '../model/cluster/observation.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import type { Cluster } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { isNoResponse } from '../pve/failure.ts';
+import { isNoResponse } from '../pve/http/failure.ts';
 import { firstQuorate } from '../pve/quorate.ts';
 import { pingNode } from './node-ping.ts';
 import { createTimeoutCache, type TimeoutCache } from './silences.ts';
 import { readHaState, readLrms } from './ha-view.ts';
-import { isEndpointOfNode } from '../model/node.ts';
-import { EMPTY_VIEW } from '../model/unseen.ts';
-import { groupBy } from '../lists.ts';
+import { isEndpointOfNode } from '../model/cluster/node.ts';
+import { EMPTY_VIEW } from '../model/cluster/unseen.ts';
+import { groupBy } from '../util/lists.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
 /** Parallel requests to one cluster beside the constant ones. */

@@ -1,7 +1,7 @@
 /** Finds the ZFS storages that reserve the whole size of a VM's disk. The cluster's list does not tell. */
-import { messageOf, rethrowUnlessRequestFailed } from '../errors.ts';
-import type { ArchivedConfig } from '../model/guest-config.ts';
-import type { ClusterView } from '../model/observation.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 /** Marks those storages in the view, if one of `configs` is a VM's. */

@@ -2,17 +2,17 @@
  * The requests that the rest of the program may make to a Proxmox VE cluster. There is one object per cluster; client.ts
  * implements it.
  */
-import type { GuestKind } from '../model/guest-kind.ts';
-import type { Accounts } from './accounts.ts';
-import type { GuestAgent } from './agent.ts';
-import type { Inspection } from './inspect.ts';
-import type { GuestConfig } from './parse.ts';
-import type { Survey } from './survey.ts';
-import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/observation.ts';
-import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/ha.ts';
-import type { BackupView, StorageView, StorageStatus, Volume } from '../model/storage.ts';
-import type { Bridge } from '../model/guest-config.ts';
-import type { CallOptions } from './transport.ts';
+import type { GuestKind } from '../model/cluster/guest-kind.ts';
+import type { Accounts } from './resources/accounts.ts';
+import type { GuestAgent } from './resources/agent.ts';
+import type { Inspection } from './resources/inspect.ts';
+import type { GuestConfig } from './replies/parse.ts';
+import type { Survey } from './resources/survey.ts';
+import type { EndpointView, GuestDetail, GuestView, PowerTask } from '../model/cluster/observation.ts';
+import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/cluster/ha.ts';
+import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cluster/storage.ts';
+import type { Bridge } from '../model/cluster/guest-config.ts';
+import type { CallOptions } from './http/transport.ts';
 
 export interface TaskStatus {
   readonly upid: string;

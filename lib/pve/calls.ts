@@ -1,9 +1,9 @@
 /** Builds every call that changes something, with the exact parameters. They never contain `skiplock`, `unique` or `start`. */
-import { guestLabel, type GuestRef } from '../model/guest-kind.ts';
-import { storageOf } from '../model/volid.ts';
-import { PveError } from '../errors.ts';
+import { guestLabel, type GuestRef } from '../model/cluster/guest-kind.ts';
+import { storageOf } from '../model/cluster/volid.ts';
+import { PveError } from '../util/errors.ts';
 import type { NewVm, PveApi, RestoreRequest } from './api.ts';
-import type { Call } from './transport.ts';
+import type { Call } from './http/transport.ts';
 
 /**
  * Joins encoded segments to a path. Throws PveError (not sent) for one that would lead elsewhere: in a URL, `..` means the

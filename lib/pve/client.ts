@@ -2,28 +2,28 @@
  * The client for the Proxmox VE API, as the rest of the program sees it: one object per cluster, which joins the calls of the
  * files beside this one.
  */
-import type { Tls } from '../model/inventory.ts';
+import type { Tls } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { guestKindOfVolid } from '../model/volid.ts';
-import { createAccounts } from './accounts.ts';
-import { agentMethods } from './agent.ts';
+import { guestKindOfVolid } from '../model/cluster/volid.ts';
+import { createAccounts } from './resources/accounts.ts';
+import { agentMethods } from './resources/agent.ts';
 import type { PveApi } from './api.ts';
 import { archivedCall, getCall } from './calls.ts';
-import { guestChangeMethods } from './changes.ts';
-import { detailMethods } from './detail.ts';
-import { parseArchivedConfig } from './guest.ts';
-import { haMethods } from './ha.ts';
-import { createInspection } from './inspect.ts';
+import { guestChangeMethods } from './resources/changes.ts';
+import { detailMethods } from './resources/detail.ts';
+import { parseArchivedConfig } from './replies/guest.ts';
+import { haMethods } from './resources/ha.ts';
+import { createInspection } from './resources/inspect.ts';
 import { createGuestKindCache } from './kinds.ts';
-import { createLogin, identityOf, type PveCredentials } from './login.ts';
-import { nodeMethods } from './nodes.ts';
-import { powerTaskMethods } from './power-tasks.ts';
-import { createRotation } from './rotation.ts';
-import { ExtractedConfigReply, PermissionsReply, VersionReply } from './schemas.ts';
-import { storageMethods } from './storages.ts';
-import { createSurvey } from './survey.ts';
-import { taskMethods } from './tasks.ts';
-import { createTransport } from './transport.ts';
+import { createLogin, identityOf, type PveCredentials } from './http/login.ts';
+import { nodeMethods } from './resources/nodes.ts';
+import { powerTaskMethods } from './resources/power-tasks.ts';
+import { createRotation } from './http/rotation.ts';
+import { ExtractedConfigReply, PermissionsReply, VersionReply } from './replies/schemas.ts';
+import { storageMethods } from './resources/storages.ts';
+import { createSurvey } from './resources/survey.ts';
+import { taskMethods } from './resources/tasks.ts';
+import { createTransport } from './http/transport.ts';
 
 export interface PveClientOptions {
   readonly cluster: string;

@@ -1,7 +1,7 @@
 /** The calls that change Proxmox VE's HA manager: entries, groups and rules. */
 import type { PveApi } from './api.ts';
 import { path } from './calls.ts';
-import type { Call } from './transport.ts';
+import type { Call } from './http/transport.ts';
 
 /** `restricted`: the inert guard needs it, since otherwise the entry's container is moved to another node. */
 export function createHaGroupCall(group: string, nodes: readonly string[]): Call {

@@ -3,14 +3,14 @@
  * (PROXMOX.md, “Virtual machines”).
  */
 import type * as z from 'zod';
-import { rethrowUnlessRequestFailed } from '../errors.ts';
-import { MAX_CLOCK_SKEW_MS } from '../model/clock-skew.ts';
-import { isTask } from '../model/guest-kind.ts';
-import type { GuestDetail } from '../model/observation.ts';
+import { rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
+import { isTask } from '../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../model/cluster/observation.ts';
 import type { PveReads, TaskListEntry } from './api.ts';
-import { isSuccessStatus } from './guest.ts';
-import type { GuestStatusReply } from './schemas.ts';
-import type { CallOptions } from './transport.ts';
+import { isSuccessStatus } from './replies/guest.ts';
+import type { GuestStatusReply } from './replies/schemas.ts';
+import type { CallOptions } from './http/transport.ts';
 
 /** How long a backup job may take. */
 const MAX_JOB_MS = 86_400_000;

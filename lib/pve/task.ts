@@ -1,14 +1,14 @@
 /** Waits for a task, and reads its log. */
-import { guestLabel } from '../model/guest-kind.ts';
-import { abortReason, type Clock } from '../clock.ts';
-import { PveError, rethrowUnlessRequestFailed } from '../errors.ts';
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { abortReason, type Clock } from '../util/clock.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../util/errors.ts';
 import type { PveApi, TaskStatus } from './api.ts';
-import { isSuccessStatus } from './guest.ts';
-import { missingPrivilegeText } from './messages.ts';
-import { rootCauseLine, failureLine } from './task-log.ts';
-import { parseUpid } from './upid.ts';
-import { explainPveError } from './words.ts';
-import { waitingFor } from '../waits.ts';
+import { isSuccessStatus } from './replies/guest.ts';
+import { missingPrivilegeText } from './http/messages.ts';
+import { rootCauseLine, failureLine } from './replies/task-log.ts';
+import { parseUpid } from './replies/upid.ts';
+import { explainPveError } from './http/words.ts';
+import { waitingFor } from '../util/waits.ts';
 
 /**
  * The end of a task is noticed late by at most this share of its length: a two-second restore doesn't take ten, and a long one

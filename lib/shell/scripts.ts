@@ -2,11 +2,16 @@
  * The scripts that a root shell runs on a node. Their texts are fixed: everything else is an argument. The last line of the
  * output says how it went: `not begun` (certainly nothing was done), `begun`, or `ended` with an exit code.
  */
-import { HOLD_FILE, HOLD_INSTALLED, installHoldCommand, removeHoldCommand } from '../model/boot-hold.ts';
-import { QDEVICE_STOPPED_MARKER, SAME_BOOT_MS } from '../model/left-alone.ts';
-import { ONBOOT_MARK } from '../model/onboot-note.ts';
+import {
+  HOLD_FILE,
+  HOLD_INSTALLED,
+  installHoldCommand,
+  removeHoldCommand,
+} from '../model/cluster/boot-hold.ts';
+import { QDEVICE_STOPPED_MARKER, SAME_BOOT_MS } from '../model/cluster/left-alone.ts';
+import { ONBOOT_MARK } from '../model/copies/onboot-note.ts';
 import type { ShellCommand } from '../model/runtime.ts';
-import { DRILL_POOL } from '../roles.ts';
+import { DRILL_POOL } from '../model/cluster/roles.ts';
 import { CHECK_CONTAINER_SCRIPT, askArguments } from './ask-copy.ts';
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './ask-vm.ts';
 
@@ -153,7 +158,7 @@ const TASK_RUNNING_CODE = 98;
 /**
  * Argument: the vmid. Every running backup holds that file locked (PVE::VZDump). With the lock in our hands, a guest that is
  * still locked was left so by a backup that is over, and no other backup can begin. A snapshot lock is a backup's by the rule
- * of model/backup-lock.ts. A task's worker has the task ID as its process title; a console holds no lock.
+ * of model/cluster/backup-lock.ts. A task's worker has the task ID as its process title; a console holds no lock.
  */
 const UNLOCK = `
 config=$root/nodes/$node/lxc/$1.conf program=pct

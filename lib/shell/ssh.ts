@@ -3,12 +3,12 @@
  * It runs the scripts of scripts.ts.
  */
 import { hostname } from 'node:os';
-import { readRegularFile } from '../file.ts';
-import type { ShellConfig } from '../model/inventory.ts';
+import { readRegularFile } from '../util/file.ts';
+import type { ShellConfig } from '../model/inventory/inventory.ts';
 import type { ShellRequest, ShellResult } from '../model/runtime.ts';
 import { shellQuote, sh, type CommandResult } from '../system/sh.ts';
-import { plainText } from '../text.ts';
-import { formatDuration } from '../units.ts';
+import { plainText } from '../util/text.ts';
+import { formatDuration } from '../util/units.ts';
 import { scriptOf } from './scripts.ts';
 
 const CONNECT_SECONDS = 10;

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
-import { StateError } from '../errors.ts';
+import { StateError } from '../util/errors.ts';
 import { DurableJson } from './durable.ts';
 
 const HeartbeatRecord = z.object({

@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../clock.ts';
-import { DrillResult, type DrillHistory } from '../model/drill.ts';
+import type { Clock } from '../util/clock.ts';
+import { DrillResult, type DrillHistory } from '../model/copies/drill.ts';
 import { DurableJson } from './durable.ts';
 import { stateLocation } from './folder/place.ts';
 import { withLockSync } from './lock/lock.ts';

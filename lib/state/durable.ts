@@ -7,11 +7,11 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
-import { StandbyError, StateError } from '../errors.ts';
-import { readRegularFile } from '../file.ts';
-import { syncDirectory } from '../folder.ts';
-import { plainText } from '../text.ts';
-import { replaceFile } from '../write.ts';
+import { StandbyError, StateError } from '../util/errors.ts';
+import { readRegularFile } from '../util/file.ts';
+import { syncDirectory } from '../util/folder.ts';
+import { plainText } from '../util/text.ts';
+import { replaceFile } from '../util/write.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './folder/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 

@@ -10,8 +10,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../clock.ts';
-import { syncDirectory } from '../folder.ts';
+import { systemClock } from '../util/clock.ts';
+import { syncDirectory } from '../util/folder.ts';
 import { errnoOf, fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { EventRecord } from '../model/operation.ts';

@@ -1,11 +1,11 @@
 /** Reads the files of operations: one journal each. */
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
-import { StateError } from '../errors.ts';
-import { plainText } from '../text.ts';
+import { StateError } from '../util/errors.ts';
+import { plainText } from '../util/text.ts';
 import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
-import { createSubdirectory } from '../folder.ts';
+import { createSubdirectory } from '../util/folder.ts';
 
 export function journalFile(path: string): DurableJson<Operation> {
   return new DurableJson(path, {

@@ -5,8 +5,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { GuestKind } from '../model/guest-kind.ts';
-import type { State } from '../model/state.ts';
+import { GuestKind } from '../model/cluster/guest-kind.ts';
+import type { State } from '../model/state/state.ts';
 import { DurableJson } from './durable.ts';
 
 const Kinds = z.object({

@@ -1,10 +1,10 @@
 /** observation.json: everything that the last `check` has read, for `decide`. */
 import { join } from 'node:path';
-import { Observation } from '../model/observation.ts';
-import { InconclusiveError } from '../errors.ts';
-import type { Inventory } from '../model/inventory.ts';
+import { Observation } from '../model/cluster/observation.ts';
+import { InconclusiveError } from '../util/errors.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
 import { DurableJson } from './durable.ts';
-import { formatDuration } from '../units.ts';
+import { formatDuration } from '../util/units.ts';
 
 /** The advice when there is no usable observation. */
 export const RUN_CHECK_HINT = '`proxwarden check` looks again';

@@ -4,8 +4,8 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../clock.ts';
-import { BlockedError, FailedError, InputError, LockedError, messageOf, StateError } from '../errors.ts';
+import type { Clock } from '../util/clock.ts';
+import { BlockedError, FailedError, InputError, LockedError, messageOf, StateError } from '../util/errors.ts';
 import { isOnClusterFs } from './folder/pmxcfs.ts';
 import { errnoOf, fileFailure } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';

@@ -2,10 +2,10 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Plan } from '../model/decision.ts';
-import { BlockedError, InputError, StateError } from '../errors.ts';
-import { plainText } from '../text.ts';
+import { BlockedError, InputError, StateError } from '../util/errors.ts';
+import { plainText } from '../util/text.ts';
 import { DurableJson, errnoOf, fileFailure } from './durable.ts';
-import { createSubdirectory } from '../folder.ts';
+import { createSubdirectory } from '../util/folder.ts';
 
 /** An id becomes a file name. */
 const PLAN_ID = /^[0-9a-z]{4,64}$/;

@@ -2,17 +2,17 @@
 import { existsSync, lstatSync, type Stats } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { LowSync } from 'lowdb';
-import type { Clock } from '../clock.ts';
-import { InputError, StateError } from '../errors.ts';
+import type { Clock } from '../util/clock.ts';
+import { InputError, StateError } from '../util/errors.ts';
 import { isOnClusterFs } from './folder/pmxcfs.ts';
 import { DurableJson, errnoOf, fileFailure, deepFreeze, removeStaleTempFiles } from './durable.ts';
 import { openKinds } from './kinds.ts';
 import { withLock } from './lock/lock.ts';
 import { assertQuorum } from './folder/members.ts';
-import { emptyState, SYSTEM_AUTHOR, State } from '../model/state.ts';
+import { emptyState, SYSTEM_AUTHOR, State } from '../model/state/state.ts';
 import { becomeOwner } from './folder/owner.ts';
 import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './folder/place.ts';
-import { createDirectory } from '../folder.ts';
+import { createDirectory } from '../util/folder.ts';
 
 export interface StateStore {
   /** Absolute path of the state folder. */

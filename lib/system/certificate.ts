@@ -1,9 +1,9 @@
 /** Checks a server's certificate, for any protocol. */
 import { X509Certificate } from 'node:crypto';
 import { TLSSocket, type ConnectionOptions } from 'node:tls';
-import { InputError, messageOf } from '../errors.ts';
-import { readRegularFile } from '../file.ts';
-import type { Tls } from '../model/references.ts';
+import { InputError, messageOf } from '../util/errors.ts';
+import { readRegularFile } from '../util/file.ts';
+import type { Tls } from '../model/inventory/references.ts';
 
 /** In bytes. A bundle of all existing roots has a quarter of that. */
 const CA_BYTES_MAX = 1024 ** 2;

@@ -6,10 +6,10 @@ import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { Agent, buildConnector, Pool, type Dispatcher } from 'undici';
-import { FingerprintError, InputError } from '../errors.ts';
-import type { Tls } from '../model/references.ts';
-import { once } from '../once.ts';
-import { beginWait } from '../waits.ts';
+import { FingerprintError, InputError } from '../util/errors.ts';
+import type { Tls } from '../model/inventory/references.ts';
+import { once } from '../util/once.ts';
+import { beginWait } from '../util/waits.ts';
 import { certificateOptions, fingerprintMismatch } from './certificate.ts';
 import { limitConnections } from './few-connections.ts';
 

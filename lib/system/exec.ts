@@ -4,11 +4,11 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { abortReason } from '../clock.ts';
-import { messageOf } from '../errors.ts';
+import { abortReason } from '../util/clock.ts';
+import { messageOf } from '../util/errors.ts';
 import type { ExecRequest, ExecResult } from '../model/runtime.ts';
-import { plainText } from '../text.ts';
-import { formatDuration } from '../units.ts';
+import { plainText } from '../util/text.ts';
+import { formatDuration } from '../util/units.ts';
 
 const OUTPUT_LIMIT_BYTES = 4096;
 /** Characters of an unfinished line that are kept. */

@@ -2,9 +2,9 @@
  * Runs command lines of our own (git, systemctl, ssh) with zx. Programs that an inventory names are started by exec.ts, without
  * a shell. By default zx needs bash and quotes for it alone; here any POSIX `sh` is enough.
  */
-import { plainText } from '../text.ts';
-import { formatDuration } from '../units.ts';
-import { waitingFor } from '../waits.ts';
+import { plainText } from '../util/text.ts';
+import { formatDuration } from '../util/units.ts';
+import { waitingFor } from '../util/waits.ts';
 import { killGroup, releasePipes, trackProcessGroup, untrackProcessGroup } from './exec.ts';
 
 export interface ShOptions {

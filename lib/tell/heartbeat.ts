@@ -3,15 +3,15 @@
  * when it hears nothing. healthchecks.io drops more than five calls a minute, so an extra call at each start would cost
  * results. A call never stops a run, and delays none by more than a moment.
  */
-import { withDeadline } from '../clock.ts';
-import { EXIT, FailedError, messageOf, type ExitCode } from '../errors.ts';
+import { withDeadline } from '../util/clock.ts';
+import { EXIT, FailedError, messageOf, type ExitCode } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
-import type { MonitorEndpoint } from '../model/references.ts';
-import { redact } from '../redact.ts';
+import type { MonitorEndpoint } from '../model/inventory/references.ts';
+import { redact } from '../util/redact.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from '../state/beats.ts';
 import { withCertificateHint } from '../system/certificate.ts';
-import { waitingFor } from '../waits.ts';
+import { waitingFor } from '../util/waits.ts';
 import { errorInResponse } from './refusal.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -82,7 +82,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
   async function call(what: Beat, body: string): Promise<string | null> {
     try {
       const { url, method } = callOf(ref.kind === 'url' ? ref.url : readSecret(ref, runtime.env), what);
-      const { request } = await import('../undici.ts');
+      const { request } = await import('../util/undici.ts');
       const { tls } = ref;
       const dispatcher =
         tls === undefined

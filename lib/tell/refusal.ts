@@ -3,7 +3,7 @@
  * Uptime Kuma's, Slack's and Telegram's APIs say `{"ok":false}` with a reason.
  */
 import * as z from 'zod';
-import { plainText } from '../text.ts';
+import { plainText } from '../util/text.ts';
 
 const Refusal = z.looseObject({
   ok: z.literal(false),

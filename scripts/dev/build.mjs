@@ -21,13 +21,13 @@ const TOGETHER = {
   'status.js': ['node_modules/yargs/index.mjs', 'scripts/status.ts'],
   'quiet.js': [
     'scripts/check-and-failover.ts',
-    'lib/observe/doctor/runner.ts',
+    'lib/system/own-addresses.ts',
     'lib/observe/probe.ts',
     'lib/observe/probes/http.ts',
     'lib/pve/client.ts',
-    'lib/pve/login.ts',
+    'lib/pve/http/login.ts',
     'lib/system/dispatcher.ts',
-    'lib/undici.ts',
+    'lib/util/undici.ts',
   ],
 };
 

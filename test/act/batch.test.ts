@@ -6,7 +6,7 @@ import { beginOperation } from '../../lib/act/failover/operate.ts';
 import { actionOf } from '../../lib/act/failover/failover.ts';
 import { QueuedError, acquireRestoreSlot } from '../../lib/act/operation/restore-slot.ts';
 import type { Decision } from '../../lib/model/decision.ts';
-import { FailedError } from '../../lib/errors.ts';
+import { FailedError } from '../../lib/util/errors.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { dueWorld, type World } from '../decide/world.ts';

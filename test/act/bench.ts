@@ -11,7 +11,7 @@ import { observeGuestFresh } from '../../lib/act/operation/observe-closely.ts';
 import { applyObservation } from '../../lib/act/run/update-state.ts';
 import { decide } from '../../lib/decide/decide.ts';
 import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
-import type { ProtectedGuest } from '../../lib/model/inventory.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { ExecRequest, ExecResult, Runtime, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
 import { openOperations } from '../../lib/state/operations.ts';

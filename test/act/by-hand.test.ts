@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { backUpNow } from '../../lib/act/backup/by-hand.ts';
 import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
 import { restoreManually } from '../../lib/act/copy/by-hand.ts';
-import { FailedError, PveError } from '../../lib/errors.ts';
+import { FailedError, PveError } from '../../lib/util/errors.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { backupOf } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';

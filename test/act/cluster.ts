@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/util/clock.ts';
 import { changedConfig, formatConfig, parseConfig } from '../../lib/lab/guests/config.ts';
 import { ApiError, errorResponse } from '../../lib/lab/api/http.ts';
 import { Lab } from '../../lib/lab/lab.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RunResult } from '../../lib/act/check-and-failover.ts';
 import { exitCodeOf } from '../../lib/act/exit-code.ts';
-import { EXIT } from '../../lib/errors.ts';
+import { EXIT } from '../../lib/util/errors.ts';
 import { world } from '../decide/world.ts';
 
 test('what can’t be seen is another exit code than what has failed, however its text begins', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseLineage, RETIRED_TAG } from '../../lib/model/lineage.ts';
-import { PveError } from '../../lib/errors.ts';
+import { parseLineage, RETIRED_TAG } from '../../lib/model/copies/lineage.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import { MAC, MINUTE } from '../decide/parts.ts';
 import { beginOperation, executeOperation } from '../../lib/act/failover/operate.ts';
 import { createOperation } from '../../lib/act/operation/new.ts';

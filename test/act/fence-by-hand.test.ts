@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { powerOffManually, powerOnManually } from '../../lib/act/fence/by-hand.ts';
 import { createSshFence } from '../../lib/act/fence/ssh.ts';
 import { confirmNodeOff } from '../../lib/act/fence/word.ts';
-import type { FenceConfig } from '../../lib/model/fence.ts';
+import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
 import type { ShellResult } from '../../lib/model/runtime.ts';
 import { HOUR, MINUTE } from '../decide/parts.ts';
 import { ActBench, MAY_ALL } from './bench.ts';

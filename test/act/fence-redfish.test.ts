@@ -6,11 +6,11 @@ import { test, type TestContext } from 'node:test';
 import { X509Certificate } from 'node:crypto';
 import { createAgentFence } from '../../lib/fence/agent.ts';
 import { createRedfishFence } from '../../lib/fence/redfish.ts';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { endpointDispatcher } from '../../lib/system/dispatcher.ts';
-import { FailedError } from '../../lib/errors.ts';
+import { FailedError } from '../../lib/util/errors.ts';
 import { execFile } from '../../lib/system/exec.ts';
-import type { FenceConfig } from '../../lib/model/fence.ts';
+import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
 import { identity, listen } from '../observe/probe-helpers.ts';
 
 type RedfishFence = Extract<FenceConfig, { driver: 'redfish' }>;

@@ -4,7 +4,7 @@ import { runHooks } from '../../lib/act/operation/hooks.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import type { Operation } from '../../lib/model/operation.ts';
-import { registerSecret } from '../../lib/redact.ts';
+import { registerSecret } from '../../lib/util/redact.ts';
 import { dueWorld } from '../decide/world.ts';
 import { script } from '../observe/probe-helpers.ts';
 import { password } from '../secrets.ts';

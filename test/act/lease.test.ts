@@ -6,7 +6,7 @@ import { clearHandOver, recordHandOver } from '../../lib/act/operation/hand-over
 import { setConfig } from '../../lib/act/operation/read-back.ts';
 import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
 import { runTask } from '../../lib/act/operation/task.ts';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import { openOperations, type OperationStore } from '../../lib/state/operations.ts';
 import { MINUTE } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { checkConfigMovable, moveConfig, moveConfigBack } from '../../lib/act/original/move-config.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
-import { formatLineage } from '../../lib/model/lineage.ts';
+import { formatLineage } from '../../lib/model/copies/lineage.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import type { ShellResult } from '../../lib/model/runtime.ts';
 import { openOperations } from '../../lib/state/operations.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { pctArguments, restoreByPct } from '../../lib/act/copy/pct.ts';
-import { PveError } from '../../lib/errors.ts';
-import type { ShellConfig } from '../../lib/model/inventory.ts';
+import { PveError } from '../../lib/util/errors.ts';
+import type { ShellConfig } from '../../lib/model/inventory/inventory.ts';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
 import type { ShellResult } from '../../lib/model/runtime.ts';
 import { configOf } from '../decide/parts.ts';

@@ -1,6 +1,6 @@
 /** A smart plug for each node, without a network. Tests see the requests and set the answers. */
 import { MockAgent } from 'undici';
-import type { FenceConfig } from '../../lib/model/fence.ts';
+import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
 import type { ActBench } from './bench.ts';
 
 export class Plug {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { reconcileFindings, reconcile } from '../../lib/act/run/reconcile.ts';
 import type { ReconcileFinding } from '../../lib/act/original/finding.ts';
 import { setGuard } from '../../lib/act/original/ha-guard.ts';
-import { formatLineage, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { formatLineage, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import { observe } from '../../lib/observe/observe.ts';
 import { lineOf } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';

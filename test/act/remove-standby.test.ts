@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { runStep } from '../../lib/act/operation/steps.ts';
-import { standbyRemovalStep } from '../../lib/act/standby/remove.ts';
-import { formatStandby } from '../../lib/model/standby.ts';
+import { standbyRemovalStep } from '../../lib/features/standby/act/remove.ts';
+import { formatStandby } from '../../lib/model/copies/standby.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
 import { ActBench, MAY_ALL, SPEC } from './bench.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retireOnline } from '../../lib/act/original/retire.ts';
-import { formatLineage, parseLineage, RETIRED_TAG } from '../../lib/model/lineage.ts';
+import { formatLineage, parseLineage, RETIRED_TAG } from '../../lib/model/copies/lineage.ts';
 import { lineOf } from '../decide/parts.ts';
 import { ActBench } from './bench.ts';
 

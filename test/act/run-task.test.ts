@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
 import { runTask } from '../../lib/act/operation/task.ts';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import type { StepRecord } from '../../lib/model/operation.ts';
 import { HOUR } from '../decide/parts.ts';

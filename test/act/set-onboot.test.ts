@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import type { QuickOrder } from '../../lib/lab/guests/shell.ts';
-import { formatOnbootNote, parseOnbootNote } from '../../lib/model/onboot-note.ts';
-import { configFacts, configFromText } from '../../lib/pve/parse.ts';
+import { formatOnbootNote, parseOnbootNote } from '../../lib/model/copies/onboot-note.ts';
+import { configFacts, configFromText } from '../../lib/pve/replies/parse.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { Bench } from '../lab/world.ts';
 

@@ -9,10 +9,10 @@ import {
   startsStandby,
   promoteStandby,
 } from '../../lib/act/copy/take-standby.ts';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
-import { formatLineage, parseLineage } from '../../lib/model/lineage.ts';
-import { STANDBY_TAG, type ObservedStandby } from '../../lib/model/standby.ts';
+import { formatLineage, parseLineage } from '../../lib/model/copies/lineage.ts';
+import { STANDBY_TAG, type ObservedStandby } from '../../lib/model/copies/standby.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { lineOf, MAC, NOW } from '../decide/parts.ts';
 import { seenStandby } from '../decide/standby-parts.ts';

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { plain } from '../scenarios/harness/programs.ts';
 import { Stage } from '../scenarios/harness/stage.ts';

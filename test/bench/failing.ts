@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { createServer } from 'node:http';
 import * as z from 'zod';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import { Lab } from '../../lib/lab/lab.ts';
 import { startPlugs } from '../../lib/lab/sockets/plugs.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import * as z from 'zod';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { tokenSecret } from '../secrets.ts';
 import { PROXWARDEN, timed } from './child.ts';
 import { TOKEN_ID } from './fleet.ts';

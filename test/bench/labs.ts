@@ -1,7 +1,7 @@
 /** Runs the labs of a fleet with real sockets in one process. */
 import { randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import { Lab } from '../../lib/lab/lab.ts';
 import { startLabServer } from '../../lib/lab/sockets/server.ts';

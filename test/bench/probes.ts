@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { inTurn, missing, PROXWARDEN, timed, wallOf } from './child.ts';
 import { containersOf } from './fleet.ts';
 import { ms, type Bench, type Measure } from './measure.ts';

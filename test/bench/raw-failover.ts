@@ -1,7 +1,7 @@
 /** A person's script in place of a failover: the same calls in the same order, and nothing else. */
 import { readFileSync } from 'node:fs';
 import { Resolver } from 'node:dns/promises';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { Agent, request } from 'undici';
 import * as z from 'zod';
 import { tokenSecret } from '../secrets.ts';

@@ -2,9 +2,9 @@
 import { closeSync, fsyncSync, mkdtempSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { DurableJson } from '../../lib/state/durable.ts';
-import { emptyGuestState, emptyState, State } from '../../lib/model/state.ts';
+import { emptyGuestState, emptyState, State } from '../../lib/model/state/state.ts';
 import { inTurn } from './child.ts';
 import { median, ms, type Bench } from './measure.ts';
 

@@ -6,8 +6,8 @@ import {
   parseSchedule,
   scheduleFromIntervals,
   type IterationResult,
-} from '../../lib/cli/repeat.ts';
-import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../lib/errors.ts';
+} from '../../lib/cli/run/repeat.ts';
+import { EXIT, FailedError, InputError, LockedError, type ExitCode } from '../../lib/util/errors.ts';
 import { containerOf } from '../decide/parts.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { inventoryDir, stateDir } from '../../lib/cli/folders.ts';
-import { installWrapper, removeWrapper } from '../../lib/install/command.ts';
-import { installedDirs } from '../../lib/install/places.ts';
-import { serviceFiles, type ServiceConfig } from '../../lib/install/texts.ts';
+import { installWrapper, removeWrapper } from '../../lib/features/setup/install/command.ts';
+import { installedDirs } from '../../lib/system/service-places.ts';
+import { serviceFiles, type ServiceConfig } from '../../lib/features/setup/install/texts.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 
 test('the inventory here, else that of the system, and each with its state', (t) => {

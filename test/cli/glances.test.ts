@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RunResult } from '../../lib/act/check-and-failover.ts';
-import { QuickPoller } from '../../lib/cli/glances.ts';
-import { EXIT } from '../../lib/errors.ts';
+import { QuickPoller } from '../../lib/cli/run/glances.ts';
+import { EXIT } from '../../lib/util/errors.ts';
 import { lastPollAt } from '../../lib/state/glanced.ts';
 import { ActBench } from '../act/bench.ts';
 import { NOW, probeOf } from '../decide/parts.ts';

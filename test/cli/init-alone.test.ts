@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { init } from '../../lib/cli/init/init.ts';
+import { init } from '../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { told } from '../e2e/stage.ts';

@@ -1,10 +1,10 @@
 /** Tests the backup job of `init`: it creates or extends one only where that fits, suits the guests, and deletes nothing unasked. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { init } from '../../lib/cli/init/init.ts';
-import type { InitFlags } from '../../lib/cli/init/types.ts';
-import { InputError } from '../../lib/errors.ts';
-import { uninstallFromCluster } from '../../lib/cli/uninstall-cluster.ts';
+import { init } from '../../lib/features/setup/cli/init/init.ts';
+import type { InitFlags } from '../../lib/features/setup/cli/init/types.ts';
+import { InputError } from '../../lib/util/errors.ts';
+import { uninstallFromCluster } from '../../lib/features/setup/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import type { BackupSpec, BackupJobSpec, StorageSpec, VmSpec, WorldSpec } from '../../lib/lab/spec.ts';
 import { person } from './init-person.ts';

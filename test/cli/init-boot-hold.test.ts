@@ -1,12 +1,12 @@
 /** A first `init` offers the boot hold, and `uninstall --cluster` names the command that removes it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runDiagnosis } from '../../lib/cli/examine.ts';
-import { offerBootHold } from '../../lib/cli/init/boot-hold.ts';
-import { init } from '../../lib/cli/init/init.ts';
-import { uninstallFromCluster } from '../../lib/cli/uninstall-cluster.ts';
+import { runDiagnosis } from '../../lib/features/doctor/cli/examine.ts';
+import { offerBootHold } from '../../lib/features/setup/cli/init/boot-hold.ts';
+import { init } from '../../lib/features/setup/cli/init/init.ts';
+import { uninstallFromCluster } from '../../lib/features/setup/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { installHoldCommand, removeHoldCommand } from '../../lib/model/boot-hold.ts';
+import { installHoldCommand, removeHoldCommand } from '../../lib/model/cluster/boot-hold.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 

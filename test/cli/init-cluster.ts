@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createServer } from 'node:https';
 import type { TestContext } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { Lab } from '../../lib/lab/lab.ts';
 import { startLabServer } from '../../lib/lab/sockets/server.ts';
 import { startServices } from '../../lib/lab/sockets/services.ts';

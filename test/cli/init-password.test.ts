@@ -1,9 +1,9 @@
 /** Root's password is never repeated, wherever it is typed by mistake. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { init } from '../../lib/cli/init/init.ts';
-import { obtainLogin } from '../../lib/cli/init/login.ts';
-import { InputError } from '../../lib/errors.ts';
+import { init } from '../../lib/features/setup/cli/init/init.ts';
+import { obtainLogin } from '../../lib/features/setup/cli/init/login.ts';
+import { InputError } from '../../lib/util/errors.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 import { ROOT } from './init-cluster.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
-import type { Prompter } from '../../lib/cli/ask.ts';
-import type { InitContext, InitFlags } from '../../lib/cli/init/types.ts';
+import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { InitContext, InitFlags } from '../../lib/features/setup/cli/init/types.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { TOKEN } from './init-cluster.ts';
 

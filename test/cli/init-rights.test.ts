@@ -6,17 +6,17 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { updateClusterPrivileges } from '../../lib/cli/init/complete.ts';
-import { init } from '../../lib/cli/init/init.ts';
-import { uninstallFromCluster } from '../../lib/cli/uninstall-cluster.ts';
-import { BlockedError, InputError } from '../../lib/errors.ts';
-import { readCreatedResources } from '../../lib/install/rights/made.ts';
-import { privilegeCommands } from '../../lib/install/rights/text.ts';
+import { updateClusterPrivileges } from '../../lib/features/setup/cli/init/complete.ts';
+import { init } from '../../lib/features/setup/cli/init/init.ts';
+import { uninstallFromCluster } from '../../lib/features/setup/cli/uninstall-cluster.ts';
+import { BlockedError, InputError } from '../../lib/util/errors.ts';
+import { readCreatedResources } from '../../lib/features/setup/install/rights/made.ts';
+import { privilegeCommands } from '../../lib/features/setup/install/rights/text.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { drillDescription } from '../../lib/model/drill.ts';
-import { formatLineage } from '../../lib/model/lineage.ts';
+import { drillDescription } from '../../lib/model/copies/drill.ts';
+import { formatLineage } from '../../lib/model/copies/lineage.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
-import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/roles.ts';
+import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/model/cluster/roles.ts';
 import { lineOf } from '../decide/parts.ts';
 import { ROOT } from './init-cluster.ts';
 import { rootStage } from './init-stage-root.ts';
@@ -39,7 +39,7 @@ for (const pve of [8, 9] as const)
     assert.deepEqual(
       shown.filter((line) => line.length > 80),
       [],
-      'what a right is for has to fit into a line (lib/roles.ts)',
+      'what a right is for has to fit into a line (lib/model/cluster/roles.ts)',
     );
     assert.ok(text.includes(`token: file:${tokenFile}\n`));
     assert.equal(statSync(tokenFile).mode & 0o777, 0o600);

@@ -2,8 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { Prompter } from '../../lib/cli/ask.ts';
-import type { InitFlags } from '../../lib/cli/init/types.ts';
+import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { InitFlags } from '../../lib/features/setup/cli/init/types.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';

@@ -7,8 +7,8 @@ import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { PveApi } from '../../lib/pve/api.ts';
-import type { Clock } from '../../lib/clock.ts';
-import { RequestError } from '../../lib/pve/failure.ts';
+import type { Clock } from '../../lib/util/clock.ts';
+import { RequestError } from '../../lib/pve/http/failure.ts';
 import { client, json, SECRET, serve } from '../pve/harness.ts';
 import { rawServer } from './raw-server.ts';
 

@@ -6,12 +6,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PARAMETERS } from '../../lib/lab/api/params-table.ts';
-import { getOwn } from '../../lib/lists.ts';
+import { getOwn } from '../../lib/util/lists.ts';
 import * as calls from '../../lib/pve/calls.ts';
 import * as z from 'zod';
-import { heldAt, type Privileges } from '../../lib/model/privileges.ts';
-import { isDrillVmid } from '../../lib/model/drill.ts';
-import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/roles.ts';
+import { heldAt, type Privileges } from '../../lib/model/cluster/privileges.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
+import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/model/cluster/roles.ts';
 import { client, json, serve, UPID, type TestServer } from '../pve/harness.ts';
 import { password } from '../secrets.ts';
 import { complaints, described, loadSchema, type SchemaEntry, type Sent } from './api-schema.ts';

@@ -8,9 +8,9 @@ import type { Socket } from 'node:net';
 import { after, before, test } from 'node:test';
 import { inspect } from 'node:util';
 import { endpointDispatcher } from '../../lib/system/dispatcher.ts';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
-import { RequestError } from '../../lib/pve/failure.ts';
+import { RequestError } from '../../lib/pve/http/failure.ts';
 import {
   client,
   json,

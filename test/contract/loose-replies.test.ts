@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import { dataResponse } from '../../lib/lab/api/http.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
-import { groupBy } from '../../lib/lists.ts';
+import { groupBy } from '../../lib/util/lists.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { client, UPID } from '../pve/harness.ts';
 import { fc } from '../seeded.ts';

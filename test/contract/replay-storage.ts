@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { macOf } from '../../lib/lab/build.ts';
 import type { BackupSpec, ContainerSpec, StorageSpec, WorldSpec } from '../../lib/lab/spec.ts';
 import { TEMPLATE } from '../../lib/lab/storage/storage.ts';
-import { privilegesOf } from '../../lib/roles.ts';
+import { privilegesOf } from '../../lib/model/cluster/roles.ts';
 import { recorded } from './recordings.ts';
 import { TICKET, type Part, type Replay } from './replay.ts';
 import { at, edit, moveConfig, ROOT } from './replay-world.ts';

@@ -1,7 +1,7 @@
 /** Recordings 27 to 34 of virtual machines: single responses from incidents on a cluster that `init` had set up. */
 import * as z from 'zod';
 import type { VmSpec, WorldSpec } from '../../lib/lab/spec.ts';
-import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/roles.ts';
+import { DRILL_POOL, grantsFor, privilegesOf } from '../../lib/model/cluster/roles.ts';
 import { recorded } from './recordings.ts';
 import { TICKET, type Part, type Replay } from './replay.ts';
 import { saved, world } from './replay-vm-world.ts';

@@ -1,7 +1,7 @@
 /** Checks the traps of Proxmox VE by name: answers that look like a success and are none, and data that looks like other data. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import type { PveApi } from '../../lib/pve/api.ts';

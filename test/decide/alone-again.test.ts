@@ -12,7 +12,7 @@ import {
   type RegainQuorumInput,
 } from '../../lib/decide/alone-again.ts';
 import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
-import type { BootedAlone, OffSince } from '../../lib/model/left-alone.ts';
+import type { BootedAlone, OffSince } from '../../lib/model/cluster/left-alone.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { World } from './world.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guestsAt } from '../../lib/model/lookup.ts';
-import type { GuestView } from '../../lib/model/observation.ts';
+import { guestsAt } from '../../lib/model/cluster/lookup.ts';
+import type { GuestView } from '../../lib/model/cluster/observation.ts';
 import { fc } from '../seeded.ts';
 
 function guest(vmid: number, node: string): GuestView {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup, type BackupRules } from '../../lib/decide/backups/choose.ts';
-import type { BackupView } from '../../lib/model/storage.ts';
+import type { BackupView } from '../../lib/model/cluster/storage.ts';
 import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from './parts.ts';
 import { fc } from '../seeded.ts';
 

@@ -5,7 +5,7 @@ import {
   withLastUpsState,
   type OnBatteryTimes,
 } from '../../lib/decide/health/battery.ts';
-import type { ProbeResult } from '../../lib/model/observation.ts';
+import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import { MINUTE, NOW } from './parts.ts';
 
 const UPS = 'ups home@10.0.0.9';

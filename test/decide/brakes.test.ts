@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../lib/decide/brake-begin.ts';
 import { endExpiredSuspensions, endPause, fenceMaintenanceGate } from '../../lib/decide/brakes.ts';
-import type { Suspension } from '../../lib/model/state.ts';
+import type { Suspension } from '../../lib/model/state/state.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { isPastSafeRollback } from '../../lib/model/phase.ts';
 import { HOUR, MINUTE, NOW } from './parts.ts';

@@ -8,7 +8,7 @@ import { lineageClaims } from '../../lib/decide/copies/trusted-lines.ts';
 import { trackedGuests } from '../../lib/decide/copies/left-inventory.ts';
 import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
-import { PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
+import { PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { detailOf, guestOf, copyOf, lineOf, MAC } from './parts.ts';
 import { dueWorld, failedGates, world, type World } from './world.ts';
 

@@ -4,7 +4,7 @@ import { chooseBackup } from '../../lib/decide/backups/choose.ts';
 import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../lib/decide/leftovers/cleanup.ts';
 import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
-import type { GuestDetail } from '../../lib/model/observation.ts';
+import type { GuestDetail } from '../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
 import { backupOf, configOf, detailOf, copyOf, lineOf, MAC, NOW } from './parts.ts';
 import { world, type World } from './world.ts';

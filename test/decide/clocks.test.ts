@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup, dataLossMs } from '../../lib/decide/backups/choose.ts';
 import { clusterClock } from '../../lib/decide/backups/clocks.ts';
-import type { BackupView } from '../../lib/model/storage.ts';
+import type { BackupView } from '../../lib/model/cluster/storage.ts';
 import { backupOf, containerOf, HOUR, copyOf, MAC, NOW } from './parts.ts';
 
 const AHEAD = 7 * HOUR;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { updateCounts } from '../../lib/decide/health/counts.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
-import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
 import { appendRunTime, rarePollingProblem } from '../../lib/decide/health/pace.ts';
 import { containerOf, MINUTE, NOW, type ContainerPatch } from './parts.ts';
 import { fc } from '../seeded.ts';

@@ -1,4 +1,4 @@
-import type { BackupJob } from '../../lib/model/storage.ts';
+import type { BackupJob } from '../../lib/model/cluster/storage.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findUncoveredCopies } from '../../lib/decide/backups/jobs.ts';

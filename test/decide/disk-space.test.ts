@@ -7,8 +7,8 @@ import {
   abortThreshold,
   type RestoreContent,
 } from '../../lib/decide/target/disk-space.ts';
-import type { StorageView } from '../../lib/model/storage.ts';
-import { configFacts, configFromText } from '../../lib/pve/parse.ts';
+import type { StorageView } from '../../lib/model/cluster/storage.ts';
+import { configFacts, configFromText } from '../../lib/pve/replies/parse.ts';
 
 const GIB = 1024 ** 3;
 const FILE = { volid: 'nas:backup/vzdump-lxc-101-2026_11_22-08_00_00.tar.zst', size: 3 * GIB };

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { toIsolatedCheck } from '../../lib/decide/drill/questions.ts';
-import { dueForDrill, type DrillDueInput } from '../../lib/decide/drill/due.ts';
-import type { DrillHistory } from '../../lib/model/drill.ts';
-import { testCopyOf } from '../../lib/decide/drill/test-copy.ts';
-import { firstConnectedNet, withLinksDown } from '../../lib/model/nets.ts';
-import { drillResultText } from '../../lib/decide/drill/verdict.ts';
+import { toIsolatedCheck } from '../../lib/features/drill/decide/questions.ts';
+import { dueForDrill, type DrillDueInput } from '../../lib/features/drill/decide/due.ts';
+import type { DrillHistory } from '../../lib/model/copies/drill.ts';
+import { testCopyOf } from '../../lib/features/drill/decide/test-copy.ts';
+import { firstConnectedNet, withLinksDown } from '../../lib/model/cluster/nets.ts';
+import { drillResultText } from '../../lib/model/copies/drill-text.ts';
 import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../lib/decide/target/container-issues.ts';
 import {
   DRILL_TAG,
@@ -15,9 +15,9 @@ import {
   isDrillVmid,
   readDrillNotes,
   testCopyText,
-} from '../../lib/model/drill.ts';
-import { parseLineage } from '../../lib/model/lineage.ts';
-import { derivedIndex } from '../../lib/model/vmid-pool.ts';
+} from '../../lib/model/copies/drill.ts';
+import { parseLineage } from '../../lib/model/copies/lineage.ts';
+import { derivedIndex } from '../../lib/model/inventory/vmid-pool.ts';
 import { configOf, GIB, HOUR, NOW, TESTED } from './parts.ts';
 import { world } from './world.ts';
 

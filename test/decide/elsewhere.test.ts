@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
-import type { ClusterView } from '../../lib/model/observation.ts';
+import type { ClusterView } from '../../lib/model/cluster/observation.ts';
 import { withLastKnownMembers } from '../../lib/decide/nodes/silent-cluster.ts';
-import type { ProtectedGuest } from '../../lib/model/inventory.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from './parts.ts';
 import { World } from './world.ts';
 

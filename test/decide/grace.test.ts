@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { updateCounts } from '../../lib/decide/health/counts.ts';
-import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
 import { containerOf, MINUTE, NOW } from './parts.ts';
 import { failedGates, world, type World } from './world.ts';
 

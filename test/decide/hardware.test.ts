@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hardwareIssues } from '../../lib/decide/target/hardware.ts';
 import type { RestoreTarget } from '../../lib/decide/target/issue.ts';
-import { vmFacts } from '../../lib/pve/parse-vm.ts';
+import { vmFacts } from '../../lib/pve/replies/parse-vm.ts';
 
 /** Machine types of 9.2 and of 8.2, which doesn't know `+pve1`. */
 const NEW = ['pc-q35-10.1', 'pc-q35-9.2+pve1', 'pc-q35-9.2', 'pc-i440fx-8.1'];

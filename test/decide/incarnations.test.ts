@@ -1,11 +1,11 @@
 import { lowestEpochOf } from '../../lib/decide/copies/next-copy.ts';
-import { vmidOfEpoch } from '../../lib/model/vmid-pool.ts';
+import { vmidOfEpoch } from '../../lib/model/inventory/vmid-pool.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import { copyKey, parseCopyKey } from '../../lib/decide/copies/names.ts';
-import { PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
-import { emptyGuestState } from '../../lib/model/state.ts';
+import { PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
+import { emptyGuestState } from '../../lib/model/state/state.ts';
 import { at, containerOf, guestOf, copyOf, lineOf } from './parts.ts';
 import { world, type World } from './world.ts';
 import { fc } from '../seeded.ts';

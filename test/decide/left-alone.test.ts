@@ -6,7 +6,7 @@ import {
   whyNeverLowerVotes,
   type SurvivorFacts,
 } from '../../lib/decide/nodes/left-alone.ts';
-import { emptyState, type State } from '../../lib/model/state.ts';
+import { emptyState, type State } from '../../lib/model/state/state.ts';
 import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from './parts.ts';

@@ -7,8 +7,8 @@ import {
   parseLineage,
   withoutLineage,
   type Lineage,
-} from '../../lib/model/lineage.ts';
-import { hasUnprintable, isReserved } from '../../lib/text.ts';
+} from '../../lib/model/copies/lineage.ts';
+import { hasUnprintable, isReserved } from '../../lib/util/text.ts';
 import { lineOf } from './parts.ts';
 import { fc } from '../seeded.ts';
 

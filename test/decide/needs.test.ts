@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dependsOn } from '../../lib/decide/needs.ts';
 import type { Decision } from '../../lib/model/decision.ts';
-import type { ProtectedGuest } from '../../lib/model/inventory.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { containerOf, MINUTE, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import { lowestEpochOf, nextEpoch, freeVmidCount } from '../../lib/decide/copies/next-copy.ts';
-import { derivedVmids, poolSize, vmidOfEpoch } from '../../lib/model/vmid-pool.ts';
+import { derivedVmids, poolSize, vmidOfEpoch } from '../../lib/model/inventory/vmid-pool.ts';
 import { containerOf } from './parts.ts';
 import { world } from './world.ts';
 

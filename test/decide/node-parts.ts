@@ -1,6 +1,6 @@
 /** Nodes with harmless defaults, their storages and a plug, for the tests of decisions. */
-import type { FenceConfig } from '../../lib/model/fence.ts';
-import type { ClusterView, NodeView } from '../../lib/model/observation.ts';
+import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
+import type { ClusterView, NodeView } from '../../lib/model/cluster/observation.ts';
 import { GIB } from './parts.ts';
 
 export function nodeOf(name: string, patch: Partial<NodeView> = {}): NodeView {

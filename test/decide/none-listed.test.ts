@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noBackupsAdvice } from '../../lib/decide/backups/none-listed.ts';
+import { noBackupsAdvice } from '../../lib/features/doctor/decide/none-listed.ts';
 
 test('a backup server that lists none may have those of another of its users', () => {
   const storage = {

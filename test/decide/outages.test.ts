@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { repeatedOutagesText, updateOutages, outageFailoverReason } from '../../lib/decide/health/outages.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
-import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
 import { containerOf, HOUR, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { failedGates, world, type World } from './world.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
-import { RETIRED_TAG, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
+import { RETIRED_TAG, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { backupOf, lineOf, MINUTE, NOW } from './parts.ts';
 import { failedGates, world, type World } from './world.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { capacityProblem } from '../../lib/decide/drill/test-copy.ts';
+import { capacityProblem } from '../../lib/features/drill/decide/test-copy.ts';
 import { existingReservations } from '../../lib/decide/target/reservations.ts';
-import type { ArchivedConfig } from '../../lib/model/guest-config.ts';
+import type { ArchivedConfig } from '../../lib/model/cluster/guest-config.ts';
 import { resourceDemandOf } from '../../lib/decide/target/takes.ts';
 import { choosePlacement, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from './parts.ts';

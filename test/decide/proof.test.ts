@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyProofs } from '../../lib/decide/copy-proofs.ts';
-import { explainCopies } from '../../lib/tell/format.ts';
+import { explainCopies } from '../../lib/tell/progress/format.ts';
 import { MAX_READ_AGE_MS } from '../../lib/decide/proof/evidence.ts';
 import {
   isProofSufficient,
@@ -10,7 +10,7 @@ import {
   MIN_OFFLINE_MS,
   TRUTH_TABLE,
 } from '../../lib/decide/proof/proof.ts';
-import type { ProbeResult } from '../../lib/model/observation.ts';
+import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import type { Proof, ProofLevel } from '../../lib/model/decision.ts';
 import { HOUR, NOW, probeOf } from './parts.ts';
 import { world, World, type World as Worldly } from './world.ts';

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { formatBackupNotes } from '../../lib/decide/backups/notes.ts';
 import { retainingRules, prunePlan, type PruneRules } from '../../lib/decide/backups/prune.ts';
-import type { BackupView } from '../../lib/model/storage.ts';
-import type { RetentionPolicy } from '../../lib/model/inventory.ts';
+import type { BackupView } from '../../lib/model/cluster/storage.ts';
+import type { RetentionPolicy } from '../../lib/model/inventory/inventory.ts';
 import { archivedOf, at, backupOf, containerOf, HOUR, copyOf, lineOf, MAC, MINUTE, NOW } from './parts.ts';
 import { fc } from '../seeded.ts';
 

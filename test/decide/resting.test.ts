@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isStoppedCacheValid, isRunningCacheValid } from '../../lib/decide/copies/resting.ts';
-import type { GuestView, NodeView } from '../../lib/model/observation.ts';
-import type { HaEntry } from '../../lib/model/ha.ts';
-import type { CachedCopy } from '../../lib/model/state.ts';
+import type { GuestView, NodeView } from '../../lib/model/cluster/observation.ts';
+import type { HaEntry } from '../../lib/model/cluster/ha.ts';
+import type { CachedCopy } from '../../lib/model/state/state.ts';
 import { nodeOf } from './node-parts.ts';
 import { guestOf, MINUTE, NOW } from './parts.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ArchivedConfig, Bridge, Mount } from '../../lib/model/guest-config.ts';
+import type { ArchivedConfig, Bridge, Mount } from '../../lib/model/cluster/guest-config.ts';
 import { guestIssues, restoreTarget } from '../../lib/decide/target/container-issues.ts';
 import type { RestoreTarget } from '../../lib/decide/target/issue.ts';
 import { targetIssues } from '../../lib/decide/target/node-issues.ts';
 import { explicitMounts } from '../../lib/decide/target/mounts.ts';
-import type { ProtectedGuest } from '../../lib/model/inventory.ts';
-import type { StorageView } from '../../lib/model/storage.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
+import type { StorageView } from '../../lib/model/cluster/storage.ts';
 import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from './parts.ts';
 import { world } from './world.ts';
 

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rivalWaitMs, startProblems, type StartInput } from '../../lib/decide/proof/start.ts';
-import type { Lineage } from '../../lib/model/lineage.ts';
+import type { Lineage } from '../../lib/model/copies/lineage.ts';
 import { at, detailOf, guestOf, NOW } from './parts.ts';
 import { world } from './world.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DRILL_TAG, drillDescription } from '../../lib/model/drill.ts';
-import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
+import { DRILL_TAG, drillDescription } from '../../lib/model/copies/drill.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { REHEARSAL_GUEST_NAME } from '../../lib/model/rehearsal.ts';
-import { parseGuestNotes, roleOf, type GuestRole } from '../../lib/model/role.ts';
-import { formatStandby, STANDBY_TAG } from '../../lib/model/standby.ts';
+import { parseGuestNotes, roleOf, type GuestRole } from '../../lib/model/copies/role.ts';
+import { formatStandby, STANDBY_TAG } from '../../lib/model/copies/standby.ts';
 import { lineOf } from './parts.ts';
 import { seenStandby } from './standby-parts.ts';
 

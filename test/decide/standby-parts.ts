@@ -1,5 +1,5 @@
 /** A standby as its node describes it. */
-import type { ObservedStandby } from '../../lib/model/standby.ts';
+import type { ObservedStandby } from '../../lib/model/copies/standby.ts';
 import { HOUR, MAC, MINUTE, NOW } from './parts.ts';
 
 /** A standby of `dns` on pve3: stopped, cut off, and never started. */

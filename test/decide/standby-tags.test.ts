@@ -1,8 +1,8 @@
 /** Tests the answers of `/cluster/options` in recording 25 of 9.1, and whether a standby could take over with each. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tagObstacle } from '../../lib/decide/standby/tags.ts';
-import { readTagAccess } from '../../lib/pve/tags.ts';
+import { tagObstacle } from '../../lib/features/standby/decide/tags.ts';
+import { readTagAccess } from '../../lib/pve/resources/tags.ts';
 
 const TAGS = 'proxwarden;proxwarden-standby';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isDrillVmid } from '../../lib/model/drill.ts';
-import { composeDescription, parseLineage, withoutLineage } from '../../lib/model/lineage.ts';
-import { standbyCopyOf } from '../../lib/decide/standby/copy.ts';
-import { dueForRefresh, hasUnwantedStandbys } from '../../lib/decide/standby/due.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
+import { composeDescription, parseLineage, withoutLineage } from '../../lib/model/copies/lineage.ts';
+import { standbyCopyOf } from '../../lib/features/standby/decide/copy.ts';
+import { dueForRefresh, hasUnwantedStandbys } from '../../lib/features/standby/decide/due.ts';
 import { standbyModification } from '../../lib/decide/standby/kept.ts';
 import { blockerFromObservation, standbyOverview, standbyText } from '../../lib/decide/standby/overview.ts';
 import { UNKNOWN_PRIVILEGES } from '../../lib/decide/target/container-issues.ts';
@@ -15,10 +15,10 @@ import {
   standbyVmids,
   type Standby,
   type ObservedStandby,
-} from '../../lib/model/standby.ts';
-import { derivedIndex } from '../../lib/model/vmid-pool.ts';
+} from '../../lib/model/copies/standby.ts';
+import { derivedIndex } from '../../lib/model/inventory/vmid-pool.ts';
 import { standbyOf } from '../state/standby-parts.ts';
-import type { GuestView } from '../../lib/model/observation.ts';
+import type { GuestView } from '../../lib/model/cluster/observation.ts';
 import { configOf, guestOf, lineOf, NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startGraceLeftMs, updateStartHistory, usualStartMs } from '../../lib/decide/health/starts.ts';
-import { emptyGuestState, type GuestState } from '../../lib/model/state.ts';
+import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
 import { MINUTE, NOW } from './parts.ts';
 
 const PATIENT = { rebootGraceMs: 15 * MINUTE };

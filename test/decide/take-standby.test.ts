@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../lib/model/decision.ts';
-import type { ObservedStandby } from '../../lib/model/standby.ts';
+import type { ObservedStandby } from '../../lib/model/copies/standby.ts';
 import { backupOf, detailOf, GIB, HOUR, MINUTE, NOW } from './parts.ts';
 import { seenStandby } from './standby-parts.ts';
 import { dueWorld, type World } from './world.ts';

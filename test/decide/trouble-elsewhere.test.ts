@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { externalFailure } from '../../lib/decide/elsewhere.ts';
-import type { Inventory } from '../../lib/model/inventory.ts';
-import type { ProbeSpec } from '../../lib/model/probe.ts';
-import { emptyGuestState, type State } from '../../lib/model/state.ts';
+import type { Inventory } from '../../lib/model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
+import { emptyGuestState, type State } from '../../lib/model/state/state.ts';
 
 const common = { timeoutMs: 1000, attempts: 1 };
 const page = (label: string, url: string): ProbeSpec => ({

@@ -1,18 +1,18 @@
 /** Worlds for the tests of decisions: a healthy cluster of three nodes, and short methods for its troubles. */
 import { decide } from '../../lib/decide/decide.ts';
-import { PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import type {
   ClusterView,
   GuestDetail,
   GuestView,
   NodeView,
   Observation,
-} from '../../lib/model/observation.ts';
+} from '../../lib/model/cluster/observation.ts';
 import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
-import type { PendingCopy } from '../../lib/model/under-way.ts';
-import type { ProtectedGuest, Inventory, Limits } from '../../lib/model/inventory.ts';
-import type { FenceConfig } from '../../lib/model/fence.ts';
-import { emptyGuestState, emptyState, type GuestState, type State } from '../../lib/model/state.ts';
+import type { PendingCopy } from '../../lib/model/copies/under-way.ts';
+import type { ProtectedGuest, Inventory, Limits } from '../../lib/model/inventory/inventory.ts';
+import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
+import { emptyGuestState, emptyState, type GuestState, type State } from '../../lib/model/state/state.ts';
 import { HTTP_FENCE, nodeOf, storagesOf } from './node-parts.ts';
 import {
   backupOf,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { earlyWarnings } from '../../lib/decide/doctor/ahead.ts';
-import type { DoctorFinding } from '../../lib/decide/doctor/facts.ts';
+import { earlyWarnings } from '../../lib/features/doctor/decide/ahead.ts';
+import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
 
 const certificate = (name: string): DoctorFinding => ({
   id: 'tls-expires',

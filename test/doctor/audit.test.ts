@@ -1,8 +1,8 @@
 /** Tests “If this node dies now” for every node: in words, for 4 containers and for 90. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { auditOf, staysDown, type NodeAudit } from '../../lib/tell/audit/model.ts';
-import { auditMarkdown, auditText } from '../../lib/tell/audit/text.ts';
+import { auditOf, staysDown, type NodeAudit } from '../../lib/features/doctor/tell/audit/model.ts';
+import { auditMarkdown, auditText } from '../../lib/features/doctor/tell/audit/text.ts';
 import { restored } from '../decide/times/journals.ts';
 import { healthyInventory, healthyWorld, visit, type Patient } from './clinic.ts';
 import { crowded } from './crowd.ts';

@@ -1,7 +1,7 @@
 /** `doctor` and `audit` state the risk of a boot with outdated configs, and never promise more than was verified. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bootRisks } from '../../lib/tell/audit/model.ts';
+import { bootRisks } from '../../lib/features/doctor/tell/audit/model.ts';
 import { visit, type Patient } from './clinic.ts';
 import { small, withHoldOn, yaml } from './plants.ts';
 

@@ -1,7 +1,7 @@
-import type { DrillResult } from '../../lib/model/drill.ts';
+import type { DrillResult } from '../../lib/model/copies/drill.ts';
 import type { Fault } from './plants.ts';
 import { container, entry, extra, fs, jobOf, node, rights, yaml } from './plants.ts';
-import { emptyGuestState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state/state.ts';
 import { standbyOf } from '../state/standby-parts.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,10 +1,10 @@
 /** Tests doctor's and audit's sentences about what would happen, where the plain answer would be wrong. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diagnose } from '../../lib/decide/doctor/diagnose.ts';
-import { auditOf, staysDown } from '../../lib/tell/audit/model.ts';
-import { auditMarkdown, auditText } from '../../lib/tell/audit/text.ts';
-import { predictionRows, type PredictionRow } from '../../lib/tell/consequences.ts';
+import { diagnose } from '../../lib/features/doctor/decide/diagnose.ts';
+import { auditOf, staysDown } from '../../lib/features/doctor/tell/audit/model.ts';
+import { auditMarkdown, auditText } from '../../lib/features/doctor/tell/audit/text.ts';
+import { predictionRows, type PredictionRow } from '../../lib/features/doctor/tell/consequences.ts';
 import { seenStandby } from '../decide/standby-parts.ts';
 import { visit } from './clinic.ts';
 import { entry, yaml } from './plants.ts';

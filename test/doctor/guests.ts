@@ -1,6 +1,6 @@
 /** Faults of guests, their backups and copies that can't be there together with the others. */
-import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/lineage.ts';
-import { DRILL_POOL } from '../../lib/roles.ts';
+import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
+import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import { restored } from '../decide/times/journals.ts';
 import {
   container,

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retainingRules } from '../../lib/decide/backups/prune.ts';
-import { maxRetainedCount, retentionFor } from '../../lib/decide/doctor/retention.ts';
-import { runsOfWeek } from '../../lib/decide/doctor/schedule.ts';
-import type { DoctorFinding } from '../../lib/decide/doctor/facts.ts';
-import type { RetentionPolicy } from '../../lib/model/inventory.ts';
-import { parseBackupResults } from '../../lib/observe/doctor/saved.ts';
+import { maxRetainedCount, retentionFor } from '../../lib/features/doctor/decide/retention.ts';
+import { runsOfWeek } from '../../lib/features/doctor/decide/schedule.ts';
+import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
+import type { RetentionPolicy } from '../../lib/model/inventory/inventory.ts';
+import { parseBackupResults } from '../../lib/features/doctor/observe/saved.ts';
 import { visit, type Patient } from './clinic.ts';
 import { saved } from './plants.ts';
 import { fc } from '../seeded.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { doctorJson, doctorReport } from '../../lib/tell/doctor.ts';
+import { doctorJson, doctorReport } from '../../lib/features/doctor/tell/doctor.ts';
 import { unplugged, yaml } from './plants.ts';
 import { healthyInventory, healthyWorld, visit } from './clinic.ts';
 import { crowded } from './crowd.ts';

@@ -1,7 +1,7 @@
 /** Tests that doctor finds stand-alone nodes that prune each other's backups, and no others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DoctorFinding } from '../../lib/decide/doctor/facts.ts';
+import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
 import type { StorageSpec } from '../../lib/lab/spec.ts';
 import { visit } from './clinic.ts';
 import { twins } from './twins.ts';

@@ -1,8 +1,8 @@
 /** Tests doctor's words for a virtual machine where containers have other ones. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { auditOf } from '../../lib/tell/audit/model.ts';
-import { doctorReport } from '../../lib/tell/doctor.ts';
+import { auditOf } from '../../lib/features/doctor/tell/audit/model.ts';
+import { doctorReport } from '../../lib/features/doctor/tell/doctor.ts';
 import { visit, type Patient } from './clinic.ts';
 import { entry } from './plants.ts';
 

@@ -1,5 +1,5 @@
 import type { StorageSpec } from '../../lib/lab/spec.ts';
-import { emptyGuestState } from '../../lib/model/state.ts';
+import { emptyGuestState } from '../../lib/model/state/state.ts';
 import { healthyInventory, healthyWorld } from './clinic.ts';
 import { GUESTS } from './guests.ts';
 import {

@@ -7,8 +7,8 @@ import { resolve } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { formatHelp } from '../../lib/cli/help.ts';
-import { wrapLines } from '../../lib/tell/wrap.ts';
+import { formatHelp } from '../../lib/cli/arguments/help.ts';
+import { wrapLines } from '../../lib/tell/formats/wrap.ts';
 import { assertRefused, COMMAND, proxwarden } from './stage.ts';
 
 describe('the command line', { concurrency: 3 }, () => {

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { FailedError } from '../../lib/errors.ts';
+import { FailedError } from '../../lib/util/errors.ts';
 import { labUp, type RunningLab } from '../../lib/lab/control/control.ts';
 import { EXAMPLE_TOKEN_ID, examplePorts } from '../../lib/lab/control/example.ts';
 import { exampleInventory } from '../../lib/lab/control/example-inventory.ts';

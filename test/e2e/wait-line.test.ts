@@ -6,7 +6,7 @@ import { before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { thisProcess } from '../../lib/state/lock/owner.ts';
 import { releaseTicket } from '../../lib/state/lock/tickets.ts';
-import { beginWait, waitText } from '../../lib/waits.ts';
+import { beginWait, waitText } from '../../lib/util/waits.ts';
 import { haveTerminal, talk, type Talk } from './pty.ts';
 import { openStage, told, type Stage } from './stage.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { openState } from '../../lib/state/store.ts';
 import { tempFolder } from '../observe/probe-helpers.ts';
 import { haveTerminal, resize, talk, type Answer, type Talk } from './pty.ts';

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { guestLabel, type GuestRef } from '../../lib/model/guest-kind.ts';
-import { parseLineage } from '../../lib/model/lineage.ts';
+import { guestLabel, type GuestRef } from '../../lib/model/cluster/guest-kind.ts';
+import { parseLineage } from '../../lib/model/copies/lineage.ts';
 import { guestPath } from '../../lib/pve/calls.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import type { StagedLab } from '../scenarios/harness/staged-lab.ts';

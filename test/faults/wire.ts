@@ -3,8 +3,8 @@
  * this very program, so only the shapes are checked.
  */
 import * as z from 'zod';
-import { ProbeResult } from '../../lib/model/observation.ts';
-import type { ProbeSpec } from '../../lib/model/probe.ts';
+import { ProbeResult } from '../../lib/model/cluster/observation.ts';
+import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
 import type { ExecRequest, MailRequest, ShellRequest } from '../../lib/model/runtime.ts';
 
 /** File descriptors in the process. */

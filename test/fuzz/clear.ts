@@ -1,6 +1,6 @@
 /** Checks the messages that a user gets for any error. */
 import assert from 'node:assert/strict';
-import { ProxwardenError } from '../../lib/errors.ts';
+import { ProxwardenError } from '../../lib/util/errors.ts';
 
 /** Characters that may never be printed: they rewrite a terminal, or a reader's view of a line. */
 // oxlint-disable-next-line no-control-regex -- control characters are exactly what is looked for
@@ -35,7 +35,7 @@ export function assertClearProblem(message: string): void {
 }
 
 /**
- * Asserts that a user may see the error: it has a class of lib/errors.ts and one clear line. `lines`: several lines, as for an
+ * Asserts that a user may see the error: it has a class of lib/util/errors.ts and one clear line. `lines`: several lines, as for an
  * inventory.
  */
 export function assertClear(

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after } from 'node:test';
 import * as fc from 'fast-check';
 import { main } from '../../lib/cli/main.ts';
-import { EXIT, InputError } from '../../lib/errors.ts';
+import { EXIT, InputError } from '../../lib/util/errors.ts';
 import type { Runtime } from '../../lib/model/runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { container, HEAD } from '../inventory/folder.ts';

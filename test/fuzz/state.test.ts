@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after } from 'node:test';
 import { main } from '../../lib/cli/main.ts';
-import { EXIT, InputError } from '../../lib/errors.ts';
+import { EXIT, InputError } from '../../lib/util/errors.ts';
 import type { Runtime } from '../../lib/model/runtime.ts';
 import { isSameAction } from '../../lib/decide/plan.ts';
 import { readEvents } from '../../lib/state/events.ts';

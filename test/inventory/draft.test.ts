@@ -4,14 +4,18 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { buildDraft, chooseStorage, clusterNameOf } from '../../lib/inventory/draft/build.ts';
-import { chooseGuestNames, explicitVmidPools } from '../../lib/inventory/draft/names.ts';
-import { draftText } from '../../lib/inventory/draft/text.ts';
-import { withMovedGuests } from '../../lib/inventory/draft/copies.ts';
-import type { Draft, SurveyedCluster, SurveyedGuest } from '../../lib/inventory/draft/draft.ts';
+import { buildDraft, chooseStorage, clusterNameOf } from '../../lib/features/setup/inventory/draft/build.ts';
+import { chooseGuestNames, explicitVmidPools } from '../../lib/features/setup/inventory/draft/names.ts';
+import { draftText } from '../../lib/features/setup/inventory/draft/text.ts';
+import { withMovedGuests } from '../../lib/features/setup/inventory/draft/copies.ts';
+import type {
+  Draft,
+  SurveyedCluster,
+  SurveyedGuest,
+} from '../../lib/features/setup/inventory/draft/draft.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import type { Inventory } from '../../lib/model/inventory.ts';
-import { RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
+import type { Inventory } from '../../lib/model/inventory/inventory.ts';
+import { RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import { word, worlds } from './draft-worlds.ts';
 import { fc } from '../seeded.ts';
 

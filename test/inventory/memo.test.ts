@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
 import { openCachedInventory, type InventoryCacheOptions } from '../../lib/inventory/memo.ts';
-import type { Inventory } from '../../lib/model/inventory.ts';
+import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import { folder } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';
 

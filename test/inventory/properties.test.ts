@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { StoredGuest } from '../../lib/model/resolved-container.ts';
-import type { ProtectedGuest } from '../../lib/model/inventory.ts';
+import { StoredGuest } from '../../lib/model/inventory/resolved-container.ts';
+import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { folder } from './folder.ts';
 import { fc } from '../seeded.ts';
 

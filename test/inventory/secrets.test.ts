@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { InputError } from '../../lib/errors.ts';
+import { InputError } from '../../lib/util/errors.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';
-import { redact } from '../../lib/redact.ts';
+import { redact } from '../../lib/util/redact.ts';
 import { folder } from './folder.ts';
 
 /** The error text of reading a secret: one sentence, then the next step. */

@@ -10,7 +10,7 @@ import { readInventoryDirectory } from '../../lib/inventory/files.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { lastValidSnapshot, buildFallbackInventory } from '../../lib/inventory/stand-in.ts';
 import { storeInventory, readStoredInventory } from '../../lib/state/last-valid.ts';
-import type { Inventory } from '../../lib/model/inventory.ts';
+import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import { container, folder, HEAD } from './folder.ts';
 
 const FENCE = (node: string, port: number): string =>

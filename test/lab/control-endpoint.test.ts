@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FailedError, InputError } from '../../lib/errors.ts';
+import { FailedError, InputError } from '../../lib/util/errors.ts';
 import { connectLab } from '../../lib/lab/control/client.ts';
 import { startControl, type Control } from '../../lib/lab/control/endpoint.ts';
 import { LAB_VERBS } from '../../lib/lab/control/protocol.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { FailedError, InputError, LockedError } from '../../lib/errors.ts';
+import { FailedError, InputError, LockedError } from '../../lib/util/errors.ts';
 import { connectLab } from '../../lib/lab/control/client.ts';
 import { labUp, type RunningLab } from '../../lib/lab/control/control.ts';
 import { examplePorts } from '../../lib/lab/control/example.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Agent, request } from 'undici';
 import type { Dispatcher } from 'undici';
-import { DeadlineError, withDeadline } from '../../lib/clock.ts';
+import { DeadlineError, withDeadline } from '../../lib/util/clock.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import { Bench, TOKEN, record } from './world.ts';
 

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { chmod, readFile, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { InputError, LockedError } from '../../lib/errors.ts';
+import { InputError, LockedError } from '../../lib/util/errors.ts';
 import { labCertificate } from '../../lib/lab/sockets/certificate.ts';
 import {
   claimRunFile,

@@ -4,7 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { InputError } from '../../lib/errors.ts';
+import { InputError } from '../../lib/util/errors.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { guestsOf } from '../../lib/lab/spec.ts';
 import { exampleWorlds } from '../../lib/lab/control/example.ts';

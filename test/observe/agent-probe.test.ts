@@ -1,9 +1,9 @@
 /** Tests the probe of a guest agent, which goes through the API: the nodes' answers, and what they say about the machine. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
-import { RequestError } from '../../lib/pve/failure.ts';
+import { RequestError } from '../../lib/pve/http/failure.ts';
 
 const SPEC = { kind: 'agent', container: 'home', label: 'guest agent', attempts: 1 } as const;
 

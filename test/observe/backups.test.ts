@@ -1,9 +1,9 @@
 /** Tests the listing of backups: through which node, how deep, and which are still being written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterView } from '../../lib/model/observation.ts';
-import type { BackupView, StorageDefinition } from '../../lib/model/storage.ts';
-import { PveError } from '../../lib/errors.ts';
+import type { ClusterView } from '../../lib/model/cluster/observation.ts';
+import type { BackupView, StorageDefinition } from '../../lib/model/cluster/storage.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import { readBackupStorage, type BackupStorageInput } from '../../lib/observe/backups.ts';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
 import { archivedOf, backupOf, detailOf, guestOf, MAC, MINUTE, NOW } from '../decide/parts.ts';

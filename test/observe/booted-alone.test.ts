@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { viewOfLoneBootedNode } from '../../lib/observe/booted-alone.ts';
 import type { ShellCommand } from '../../lib/model/runtime.ts';
-import type { ClusterView } from '../../lib/model/observation.ts';
+import type { ClusterView } from '../../lib/model/cluster/observation.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
-import { emptyState } from '../../lib/model/state.ts';
+import { emptyState } from '../../lib/model/state/state.ts';
 import { World } from '../decide/world.ts';
 
 const BOOTED = 1_766_000_000;

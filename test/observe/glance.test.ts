@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
-import type { ProbeSpec } from '../../lib/model/probe.ts';
+import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
 import { allChecksPassQuickly } from '../../lib/observe/glance.ts';
 import { containerOf, probeOf } from '../decide/parts.ts';
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import pLimit from 'p-limit';
-import type { ProbeResult } from '../../lib/model/observation.ts';
-import type { ProbeSpec } from '../../lib/model/probe.ts';
-import { proposeChecks } from '../../lib/observe/survey/ports.ts';
+import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
+import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
+import { proposeChecks } from '../../lib/features/setup/observe/ports.ts';
 
 const HOST = '10.0.0.53';
 

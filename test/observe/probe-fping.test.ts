@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { probeAll } from '../../lib/observe/prober.ts';
 import { findFping } from '../../lib/observe/probes/fping.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';

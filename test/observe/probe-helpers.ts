@@ -7,10 +7,10 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { generate } from 'selfsigned';
-import { systemClock } from '../../lib/clock.ts';
-import type { ProbeResult } from '../../lib/model/observation.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import { execFile } from '../../lib/system/exec.ts';
-import type { ProbeSpec } from '../../lib/model/probe.ts';
+import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
 
 export const DAY_MS = 86_400_000;

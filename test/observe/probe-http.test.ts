@@ -6,7 +6,7 @@ import { createServer as createHttps } from 'node:https';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Tls } from '../../lib/model/references.ts';
+import type { Tls } from '../../lib/model/inventory/references.ts';
 import { temporaryFolder } from '../lab/sockets.ts';
 import { DAY_MS, eventually, identity, listen, probe, rawServer, type Identity } from './probe-helpers.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { registerSecret } from '../../lib/redact.ts';
+import { registerSecret } from '../../lib/util/redact.ts';
 import { tokenSecret } from '../secrets.ts';
 import { eventually, lives, pathWith, probe, script } from './probe-helpers.ts';
 

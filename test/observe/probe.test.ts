@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import type { Clock } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/util/clock.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
 import { findInHostsFile } from '../../lib/observe/probes/lookup.ts';
-import { isLoopback } from '../../lib/address.ts';
+import { isLoopback } from '../../lib/util/address.ts';
 import { networkErrorCode, connectionFailure } from '../../lib/observe/probes/reasons.ts';
-import { plainText, roughSpanText } from '../../lib/text.ts';
+import { plainText, roughSpanText } from '../../lib/util/text.ts';
 import { closedPort, listen, outerAddress, probe, rawServer, silentPort } from './probe-helpers.ts';
 
 test('tcp: an accepted connection is ok', async (t) => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ProbeResult } from '../../lib/model/observation.ts';
-import type { ProbeSpec } from '../../lib/model/probe.ts';
-import { systemClock } from '../../lib/clock.ts';
+import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
+import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { probeAll } from '../../lib/observe/prober.ts';
 import { probe, rawServer } from './probe-helpers.ts';

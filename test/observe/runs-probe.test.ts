@@ -1,10 +1,10 @@
 /** Whether a guest runs is its node's word: what speaks against the guest, and what says nothing of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
-import { FailedError } from '../../lib/errors.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { FailedError } from '../../lib/util/errors.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
-import { RequestError } from '../../lib/pve/failure.ts';
+import { RequestError } from '../../lib/pve/http/failure.ts';
 
 async function asked(stateOf?: () => Promise<string>, timeoutMs = 10_000): Promise<string> {
   const { ok, answered, unknown, reason } = await runProbe(

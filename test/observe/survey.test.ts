@@ -1,7 +1,7 @@
 /** Tests what `init` finds out about a cluster that is not in an inventory yet. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { surveyCluster, type SurveyDeps } from '../../lib/observe/survey/survey.ts';
+import { surveyCluster, type SurveyDeps } from '../../lib/features/setup/observe/survey.ts';
 import { ActBench } from '../act/bench.ts';
 import { detailOf, guestOf, probeOf } from '../decide/parts.ts';
 

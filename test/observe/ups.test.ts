@@ -1,7 +1,7 @@
 /** Tests a UPS over a real socket, with answers by NUT's protocol. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { ProbeResult } from '../../lib/model/observation.ts';
+import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import { probe, rawServer } from './probe-helpers.ts';
 
 async function ask(t: TestContext, answer: string | null): Promise<{ result: ProbeResult; asked: string }> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { explainResponse } from '../../lib/pve/messages.ts';
+import { explainResponse } from '../../lib/pve/http/messages.ts';
 
 /** The answers in recording 23 and in Proxmox's source to a token that may not make test copies. */
 function said(raw: string): string {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isStrictRule } from '../../lib/decide/nodes/ha-guard.ts';
-import { haMethods } from '../../lib/pve/ha.ts';
+import { haMethods } from '../../lib/pve/resources/ha.ts';
 
 test('a rule that keeps a guest off a node does not bind it there', async () => {
   const rule = { type: 'node-affinity', nodes: 'pve1', resources: 'ct:101', strict: 1 };

@@ -11,11 +11,11 @@ import type { AddressInfo } from 'node:net';
 import { once } from 'node:events';
 import { generate } from 'selfsigned';
 import { Agent, type Dispatcher } from 'undici';
-import { abortReason, systemClock, type Clock } from '../../lib/clock.ts';
-import type { Tls } from '../../lib/model/inventory.ts';
+import { abortReason, systemClock, type Clock } from '../../lib/util/clock.ts';
+import type { Tls } from '../../lib/model/inventory/inventory.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
-import type { PveCredentials } from '../../lib/pve/login.ts';
+import type { PveCredentials } from '../../lib/pve/http/login.ts';
 import { tokenSecret } from '../secrets.ts';
 
 export const SECRET = tokenSecret();

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type * as z from 'zod';
-import { endpointViewFrom, resourcesFrom } from '../../lib/pve/cluster.ts';
-import { backupViews, taskEntries } from '../../lib/pve/guest.ts';
-import * as doctor from '../../lib/pve/inspect-schemas.ts';
-import { configFacts, configFromReply } from '../../lib/pve/parse.ts';
-import { readReply } from '../../lib/pve/reply.ts';
-import * as schemas from '../../lib/pve/schemas.ts';
-import { NodesReply } from '../../lib/pve/survey.ts';
+import { endpointViewFrom, resourcesFrom } from '../../lib/pve/resources/cluster.ts';
+import { backupViews, taskEntries } from '../../lib/pve/replies/guest.ts';
+import * as doctor from '../../lib/pve/replies/inspect-schemas.ts';
+import { configFacts, configFromReply } from '../../lib/pve/replies/parse.ts';
+import { readReply } from '../../lib/pve/replies/reply.ts';
+import * as schemas from '../../lib/pve/replies/schemas.ts';
+import { NodesReply } from '../../lib/pve/resources/survey.ts';
 import { UPID } from './harness.ts';
 
 /** An s3fs mount says that it has 16 EiB. */

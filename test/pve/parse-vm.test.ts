@@ -1,8 +1,8 @@
 /** Tests configs of virtual machines as people have them: every form that Proxmox VE's schema allows must be read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseArchivedConfig } from '../../lib/pve/guest.ts';
-import { configFacts, configFromReply, configFromText } from '../../lib/pve/parse.ts';
+import { parseArchivedConfig } from '../../lib/pve/replies/guest.ts';
+import { configFacts, configFromReply, configFromText } from '../../lib/pve/replies/parse.ts';
 
 function factsOf(config: Readonly<Record<string, unknown>>) {
   return configFacts(configFromReply({ ...config }), 'qemu');

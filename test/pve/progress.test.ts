@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { NO_PROGRESS, readProgress } from '../../lib/pve/progress.ts';
+import { NO_PROGRESS, readProgress } from '../../lib/pve/replies/progress.ts';
 
 const DIR = join('..', 'shared', 'pve', 'recordings');
 const Entry = z.looseObject({

@@ -2,9 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TaskListEntry } from '../../lib/pve/api.ts';
-import { standbyFrom } from '../../lib/pve/guest.ts';
-import { configFacts, configFromReply } from '../../lib/pve/parse.ts';
-import { formatStandby, withTestStart, type Standby, type ObservedStandby } from '../../lib/model/standby.ts';
+import { standbyFrom } from '../../lib/pve/replies/guest.ts';
+import { configFacts, configFromReply } from '../../lib/pve/replies/parse.ts';
+import {
+  formatStandby,
+  withTestStart,
+  type Standby,
+  type ObservedStandby,
+} from '../../lib/model/copies/standby.ts';
 
 const LINE: Standby = {
   container: 'dns',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { Survey } from '../../lib/pve/survey.ts';
+import type { Survey } from '../../lib/pve/resources/survey.ts';
 import { client, json, serve } from './harness.ts';
 
 const CT = { vmid: 101, macs: [] };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
-import { failureLine } from '../../lib/pve/task-log.ts';
+import { failureLine } from '../../lib/pve/replies/task-log.ts';
 import { createdArchive, waitForTask } from '../../lib/pve/task.ts';
 import { jumpingClock, UPID } from './harness.ts';
 

@@ -8,7 +8,7 @@ import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import type { PveApi } from '../../lib/pve/api.ts';
 import { createPveClient } from '../../lib/pve/client.ts';
-import { RequestError } from '../../lib/pve/failure.ts';
+import { RequestError } from '../../lib/pve/http/failure.ts';
 import { countingHex, WORLD } from '../lab/world.ts';
 import { password } from '../secrets.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseUpid } from '../../lib/pve/upid.ts';
+import { parseUpid } from '../../lib/pve/replies/upid.ts';
 
 test('a UPID names node, type, id, user and start', () => {
   assert.deepEqual(parseUpid('UPID:pve1:0000022B:00043D51:6B034DAF:vzdump:101:root@pam:'), {

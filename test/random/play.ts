@@ -1,6 +1,6 @@
 /** Plays a random story to its end, then repairs everything and checks the state of the containers. */
 import assert from 'node:assert/strict';
-import { guestLabel } from '../../lib/model/guest-kind.ts';
+import { guestLabel } from '../../lib/model/cluster/guest-kind.ts';
 import { assertReadable } from '../fuzz/clear.ts';
 import { assertRecovers } from '../scenarios/harness/recovery.ts';
 import { Stage } from '../scenarios/harness/stage.ts';

@@ -1,7 +1,7 @@
 /** Checks the rules against the lab's true state and the journals, beyond the checks of every scenario (harness/rules.ts). */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isDrillVmid } from '../../lib/model/drill.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { Operation } from '../../lib/model/operation.ts';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { archiveOf } from '../../lib/model/volid.ts';
+import { archiveOf } from '../../lib/model/cluster/volid.ts';
 import { inWorker, serve, Workers } from '../scenarios/harness/workers.ts';
 import { dayOf, Year } from './year.ts';
 

@@ -3,7 +3,7 @@
  * night. ProxWarden runs as cron starts it, but on quiet days only now and then.
  */
 import assert from 'node:assert/strict';
-import { formatStamp } from '../../lib/units.ts';
+import { formatStamp } from '../../lib/util/units.ts';
 import { Stage } from '../scenarios/harness/stage.ts';
 import { carryOut } from '../scenarios/harness/steps.ts';
 import { WorldFile } from '../scenarios/harness/world.ts';

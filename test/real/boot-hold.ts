@@ -1,7 +1,7 @@
 /** Steps that the sequences about the boot hold share. */
 import assert from 'node:assert/strict';
 import * as z from 'zod';
-import { removeHoldCommand } from '../../lib/model/boot-hold.ts';
+import { removeHoldCommand } from '../../lib/model/cluster/boot-hold.ts';
 import type { Context } from './sequence.ts';
 
 /** Installs the hold as a user does: through the root shell, or by pasting the printed command on each node. */

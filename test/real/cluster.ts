@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { request } from 'undici';
 import * as z from 'zod';
-import { withDeadline } from '../../lib/clock.ts';
+import { withDeadline } from '../../lib/util/clock.ts';
 import type { Driver, InLab } from './driver.ts';
 import { until } from './wait.ts';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { InputError, messageOf } from '../../lib/errors.ts';
+import { InputError, messageOf } from '../../lib/util/errors.ts';
 import { TOPOLOGIES } from './driver.ts';
 
 export const USAGE = `usage: npm run test:real -- CONFIG [WORD…] [--keep]

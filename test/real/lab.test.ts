@@ -1,6 +1,6 @@
 /** Plays the sequences of `npm run test:real` in the lab. SEQUENCE=a,b selects by label; SHOW=1 prints the transcripts. */
 import { test } from 'node:test';
-import { messageOf } from '../../lib/errors.ts';
+import { messageOf } from '../../lib/util/errors.ts';
 import { LabDriver } from './lab-driver.ts';
 import { loadVariants, play } from './sequence.ts';
 

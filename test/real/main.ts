@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { EXIT, InputError, messageOf } from '../../lib/errors.ts';
+import { EXIT, InputError, messageOf } from '../../lib/util/errors.ts';
 import { isBuilt } from '../../scripts/dev/built.ts';
 import { installPackage } from '../e2e/package.ts';
 import { Cluster } from './cluster.ts';

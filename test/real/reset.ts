@@ -1,8 +1,8 @@
 /** Makes sure that a real cluster is a throwaway one, and removes what sequences have left in it. */
 import * as z from 'zod';
-import { InputError } from '../../lib/errors.ts';
-import { isDrillVmid } from '../../lib/model/drill.ts';
-import { DRILL_POOL } from '../../lib/roles.ts';
+import { InputError } from '../../lib/util/errors.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
+import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import type { Cluster } from './cluster.ts';
 import type { Driver } from './driver.ts';
 import { FIRST_VMID } from './guest.ts';

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import * as z from 'zod';
-import { messageOf } from '../../lib/errors.ts';
+import { messageOf } from '../../lib/util/errors.ts';
 import { Cluster } from './cluster.ts';
 import { TOPOLOGIES, type Driver, type Site, type Topology } from './driver.ts';
 import { createContainer, type ContainerOptions, type Guest } from './guest.ts';

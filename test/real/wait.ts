@@ -1,5 +1,5 @@
 /** Bounded waiting on the driver's clock. */
-import { messageOf } from '../../lib/errors.ts';
+import { messageOf } from '../../lib/util/errors.ts';
 import type { Driver } from './driver.ts';
 
 export interface Patience {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { applyObservation } from '../../lib/act/run/update-state.ts';
 import * as operate from '../../lib/act/failover/operate.ts';
-import { DeferredError, StateError } from '../../lib/errors.ts';
+import { DeferredError, StateError } from '../../lib/util/errors.ts';
 import { whyNotFence } from '../../lib/decide/nodes/may-fence.ts';
 import { ActBench, SPEC } from '../act/bench.ts';
 import { Plug, PLUG_CONFIG } from '../act/plug.ts';
@@ -293,7 +293,7 @@ function sourcesWith(word: string): string[] {
 // The drivers of automatic code can't switch on (test/act/fence-plugs.test.ts). A scenario fails when a plug is switched on by
 // anything but these commands (test/scenarios/harness/rules.ts). And only these commands can reach the other functions.
 test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by a person, ever power a node on', () => {
-  const rehearsal = 'lib/act/rehearsal/steps.ts';
+  const rehearsal = 'lib/features/rehearsal/act/steps.ts';
   const command = 'lib/features/rehearsal/cli/rehearse.ts';
   assert.deepEqual(sourcesWith('powerOnByHand'), [
     'lib/act/fence/by-hand.ts',
@@ -308,8 +308,8 @@ test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by 
   ]);
   assert.deepEqual(sourcesWith('fence/by-hand.ts'), [rehearsal, 'lib/cli/commands/fence.ts']);
   assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts']);
-  assert.deepEqual(sourcesWith('rehearsal/rehearse.ts'), [command]);
+  assert.deepEqual(sourcesWith('features/rehearsal/act/rehearse.ts'), [command]);
   assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);
-  const told = 'lib/tell/rehearsal.ts';
-  assert.deepEqual(sourcesWith('rehearsal/steps.ts'), [command, told], 'and no run by itself');
+  const told = 'lib/features/rehearsal/tell/rehearsal.ts';
+  assert.deepEqual(sourcesWith('features/rehearsal/act/steps.ts'), [command, told], 'and no run by itself');
 });

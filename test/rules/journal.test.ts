@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { beginOperation, executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
-import { PveError } from '../../lib/errors.ts';
+import { PveError } from '../../lib/util/errors.ts';
 import { LabUnreachable } from '../../lib/lab/types.ts';
 import type { Event } from '../../lib/model/events.ts';
 import type { Operation } from '../../lib/model/operation.ts';

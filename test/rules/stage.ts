@@ -5,7 +5,7 @@ import type { AttemptCopy } from '../../lib/act/copy/copy.ts';
 import { removeUnstarted } from '../../lib/act/copy/remove.ts';
 import { startCopy } from '../../lib/act/copy/start.ts';
 import { runStep, type OperationContext, type Step } from '../../lib/act/operation/steps.ts';
-import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../lib/model/lineage.ts';
+import { formatLineage, PROXWARDEN_TAG, type Lineage } from '../../lib/model/copies/lineage.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import { ActBench } from '../act/bench.ts';
 import { BACKUP } from '../act/cluster.ts';

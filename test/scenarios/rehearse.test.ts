@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';
-import { isDrillVmid } from '../../lib/model/drill.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { openOperations } from '../../lib/state/operations.ts';
 import { count } from '../contract/count.ts';
 import { guards } from '../faults/end.ts';

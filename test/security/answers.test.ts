@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { path } from '../../lib/pve/calls.ts';
-import { configFromText } from '../../lib/pve/parse.ts';
-import * as schemas from '../../lib/pve/schemas.ts';
+import { configFromText } from '../../lib/pve/replies/parse.ts';
+import * as schemas from '../../lib/pve/replies/schemas.ts';
 import { createdArchive } from '../../lib/pve/task.ts';
 
 test('a backup whose name can be no volid is passed over, and hides none of the others', () => {

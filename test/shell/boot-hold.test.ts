@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { HOLD_FILE, HOLD_INSTALLED } from '../../lib/model/boot-hold.ts';
+import { HOLD_FILE, HOLD_INSTALLED } from '../../lib/model/cluster/boot-hold.ts';
 import type { ShellCommand } from '../../lib/model/runtime.ts';
 import { rootShell } from '../../lib/shell/ssh.ts';
 import { scratchFolder } from '../scratch.ts';

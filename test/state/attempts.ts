@@ -1,6 +1,6 @@
 /** Tries once everything that reads or writes the state folder: in this process, or in one of another user (worker.ts). */
-import { systemClock } from '../../lib/clock.ts';
-import { messageOf, ProxwardenError } from '../../lib/errors.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { messageOf, ProxwardenError } from '../../lib/util/errors.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../lib/state/observation.ts';
 import { openOperations } from '../../lib/state/operations.ts';

@@ -12,7 +12,7 @@ import { after, describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
 import type { LabRequest } from '../../lib/lab/types.ts';
-import { isDrillVmid } from '../../lib/model/drill.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import type { QuickOrder } from '../../lib/lab/guests/shell.ts';
 import { assertWell, playOn } from '../faults/staged.ts';
 import { here } from '../scenarios/harness/programs.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { StateError } from '../../lib/errors.ts';
+import { StateError } from '../../lib/util/errors.ts';
 import {
   RETENTION_DAYS,
   DETAILED_DAYS,

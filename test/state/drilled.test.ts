@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
-import type { DrillResult } from '../../lib/model/drill.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import type { DrillResult } from '../../lib/model/copies/drill.ts';
 import { recordDrillResult, readDrillResults } from '../../lib/state/drilled.ts';
 import { openState } from '../../lib/state/store.ts';
 import { scratchFolder } from '../scratch.ts';

@@ -13,7 +13,7 @@ import {
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import * as z from 'zod';
-import { StandbyError } from '../../lib/errors.ts';
+import { StandbyError } from '../../lib/util/errors.ts';
 import { DurableJson, fileFailure, removeStaleTempFiles, writeDurable } from '../../lib/state/durable.ts';
 import { describeBadJson } from '../../lib/state/json-position.ts';
 import { scratch } from './children.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { appendEvents, EVENTS_MAX_BYTES, readEvents } from '../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../lib/state/observation.ts';
 import { openOperations } from '../../lib/state/operations.ts';

@@ -18,7 +18,7 @@ import {
   isDrillOf,
   readDrillNotes,
   testCopyText,
-} from '../../lib/model/drill.ts';
+} from '../../lib/model/copies/drill.ts';
 import { Plan } from '../../lib/model/decision.ts';
 import {
   formatLineage,
@@ -26,12 +26,12 @@ import {
   parseLineage,
   RETIRED_TAG,
   PROXWARDEN_TAG,
-} from '../../lib/model/lineage.ts';
-import { formatOnbootNote, parseOnbootNote } from '../../lib/model/onboot-note.ts';
+} from '../../lib/model/copies/lineage.ts';
+import { formatOnbootNote, parseOnbootNote } from '../../lib/model/copies/onboot-note.ts';
 import { EventRecord, Operation } from '../../lib/model/operation.ts';
-import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../lib/model/standby.ts';
-import { State } from '../../lib/model/state.ts';
-import { DRILL_POOL } from '../../lib/roles.ts';
+import { formatStandby, parseStandby, STANDBY_TAG, standbyVmids } from '../../lib/model/copies/standby.ts';
+import { State } from '../../lib/model/state/state.ts';
+import { DRILL_POOL } from '../../lib/model/cluster/roles.ts';
 import { readList } from '../scenarios/harness/written.ts';
 
 const KEYS = join('test', 'state', 'read-back', 'keys.txt');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdtempSync, readdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import type { Observation } from '../../lib/model/observation.ts';
+import type { Observation } from '../../lib/model/cluster/observation.ts';
 import type { Plan } from '../../lib/model/decision.ts';
 import { appendEvents, EVENTS_MAX_BYTES, readEvents } from '../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../lib/state/observation.ts';

@@ -11,8 +11,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
-import { systemClock } from '../../lib/clock.ts';
-import { emptyState } from '../../lib/model/state.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { emptyState } from '../../lib/model/state/state.ts';
 import { openState } from '../../lib/state/store.ts';
 import { bundleWorker, runTogether, scratch } from './children.ts';
 

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../../lib/clock.ts';
-import { BlockedError, LockedError, messageOf, ProxwardenError } from '../../lib/errors.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { BlockedError, LockedError, messageOf, ProxwardenError } from '../../lib/util/errors.ts';
 import { lockAt } from '../../lib/state/lock/cluster-lock.ts';
 import { writeDurable } from '../../lib/state/durable.ts';
 import { withLock } from '../../lib/state/lock/lock.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isUtf8, toAscii } from '../../lib/tell/ascii.ts';
+import { isUtf8, toAscii } from '../../lib/tell/formats/ascii.ts';
 
 test('what we write has its nearest ASCII, and the words of others a question mark per character', () => {
   assert.equal(toAscii('“a” → b… – it’s 7 %, ✔'), '"a" -> b... - it\'s 7 %, v');

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isTransition } from '../../lib/model/events.ts';
-import { bar, explainDecision, formatEvent } from '../../lib/tell/format.ts';
-import { table } from '../../lib/tell/tables.ts';
-import { wrapText, wrapLines } from '../../lib/tell/wrap.ts';
+import { bar, explainDecision, formatEvent } from '../../lib/tell/progress/format.ts';
+import { table } from '../../lib/tell/formats/tables.ts';
+import { wrapText, wrapLines } from '../../lib/tell/formats/wrap.ts';
 import { dueWorld, world } from '../decide/world.ts';
 import { EVENTS, IDLE } from './events.ts';
 import { fc } from '../seeded.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Operation } from '../../lib/model/operation.ts';
-import { historyDetail, historyOf, historyTable } from '../../lib/tell/history.ts';
+import { historyDetail, historyOf, historyTable } from '../../lib/tell/views/history.ts';
 import { at } from '../decide/parts.ts';
 import { dueWorld } from '../decide/world.ts';
 import { draftOperation, elsewhere } from '../state/fixtures.ts';

@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visibilityProblems, viewProblems } from '../../lib/decide/view-problems.ts';
-import type { FenceConfig } from '../../lib/model/fence.ts';
-import type { State } from '../../lib/model/state.ts';
-import { nodeRows, nodeTable, type NodeFailureOutcome, type NodeRow } from '../../lib/tell/node-table.ts';
+import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
+import type { State } from '../../lib/model/state/state.ts';
+import {
+  nodeRows,
+  nodeTable,
+  type NodeFailureOutcome,
+  type NodeRow,
+} from '../../lib/tell/views/node-table.ts';
 import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';
 

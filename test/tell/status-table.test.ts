@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { statusRows, statusTable, type StatusRow } from '../../lib/tell/status-table.ts';
+import { statusRows, statusTable, type StatusRow } from '../../lib/tell/views/status-table.ts';
 import { draftOperation } from '../state/fixtures.ts';
 import { HOUR, copyOf, MINUTE, NOW } from '../decide/parts.ts';
 import { world, type World } from '../decide/world.ts';

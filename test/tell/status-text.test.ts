@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { layoutFrame } from '../../lib/cli/watch.ts';
-import { statusScreen, type Status } from '../../lib/tell/status-text.ts';
+import { layoutFrame } from '../../lib/cli/terminal/watch.ts';
+import { statusScreen, type Status } from '../../lib/tell/views/status-text.ts';
 import { HOUR, NOW } from '../decide/parts.ts';
 
 const container: Status['containers'][number] = {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { emptyGuestState, emptyState } from '../../lib/model/state.ts';
+import { emptyGuestState, emptyState } from '../../lib/model/state/state.ts';
 import { errorStateReason } from '../../lib/tell/notify/needs.ts';
-import { requiredActions } from '../../lib/tell/waiting.ts';
+import { requiredActions } from '../../lib/tell/views/waiting.ts';
 
 const ERROR = { at: 1, reason: 'no copy answered', operation: 'op-1' };
 

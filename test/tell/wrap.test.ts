@@ -1,9 +1,9 @@
 /** Tests that a secret with blanks is masked before its line is broken: afterwards nobody would recognise it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { registerSecret } from '../../lib/redact.ts';
-import { table } from '../../lib/tell/tables.ts';
-import { wrapText, wrapLines } from '../../lib/tell/wrap.ts';
+import { registerSecret } from '../../lib/util/redact.ts';
+import { table } from '../../lib/tell/formats/tables.ts';
+import { wrapText, wrapLines } from '../../lib/tell/formats/wrap.ts';
 
 const SECRET = 'correct horse battery staple';
 

@@ -1,6 +1,6 @@
 /** Tries whether a container's backup would be accepted, before the living container is stopped to be backed up and moved. */
 import type { FailoverAction } from '../../model/decision.ts';
-import { rethrowUnlessStepFailed } from '../../errors.ts';
+import { rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { withLastBackupAdvice } from './last-backup.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 import { pbsAcceptsBackups } from './server-takes.ts';

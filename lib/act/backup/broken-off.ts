@@ -1,10 +1,10 @@
 /** Judges a restore that has broken off inside its archive: is it the archive that is damaged, or does the node read it wrongly? */
-import { isTask } from '../../model/guest-kind.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
 import { readErrorIn } from '../../decide/backups/damaged.ts';
-import { PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import { archiveOf } from '../../model/volid.ts';
-import { parseUpid } from '../../pve/upid.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { parseUpid } from '../../pve/replies/upid.ts';
 import { drillJournals, standbyJournals } from '../operation/journals.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 

@@ -1,12 +1,12 @@
 /** Makes a backup by hand. Like everything that asks PVE for something, it is journalled. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { copiesOf } from '../../decide/copies/incarnations.ts';
 import type { Copy } from '../../model/decision.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { FailedError, messageOf, isResumable } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatDuration, formatSize } from '../../units.ts';
+import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatDuration, formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import {
   beginManualOperation,

@@ -6,11 +6,11 @@
 import { acceptLossCommand, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
 import { withDamageMark } from '../../decide/backups/damaged.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { BackupView } from '../../model/storage.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { archiveOf } from '../../model/volid.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { diagnoseReadFailure } from './broken-off.ts';
 import { removeBackupProtection, protectBackup } from './protect.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';

@@ -1,9 +1,9 @@
 /** Checks, in the runs that need it, whether a backup job covers containers that were moved to another vmid. Reads only. */
 import { findUncoveredCopies } from '../../decide/backups/jobs.ts';
 import type { Copy } from '../../model/decision.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** After this time an uncovered copy is checked again, since somebody may have changed the job. */

@@ -2,13 +2,13 @@
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../errors.ts';
-import { switchesPower } from '../../model/fence.ts';
-import { formatDuration } from '../../units.ts';
+import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import { formatDuration } from '../../util/units.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';
 import { ActionRequiredError } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,14 +1,14 @@
 /** Lists all backups of a container on its backup storage, of any copy, with the configs inside. Reads only. */
-import { lineagesAt } from '../../model/lookup.ts';
-import type { BackupView } from '../../model/storage.ts';
+import { lineagesAt } from '../../model/cluster/lookup.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { Lineage } from '../../model/lineage.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { standbyVmids } from '../../model/standby.ts';
-import { poolSize, vmidOfEpoch } from '../../model/vmid-pool.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { FailedError } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { FailedError } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { readBackupStorage } from '../../observe/backups.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findCurrentCopy } from '../operation/current.ts';

@@ -1,12 +1,12 @@
 /** Lets a container run on until its node can make its backup. A node makes one backup at a time, and the others may wait for hours. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { waitingFor } from '../../waits.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { waitingFor } from '../../util/waits.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { runningBackupText } from '../../decide/backups/one-at-a-time.ts';
-import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun, phaseOf } from '../../model/phase.ts';
-import { formatDuration } from '../../units.ts';
+import { formatDuration } from '../../util/units.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { progressOf } from '../operation/progress.ts';
 import { byQueueOrder, holdsQueuePosition } from '../operation/restore-slot.ts';

@@ -1,8 +1,8 @@
 /** Protects the backup that a copy was restored from against pruning, until the copy has a backup of its own. */
 import type { FailoverAction } from '../../model/decision.ts';
 import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/volid.ts';
-import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';

@@ -1,9 +1,9 @@
 /** Removes backups, each with its own step in the journal. decide/backups/prune.ts decides which ones. */
 import { prunePlan, type PruneEntry } from '../../decide/backups/prune.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf, isPbsSnapshot } from '../../model/volid.ts';
-import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ProtectedGuest, RetentionPolicy } from '../../model/inventory.ts';
+import { archiveOf, isPbsSnapshot } from '../../model/cluster/volid.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ProtectedGuest, RetentionPolicy } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { waitForTask } from '../../pve/task.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';

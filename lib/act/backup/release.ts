@@ -5,11 +5,11 @@
 import type { BackupChoice } from '../../decide/backups/choose.ts';
 import { isRecoveredAndBackedUp } from '../../decide/backups/keep.ts';
 import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { BackupView } from '../../model/storage.ts';
-import { archiveOf } from '../../model/volid.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { stillProtectedBackups, removeBackupProtection } from './protect.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginManualOperation, endManualOperation } from '../operation/interrupted.ts';

@@ -2,10 +2,10 @@
  * Asks a Proxmox Backup Server whether it accepts a backup, before a container is stopped for one. It may refuse backups while
  * its storage looks active: in maintenance, for a user who may only read, for a group of another owner.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copy } from '../../model/decision.ts';
-import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Tests a backup during a restore that nobody waits for, so that a damaged archive is found before a failover needs it. */
-import { FailedError } from '../../errors.ts';
+import { FailedError } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { storageOf } from '../../model/volid.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { diagnoseReadFailure, type RestoreReadFailure } from './broken-off.ts';
 import { markDamaged } from './damaged.ts';

@@ -1,14 +1,14 @@
 /** Makes a backup of a container with vzdump, and reads it back from its storage. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestKind } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { formatBackupNotes, type BackupPurpose } from '../../decide/backups/notes.ts';
-import { FailedError, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { FailedError, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { storageOf } from '../../model/volid.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import { createdArchive } from '../../pve/task.ts';
 import { pbsAcceptsBackups } from './server-takes.ts';
 import type { StepRecord } from '../../model/operation.ts';

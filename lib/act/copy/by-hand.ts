@@ -2,13 +2,13 @@
  * Restores a backup by hand. Without `start` the result is a stopped container that is nobody's incarnation (no lineage line);
  * with it, the next incarnation, which starts only if rule 1 holds as things are: nothing is stopped, fenced or retired here.
  */
-import { guestLabel, storedKind } from '../../model/guest-kind.ts';
-import type { GuestKind } from '../../model/guest-kind.ts';
-import { composeDescription } from '../../model/lineage.ts';
-import type { BackupView } from '../../model/storage.ts';
+import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
+import type { GuestKind } from '../../model/cluster/guest-kind.ts';
+import { composeDescription } from '../../model/copies/lineage.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, isResumable } from '../../errors.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { restoreWithRetry } from '../backup/try-twice.ts';
 import { verifyCopy } from './verify.ts';
 import { beginManualOperation, endManualOperation, leaveToNextRun } from '../operation/interrupted.ts';

@@ -1,16 +1,16 @@
 /** Restores a copy, and checks that it is ours. For its start see start.ts, for its removal remove.ts. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestKind } from '../../model/guest-kind.ts';
-import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/lineage.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestKind } from '../../model/cluster/guest-kind.ts';
+import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import { dataNotInBackup } from '../../decide/leftovers/spare.ts';
-import type { ArchivedConfig } from '../../model/guest-config.ts';
-import type { GuestDetail } from '../../model/observation.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/volid.ts';
-import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { isUnknownNode } from '../../pve/failure.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { isUnknownNode } from '../../pve/http/failure.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { markRestored } from '../../model/phase.ts';

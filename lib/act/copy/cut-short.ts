@@ -5,9 +5,9 @@
  * start them.
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { isTask } from '../../model/guest-kind.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { GuestDetail } from '../../model/observation.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';

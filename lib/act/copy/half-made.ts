@@ -1,5 +1,5 @@
 /** Deletes or stops copies beside a running original that were cut off in the making, or have served their purpose. */
-import { guestLabel, type GuestRef, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { destroyPartialCopyCommand } from '../../decide/copies/half-restored.ts';
 import {
   messageOf,
@@ -7,8 +7,8 @@ import {
   rethrowUnlessExpected,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
-} from '../../errors.ts';
-import type { ShellConfig, Target } from '../../model/inventory.ts';
+} from '../../util/errors.ts';
+import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';

@@ -3,10 +3,10 @@
  * with a note of the old value (PROXMOX.md, “Keep a dead node’s container from starting”). A guard would arm the watchdog of
  * the node that returns, and if the last of two nodes then died, that one would reset itself.
  */
-import { configPath, guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
+import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { allCopies, copiesOf } from '../../decide/copies/incarnations.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { decideRetirement } from '../../decide/proof/return.ts';
 import {
@@ -15,15 +15,15 @@ import {
   PveError,
   rethrowUnlessExpected,
   rethrowUnlessStepFailed,
-} from '../../errors.ts';
+} from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { Observation } from '../../model/observation.ts';
-import { formatOnbootNote, parseOnbootNote, type OnbootNote } from '../../model/onboot-note.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { formatOnbootNote, parseOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { configFacts, configFromText } from '../../pve/parse.ts';
+import { configFacts, configFromText } from '../../pve/replies/parse.ts';
 import type { ActContext } from '../operation/context.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';

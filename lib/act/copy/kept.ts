@@ -2,15 +2,15 @@
  * Keeps a copy that was restored for a dead node, but may not be started since the original is back. It stays until the
  * container answers (decide/copies/kept.ts). Its line says so to all runners; only those that share this state take it over.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { parseLineage } from '../../model/lineage.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { attemptsOf } from '../../model/attempt.ts';
+import { attemptsOf } from '../../model/copies/attempt.ts';
 import { isAttempt } from '../../decide/copies/incarnations.ts';
-import { archiveOf } from '../../model/volid.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { markRestored } from '../../model/phase.ts';
-import { rethrowUnlessStepFailed } from '../../errors.ts';
+import { rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';

@@ -1,10 +1,10 @@
 /** The last steps of a failover, after the copy has begun to serve people. They are never undone. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestDetail } from '../../model/observation.ts';
-import { messageOf, rethrowUnlessStepFailed, isResumable } from '../../errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { messageOf, rethrowUnlessStepFailed, isResumable } from '../../util/errors.ts';
 import { runHooks } from '../operation/hooks.ts';
-import { isRetired } from '../../model/lineage.ts';
-import { standbyVmids } from '../../model/standby.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
 import { leaveTestPool } from './leave-pool.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';

@@ -3,10 +3,10 @@
  *
  * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that pool.
  */
-import { heldAt } from '../../model/privileges.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import { DRILL_POOL, leavePoolCommand } from '../../roles.ts';
+import { heldAt } from '../../model/cluster/privileges.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../model/cluster/roles.ts';
 import { runShellCommand } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './copy.ts';

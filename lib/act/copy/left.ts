@@ -1,8 +1,8 @@
 /** Records copies that an operation gives up and cannot delete, so that later runs recognize them as ProxWarden's own. */
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/attempt.ts';
+import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/attempt.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { emptyGuestState } from '../../model/state.ts';
+import { emptyGuestState } from '../../model/state/state.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './copy.ts';
 import { requestedRestoreStep } from './cut-short.ts';

@@ -1,7 +1,7 @@
 /** Removes images from CD-ROM drives: a copy does not start on a node that lacks its image. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestDetail } from '../../model/observation.ts';
-import { storageOf } from '../../model/volid.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';

@@ -2,13 +2,13 @@
  * Starts a container after those that it needs (`needs:` in the inventory). A waiting container holds nobody up: unless the
  * others are being brought back, the run ends after a minute, and the next ones ask again.
  */
-import { DeferredError } from '../../errors.ts';
+import { DeferredError } from '../../util/errors.ts';
 import { dependenciesOf } from '../../decide/needs.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { listed } from '../../text.ts';
-import { formatDuration } from '../../units.ts';
-import { waitingFor } from '../../waits.ts';
+import { listed } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { probeOnce } from './verify.ts';
 import { holdsQueuePosition } from '../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';

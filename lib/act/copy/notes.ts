@@ -2,7 +2,7 @@
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/lineage.ts';
+import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './copy.ts';
 

@@ -3,7 +3,7 @@
  * permissions, pool, firewall, backup and replication jobs (PROXMOX.md, “A restore over a container”). The retired copy with
  * that vmid is replaced only if it holds nothing of its own.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
@@ -11,10 +11,10 @@ import { copiesOf } from '../../decide/copies/incarnations.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { pass } from '../../decide/gate.ts';
 import { haEntryObstacle, whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
-import { BlockedError } from '../../errors.ts';
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
-import { guestsAt } from '../../model/lookup.ts';
-import type { Observation } from '../../model/observation.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { guestsAt } from '../../model/cluster/lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, OwnVmid } from '../../model/decision.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';
 import type { ActContext } from '../operation/context.ts';

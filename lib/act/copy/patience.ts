@@ -2,10 +2,10 @@
  * Lets a restored copy wait for missing facts about its start, so that it is not deleted only because something did not answer.
  * A waiting copy holds nobody up: others restore meanwhile, and after five minutes the run ends and the next ones ask again.
  */
-import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../errors.ts';
+import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { formatDuration } from '../../units.ts';
-import { waitingFor } from '../../waits.ts';
+import { formatDuration } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
 import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
 import { MissingEvidenceError } from './start-gate.ts';
 

@@ -3,11 +3,11 @@
  * which is found in the node's own list and waited for through the API like any other. PVE's refusal of a taken vmid stays the
  * mutex.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { PveError } from '../../errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { PveError } from '../../util/errors.ts';
 import type { PveApi, RestoreRequest } from '../../pve/api.ts';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { resolveNodeAddress, shellOf } from '../operation/shell.ts';
 

@@ -3,16 +3,16 @@
  * permissions, pool membership and firewall rules. It becomes a retired copy instead, which the next failback replaces.
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { BlockedError, PveError } from '../../errors.ts';
-import { guestLabel, isTask } from '../../model/guest-kind.ts';
+import { BlockedError, PveError } from '../../util/errors.ts';
+import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
 import {
   composeDescription,
   isRetired,
   parseLineage,
   RETIRED_TAG,
   PROXWARDEN_TAG,
-} from '../../model/lineage.ts';
-import type { GuestDetail } from '../../model/observation.ts';
+} from '../../model/copies/lineage.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';

@@ -1,18 +1,18 @@
 /** Plans a restore by hand, from a fresh look. */
 import { dataLossMs } from '../../decide/backups/choose.ts';
 import { refusalBeforeRestore } from '../../decide/proof/before-restore.ts';
-import { apiResponds } from '../../model/alive.ts';
-import { guestLabel, storedKind } from '../../model/guest-kind.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
+import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copies } from '../../decide/copies/incarnations.ts';
 import { nextEpoch, vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
 import { placeManualRestore, type ManualPlacement } from '../../decide/target/by-hand.ts';
-import { BlockedError, FailedError, InputError } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { Observation } from '../../model/observation.ts';
+import { BlockedError, FailedError, InputError } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { vmidOfEpoch } from '../../model/vmid-pool.ts';
+import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reservationsOfOthers } from '../operation/running.ts';
 import type { ManualRestoreRequest } from './by-hand.ts';

@@ -4,13 +4,13 @@
  * for a superseded copy ../original/cleanup.ts.
  */
 import { isBareVm } from '../../decide/copies/half-restored.ts';
-import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { guestLabel, isTask } from '../../model/guest-kind.ts';
-import { isRetired, parseLineage } from '../../model/lineage.ts';
-import type { GuestDetail } from '../../model/observation.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
+import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { startedSinceRestore } from '../../pve/guest.ts';
+import { startedSinceRestore } from '../../pve/replies/guest.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';

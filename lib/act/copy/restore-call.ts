@@ -1,12 +1,12 @@
 /** Makes the restore call, after a last look at what would be lost. */
-import type { ArchivedConfig } from '../../model/guest-config.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/container-issues.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { explicitMounts } from '../../decide/target/mounts.ts';
-import { BlockedError } from '../../errors.ts';
-import { isHostUsbDevice } from '../../model/mappings.ts';
+import { BlockedError } from '../../util/errors.ts';
+import { isHostUsbDevice } from '../../model/cluster/mappings.ts';
 import type { RestoreRequest } from '../../pve/api.ts';
-import { isTagRefused } from '../../pve/failure.ts';
+import { isTagRefused } from '../../pve/http/failure.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { restoreByPct, ROOT_USER } from './pct.ts';
 import type { StepRecord } from '../../model/operation.ts';

@@ -1,6 +1,6 @@
 /** Restores a copy, with other backups if one can't be read. */
 import type { FailoverAction } from '../../model/decision.ts';
-import { PveError } from '../../errors.ts';
+import { PveError } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { prepareRestoreRetry } from '../backup/damaged.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';

@@ -2,7 +2,7 @@
  * Applies rule 1 at the moment of a start: by reads less than ten seconds old, every other incarnation is proven not to run,
  * none of the container's addresses answers, and no original can start by itself later.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
 import {
   respondingProbes,
@@ -15,10 +15,10 @@ import {
   type PlannedStart,
   type StartInput,
 } from '../../decide/proof/start.ts';
-import type { ProbeResult } from '../../model/observation.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { BlockedError, FailedError } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { BlockedError, FailedError } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';

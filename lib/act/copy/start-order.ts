@@ -4,11 +4,11 @@
  */
 import { lowestEpochOf } from '../../decide/copies/next-copy.ts';
 import { dependsOn } from '../../decide/needs.ts';
-import { BlockedError } from '../../errors.ts';
+import { BlockedError } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
-import { listed } from '../../text.ts';
-import { formatDuration } from '../../units.ts';
+import { listed } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
 import { DEPENDENCY_WAIT_STEP } from './needs.ts';
 import {
   holdsQueuePosition,

@@ -1,6 +1,6 @@
 /** Lets the copy take over: it is started or, if the original was stopped, stays stopped. From then on it wins. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { parseLineage } from '../../model/lineage.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import {
   BlockedError,
@@ -9,7 +9,7 @@ import {
   PveError,
   rethrowUnlessStepFailed,
   isResumable,
-} from '../../errors.ts';
+} from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { markVerified, requestStart, withdrawStart } from '../../model/phase.ts';

@@ -2,10 +2,10 @@
  * Makes a standby the next copy: one write to its config gives it the lineage line, the network of its original and its tags.
  * The write holds only for the config that was read, so of two runners that want the standby only one gets it.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { firstConnectedNet } from '../../model/nets.ts';
+import { firstConnectedNet } from '../../model/cluster/nets.ts';
 import { netsMismatch, standbyName, whyStandbyUnusable } from '../../decide/standby/choose.ts';
 import {
   FailedError,
@@ -13,11 +13,11 @@ import {
   PveError,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
-} from '../../errors.ts';
+} from '../../util/errors.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { parseLineage } from '../../model/lineage.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
 import type { Operation } from '../../model/operation.ts';
-import { STANDBY_TAG } from '../../model/standby.ts';
+import { STANDBY_TAG } from '../../model/copies/standby.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { protectBackup } from '../backup/protect.ts';
 import { isCopyOfOperation, readCopy, type AttemptCopy } from './copy.ts';

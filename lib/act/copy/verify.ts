@@ -1,11 +1,11 @@
 /** Checks whether the copy serves people, by asking from outside as they do. */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { anyServiceResponse } from '../../decide/health/answers.ts';
 import { usualStartMs } from '../../decide/health/starts.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
-import type { ProbeResult } from '../../model/observation.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/only-runs.ts';
-import { FailedError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/only-runs.ts';
+import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { probeAll } from '../../observe/prober.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { progressOf } from '../operation/progress.ts';

@@ -1,10 +1,10 @@
 /** Finds out what an older copy may hold that exists nowhere else. */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { whyNotRedundant } from '../../decide/leftovers/spare.ts';
 import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import { detailOf } from '../../model/lookup.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** Why a superseded copy may hold something of its own, by its node's answer now; null: it holds nothing. */

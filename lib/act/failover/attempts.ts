@@ -1,7 +1,7 @@
 /** Makes the attempts of a failover, one target after the other, and decides about copies that do not answer. */
-import { guestLabel, isTask, storedKind } from '../../model/guest-kind.ts';
+import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
 import { vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
-import { vmidOfEpoch } from '../../model/vmid-pool.ts';
+import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import {
   BlockedError,
@@ -10,10 +10,10 @@ import {
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
   isResumable,
-} from '../../errors.ts';
+} from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
-import { formatDuration } from '../../units.ts';
+import { formatDuration } from '../../util/units.ts';
 import type { AttemptCopy } from '../copy/copy.ts';
 import { restoreCopy } from '../copy/restore.ts';
 import { removeConflictingCopy, adoptReusableCopy } from '../copy/kept.ts';

@@ -3,14 +3,14 @@
  * `same-vmid` (move-config.ts). Every step is journalled first and safe to run again. A failover that can't be finished is
  * undone, as long as the copy's start has not been asked for.
  */
-import { guestLabel, haSid } from '../../model/guest-kind.ts';
+import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { suspensionGate } from '../../decide/brakes.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { guardName } from '../../decide/nodes/ha-guard.ts';
-import { BlockedError, FailedError, isResumable } from '../../errors.ts';
-import { counted } from '../../text.ts';
-import { emptyGuestState } from '../../model/state.ts';
+import { BlockedError, FailedError, isResumable } from '../../util/errors.ts';
+import { counted } from '../../util/text.ts';
+import { emptyGuestState } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { fenceNode } from '../fence/fence.ts';
 import { lowerVotes } from '../fence/lower-votes.ts';
@@ -36,7 +36,7 @@ import { rollBack } from './undo.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { acquireRestoreSlot } from '../operation/restore-slot.ts';
-import { parseNodeKey } from '../../model/node.ts';
+import { parseNodeKey } from '../../model/cluster/node.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 

@@ -1,12 +1,12 @@
 /** Starts a container again on its node, if it stopped by itself or its service hangs. This is tried once; then a failover follows. */
-import { guestLabel, isTask, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { fullStorageText } from '../../decide/health/standstill.ts';
 import { suspensionGate } from '../../decide/brakes.ts';
-import type { ProbeResult } from '../../model/observation.ts';
-import { hasOnlyStatusCheck } from '../../model/only-runs.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/only-runs.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, messageOf, PveError, isResumable } from '../../errors.ts';
+import { FailedError, messageOf, PveError, isResumable } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { verifyCopy } from '../copy/verify.ts';

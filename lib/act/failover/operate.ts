@@ -9,13 +9,13 @@ import {
   DeferredError,
   StateError,
   isResumable,
-} from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { hasOnlyStatusCheck } from '../../model/only-runs.ts';
-import { emptyGuestState } from '../../model/state.ts';
+} from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/only-runs.ts';
+import { emptyGuestState } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { describeOwner } from '../../state/lock/owner.ts';
-import { formatAgo } from '../../units.ts';
+import { formatAgo } from '../../util/units.ts';
 import { guestFromJournal } from '../operation/entry.ts';
 import type { ActContext } from '../operation/context.ts';
 import { operationAgeMs, recordWait } from '../operation/age.ts';

@@ -1,15 +1,15 @@
 /** Checks right before an operation does anything whether it is still wanted, and still possible. */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import { copyKey } from '../../decide/copies/names.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
 import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/volid.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
-import { BlockedError, FailedError } from '../../errors.ts';
+import { BlockedError, FailedError } from '../../util/errors.ts';
 import { prestartChecks } from '../../observe/services.ts';
 import { clusterView } from '../../observe/view.ts';
 import { busyGuests, reservationsOfOthers } from '../operation/running.ts';

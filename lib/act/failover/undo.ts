@@ -2,7 +2,7 @@
  * Undoes a failover. The original wins as long as the copy's start has not been asked for, and again when every started copy
  * has been given up.
  */
-import { guestLabel, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -16,8 +16,8 @@ import {
   ProxwardenError,
   PveError,
   isResumable,
-} from '../../errors.ts';
-import type { Target } from '../../model/inventory.ts';
+} from '../../util/errors.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { removeBackupProtection } from '../backup/protect.ts';
 import { removeGuard } from '../original/ha-guard.ts';
@@ -36,7 +36,7 @@ import { errorToCause, ActionRequiredError, type OperationOutcome } from '../ope
 import { hasCompetingCopy } from '../copy/rival.ts';
 import { restartSource, stopSource } from '../original/source.ts';
 import { HiddenClusterError } from '../copy/start-gate.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
 

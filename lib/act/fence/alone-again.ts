@@ -4,13 +4,13 @@
  */
 import { missingPeerOf, observedPeerPower, trackPeerOff } from '../../decide/alone-again.ts';
 import { maxPollGapMs } from '../../decide/nodes/silent-since.ts';
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf } from '../../util/errors.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import { findOffReading } from '../../model/fence.ts';
-import type { BootedAlone } from '../../model/left-alone.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { State } from '../../model/state.ts';
+import { findOffReading } from '../../model/inventory/fence.ts';
+import type { BootedAlone } from '../../model/cluster/left-alone.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
 import { shellOf } from '../operation/shell.ts';
 import { operationsRelyingOnFence } from './resting.ts';

@@ -1,8 +1,8 @@
 /** Refuses to power on a node that would get quorum with outdated configs, and so start the originals of moved guests. */
 import { nodesThatMissedFailover } from '../../decide/copies/outdated.ts';
-import { BlockedError } from '../../errors.ts';
+import { BlockedError } from '../../util/errors.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
-import { listed } from '../../text.ts';
+import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { NodeRef } from './word.ts';
 

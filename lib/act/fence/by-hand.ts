@@ -1,15 +1,15 @@
 /** Lets a person power a node off or on. Nothing automatic uses this, and nothing else ever powers a node on (rule 5). */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { FailedError, InputError, StateError } from '../../errors.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { FailedError, InputError, StateError } from '../../util/errors.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { recordFenceVerified } from '../../decide/nodes/takes-down.ts';
-import type { FenceConfig } from '../../model/fence.ts';
-import { fenceName, switchesPower } from '../../model/fence.ts';
+import type { FenceConfig } from '../../model/inventory/fence.ts';
+import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
-import type { ClusterView } from '../../model/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
-import { listed } from '../../text.ts';
+import { listed } from '../../util/text.ts';
 import { powerSwitches } from '../../fence/driver.ts';
 import type { PowerSwitch } from '../../fence/switch.ts';
 import { refuseOutdatedBoot } from './boots-outdated.ts';
@@ -17,7 +17,7 @@ import { viewOf } from './overview.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
 import type { NodeRef } from './word.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 import { operationsToCancel, revokeFenceProof } from './resting.ts';
 import { switchPower } from './switch-power.ts';
 

@@ -2,9 +2,9 @@
 import { whyNotContinueAlone } from '../../decide/nodes/left-alone.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { proofText } from '../../decide/proof/words.ts';
-import { BlockedError, FailedError, PveError } from '../../errors.ts';
+import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { SurvivingNode } from '../../model/left-alone.ts';
+import type { SurvivingNode } from '../../model/cluster/left-alone.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';

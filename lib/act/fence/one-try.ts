@@ -2,11 +2,11 @@
  * Makes one fence of a dead node serve all failovers from it: while one of them is at it, in this process or another, the
  * others wait.
  */
-import { BlockedError } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 
 const POLL_MS = 1_000;
 /** The longest time that a driver takes. If the failover that began the try has not ended it by then, its runner is dead. */

@@ -1,18 +1,18 @@
 /** Reads every fence of some nodes, for people, including the fences that only serve people. Reads only. */
-import type { ClusterView, FenceStatus } from '../../model/observation.ts';
-import { fenceName, switchesPower } from '../../model/fence.ts';
+import type { ClusterView, FenceStatus } from '../../model/cluster/observation.ts';
+import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
 import { confirmationStatus } from '../../decide/nodes/confirmed-off.ts';
-import type { FenceConfig } from '../../model/fence.ts';
-import { rethrowUnlessRequestFailed } from '../../errors.ts';
+import type { FenceConfig } from '../../model/inventory/fence.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { clusterView } from '../../observe/view.ts';
-import { formatAgo, formatUntil } from '../../units.ts';
+import { formatAgo, formatUntil } from '../../util/units.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
 import type { NodeRef, ConfirmContext } from './word.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 
 export interface FenceRow extends NodeRef {
   readonly driver: string;

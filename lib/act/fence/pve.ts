@@ -2,7 +2,7 @@
  * Lets a node's own API shut it down in order, while it answers. Only people use this, since rule 5 powers no node off that
  * answers. Its "off" is no proof either: a silent API says nothing about the machine behind it.
  */
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { PowerSwitch } from '../../fence/switch.ts';
 

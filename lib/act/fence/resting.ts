@@ -1,6 +1,6 @@
 /** Finds and cancels operations that rely on a node being off. */
-import { BlockedError, StandbyError, StateError } from '../../errors.ts';
-import type { Target } from '../../model/inventory.ts';
+import { BlockedError, StandbyError, StateError } from '../../util/errors.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import type { ActContext } from '../operation/context.ts';

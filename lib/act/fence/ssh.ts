@@ -2,8 +2,8 @@
  * Powers a node off through its root shell, for people, when its API is dead but the node lives. A node that can be reached is
  * on; one that can't be reached may be on or off, so this is never a proof.
  */
-import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ShellConfig } from '../../model/inventory.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ShellConfig } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { Runtime, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { resolveNodeAddress } from '../operation/shell.ts';

@@ -4,7 +4,7 @@
  * is left.
  */
 import { reportsArmed } from '../../decide/nodes/watchdog.ts';
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 import { pollForEffect } from '../operation/read-back.ts';

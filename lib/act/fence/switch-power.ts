@@ -1,5 +1,5 @@
 /** Orders a switch of a node's power, and reads back the result, whatever the device answered. */
-import { messageOf } from '../../errors.ts';
+import { messageOf } from '../../util/errors.ts';
 import type { FenceDriver, PowerRead } from '../../fence/switch.ts';
 import type { ActContext } from '../operation/context.ts';
 

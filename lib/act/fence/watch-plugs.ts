@@ -3,11 +3,11 @@
  * would later prove a disconnected node off.
  */
 import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
-import { rethrowUnlessRequestFailed } from '../../errors.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
-import type { Target } from '../../model/inventory.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** A node outlives its power for a moment, and a plug's status can lag behind its relay. */

@@ -1,11 +1,11 @@
 /** Takes a person's word that a node is off. Before it is noted, ProxWarden checks that it can be that node. */
-import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import { formatUntil } from '../../units.ts';
+import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { formatUntil } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { clearAlarmIfConfirmed, nodesToConfirmTogether } from '../../decide/nodes/wrong-plug.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 
 export interface NodeRef {
   readonly cluster: string;

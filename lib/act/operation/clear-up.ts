@@ -1,9 +1,9 @@
 /** Cleans up after a Ctrl-C. */
 import { setMaxListeners } from 'node:events';
-import { DeadlineError, withDeadline } from '../../clock.ts';
-import { FailedError } from '../../errors.ts';
+import { DeadlineError, withDeadline } from '../../util/clock.ts';
+import { FailedError } from '../../util/errors.ts';
 import { createTimeoutCache } from '../../observe/silences.ts';
-import { formatDuration } from '../../units.ts';
+import { formatDuration } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
 
 /** Enough time to stop and delete a large container on a busy node. */

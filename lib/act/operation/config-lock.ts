@@ -3,7 +3,7 @@
  * cleanup after the stop of a virtual machine, for half a minute if that runs again by then. A request during that time is
  * refused after ten seconds, and nothing has been done.
  */
-import { PveError } from '../../errors.ts';
+import { PveError } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 
 /** A shutdown that somebody asks for in the web interface has a minute. */

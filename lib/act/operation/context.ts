@@ -1,4 +1,4 @@
-import type { Inventory } from '../../model/inventory.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { TimeoutCache } from '../../observe/silences.ts';
 import type { Runtime } from '../../model/runtime.ts';

@@ -2,11 +2,11 @@
 import { copiesOf, type Copies } from '../../decide/copies/incarnations.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import type { BackupView } from '../../model/storage.ts';
-import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../errors.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from './context.ts';
 import { outdatedGate } from '../../decide/copies/outdated.ts';
 

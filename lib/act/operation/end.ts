@@ -1,10 +1,10 @@
 /** Writes the end of an operation into the state: where the container lives now, and whether the next runs may go on. */
-import { storedKind } from '../../model/guest-kind.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { stoppedCopyKey } from '../../decide/health/stopped-by-hand.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import type { Copy } from '../../model/decision.ts';
-import { emptyGuestState, type GuestState } from '../../model/state.ts';
+import { emptyGuestState, type GuestState } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation, hasBegun } from '../../model/phase.ts';
 import type { OperationOutcome } from './outcome.ts';

@@ -1,8 +1,8 @@
 /** Reads the inventory's entry from a journal. */
-import { StateError } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { StateError } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import { StoredGuest } from '../../model/resolved-container.ts';
+import { StoredGuest } from '../../model/inventory/resolved-container.ts';
 
 /** The container's entry from the time when the operation began. Throws StateError: a journal without it is useless. */
 export function guestFromJournal(op: Operation): ProtectedGuest {

@@ -1,8 +1,8 @@
 /** Renews the lease of an operation for as long as something of it goes on. */
-import { LockedError, StateError } from '../../errors.ts';
+import { LockedError, StateError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
-import { waitingFor } from '../../waits.ts';
+import { waitingFor } from '../../util/waits.ts';
 
 /** More than two heartbeats: a living owner has renewed its lease by then. */
 const WATCH_MS = 75_000;

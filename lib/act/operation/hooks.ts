@@ -1,9 +1,9 @@
 /** Runs hooks: a person's own executables around a failover. They get an argument array, no shell, and inherit nothing. */
-import { FailedError } from '../../errors.ts';
+import { FailedError } from '../../util/errors.ts';
 import { whyUnsafeToRun } from '../../inventory/programs.ts';
-import type { Hook } from '../../model/references.ts';
-import { redact } from '../../redact.ts';
-import { plainText } from '../../text.ts';
+import type { Hook } from '../../model/inventory/references.ts';
+import { redact } from '../../util/redact.ts';
+import { plainText } from '../../util/text.ts';
 import type { OperationContext } from './steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 

@@ -2,11 +2,11 @@
  * Handles operations that a person begins and interrupts (backup, restore). PVE goes on with a task even if nobody waits for
  * it. The task is stopped if that is safe; else it goes on, the journal says so, and the next run waits for its end.
  */
-import { guestLabel, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { createdArchive } from '../../pve/task.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
 import { withCleanupSignal } from './clear-up.ts';

@@ -1,5 +1,5 @@
 /** Opens the journals of tests, standbys and rehearsals. They lie beside those of failovers, so that no earlier version finds them. */
-import { FailedError } from '../../errors.ts';
+import { FailedError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import { createEstimator, type DurationEstimator } from '../../decide/times/expected.ts';

@@ -1,4 +1,4 @@
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { newOperationId, type OperationDraft } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';

@@ -2,9 +2,9 @@
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { recordReachability } from '../../decide/nodes/silent-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { State } from '../../model/state.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from './context.ts';

@@ -1,6 +1,6 @@
 /** Removes several things one by one, in one journalled operation. If one removal fails, the others go on. */
-import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ActContext } from './context.ts';
 import { beginManualOperation, endManualOperation } from './interrupted.ts';
 import { runStep, type Step } from './steps.ts';

@@ -1,4 +1,4 @@
-import { BlockedError, FailedError, messageOf } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
 import type { RollbackCause, Operation } from '../../model/operation.ts';
 
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */

@@ -4,12 +4,12 @@
  */
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { abortThreshold } from '../../decide/target/disk-space.ts';
-import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../errors.ts';
-import { isTask } from '../../model/guest-kind.ts';
+import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
-import type { StorageStatus } from '../../model/storage.ts';
+import type { StorageStatus } from '../../model/cluster/storage.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { formatSize } from '../../units.ts';
+import { formatSize } from '../../util/units.ts';
 import { runShellCommand, shellOf } from './shell.ts';
 import type { OperationContext } from './steps.ts';
 

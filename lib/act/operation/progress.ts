@@ -1,5 +1,5 @@
 /** Calculates the progress of a step, as a percentage and in words. Pure. */
-import { formatDuration, formatSize } from '../../units.ts';
+import { formatDuration, formatSize } from '../../util/units.ts';
 
 export interface Progress {
   /** Null: the step's length is not known. Below 100 until the step has ended. */

@@ -1,9 +1,9 @@
 /** Reads the world back after a write whose result is not known, before anything else is done. */
-import { guestLabel, type GuestRef } from '../../model/guest-kind.ts';
-import { FailedError, messageOf, PveError, StateError } from '../../errors.ts';
+import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import { FailedError, messageOf, PveError, StateError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { isTagRefused } from '../../pve/failure.ts';
+import { isTagRefused } from '../../pve/http/failure.ts';
 import type { ActContext } from './context.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
 import { quorateApi } from './steps.ts';

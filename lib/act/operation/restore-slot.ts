@@ -11,10 +11,10 @@ import {
   whyRestoreWaits,
   pendingCopyOf,
 } from '../../decide/target/restore-slots.ts';
-import { LockedError, DeferredError } from '../../errors.ts';
+import { LockedError, DeferredError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import { sameOwner } from '../../state/lock/owner.ts';
-import { formatDuration } from '../../units.ts';
+import { formatDuration } from '../../util/units.ts';
 import type { ActContext } from './context.ts';
 import { runStep, type OperationContext } from './steps.ts';
 import { CancelledError } from './outcome.ts';

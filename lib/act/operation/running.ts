@@ -3,12 +3,12 @@ import { nodesOccupiedByGroup } from '../../decide/target/keep-apart.ts';
 import type { PlacementInput } from '../../decide/target/placement.ts';
 import { existingReservations } from '../../decide/target/reservations.ts';
 import { pendingCopyOf } from '../../decide/target/restore-slots.ts';
-import type { PendingCopy } from '../../model/under-way.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { PendingCopy } from '../../model/copies/under-way.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
-import { LockedError, withSubject } from '../../errors.ts';
+import { LockedError, withSubject } from '../../util/errors.ts';
 import { rehearsalJournals } from './journals.ts';
 
 /** Containers with an operation under way, or with a journal that can't be read, and the copies that are being made. */

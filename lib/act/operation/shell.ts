@@ -1,13 +1,13 @@
 /** Sends orders to root shells on the nodes: chooses the node, finds its address, and interprets failures. */
-import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ShellConfig, Target } from '../../model/inventory.ts';
+import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { ShellCommand } from '../../model/runtime.ts';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import type { ActContext } from './context.ts';
-import { hostIn } from '../../url.ts';
+import { hostIn } from '../../util/url.ts';
 
 /** How the nodes of a cluster give a root shell. Throws FailedError when the inventory doesn't say. */
 export function shellOf({ inventory }: ActContext, cluster: string, purpose: string): ShellConfig {

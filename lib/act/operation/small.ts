@@ -1,6 +1,6 @@
 /** Runs a small operation of reconcile: its steps are journalled, and people are told. */
-import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
 import type { ActContext } from './context.ts';

@@ -3,8 +3,8 @@
  * of it is asked for, and the result comes last. If a run is killed at any instant, the operation is resumed from here. For
  * PVE's tasks see task.ts.
  */
-import { FailedError, messageOf, isResumable } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';

@@ -2,10 +2,16 @@
  * Runs a PVE task for a step: asks for it once, waits for it, and adopts it after a cut or a lost answer. Journal first: the
  * request is on disk before it is sent, the UPID as soon as it is known.
  */
-import { guestLabel, isTask, taskType, type GuestKind, type TaskVerb } from '../../model/guest-kind.ts';
-import { messageOf, PveError } from '../../errors.ts';
+import {
+  guestLabel,
+  isTask,
+  taskType,
+  type GuestKind,
+  type TaskVerb,
+} from '../../model/cluster/guest-kind.ts';
+import { messageOf, PveError } from '../../util/errors.ts';
 import type { PveApi, TaskListEntry } from '../../pve/api.ts';
-import { NO_PROGRESS, readProgress } from '../../pve/progress.ts';
+import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
 import { withFreeSpaceWatch } from './pool-watch.ts';

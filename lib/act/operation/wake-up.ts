@@ -1,5 +1,5 @@
 /** Lets operations of the same process wake each other up, so that a waiting one need not search the journals. */
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../util/clock.ts';
 
 const WOKEN = new Error('a restore is over');
 

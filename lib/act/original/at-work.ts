@@ -3,10 +3,10 @@
  * disks, and would be damaged. Then it neither serves anybody nor obeys a shutdown.
  */
 import { probesPass } from '../../decide/health/verdict.ts';
-import { FailedError } from '../../errors.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestDetail } from '../../model/observation.ts';
-import { formatDuration } from '../../units.ts';
+import { FailedError } from '../../util/errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { formatDuration } from '../../util/units.ts';
 import { probeOnce } from '../copy/verify.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 

@@ -5,7 +5,7 @@
  */
 import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import { composeDescription, parseLineage, PROXWARDEN_TAG } from '../../model/lineage.ts';
+import { composeDescription, parseLineage, PROXWARDEN_TAG } from '../../model/copies/lineage.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';

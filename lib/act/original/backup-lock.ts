@@ -2,12 +2,12 @@
  * Clears up after a backup that was cut short. It leaves a lock, with which nobody can stop or back up the container. For a
  * stopped virtual machine it also leaves a QEMU without a guest, which Proxmox VE calls running.
  */
-import { guestLabel, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { BlockedError } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
-import type { Observation } from '../../model/observation.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';

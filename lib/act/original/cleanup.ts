@@ -7,14 +7,14 @@ import {
   type CleanupInput,
   type CleanupPlan,
 } from '../../decide/leftovers/cleanup.ts';
-import { parseLineage, withLineage } from '../../model/lineage.ts';
+import { parseLineage, withLineage } from '../../model/copies/lineage.ts';
 import { homeOf } from '../../decide/copies/home.ts';
 import { assess } from '../../decide/decide.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { BlockedError, InputError } from '../../errors.ts';
+import { BlockedError, InputError } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { removeCopy } from '../copy/remove.ts';

@@ -7,7 +7,7 @@
  * A cluster that was upgraded to 9.x refuses rules until its groups have been migrated, and a dead node holds that up. There
  * the guard uses a group, which the migration turns into a strict rule.
  */
-import { guestLabel, haSid } from '../../model/guest-kind.ts';
+import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import {
   guardComment,
   guardGroup,
@@ -17,11 +17,11 @@ import {
   isStrictRule,
   findGuard,
 } from '../../decide/nodes/ha-guard.ts';
-import type { HaEntry, HaGroup, HaRule } from '../../model/ha.ts';
+import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { Copy } from '../../model/decision.ts';
-import { FailedError, PveError } from '../../errors.ts';
+import { FailedError, PveError } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { isAlreadyExists, isGroupsGone, isGroupsInForce } from '../../pve/failure.ts';
+import { isAlreadyExists, isGroupsGone, isGroupsInForce } from '../../pve/http/failure.ts';
 import type { ActContext } from '../operation/context.ts';
 import { writeAndVerify } from '../operation/read-back.ts';
 

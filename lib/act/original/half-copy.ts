@@ -3,17 +3,17 @@
  * node comes back meanwhile, the guard keeps the original down as long as that copy counts, since another runner may be at work
  * on it.
  */
-import { guestLabel, haSid, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { findGuard } from '../../decide/nodes/ha-guard.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { isUnstarted, type Copies } from '../../decide/copies/incarnations.ts';
 import type { Copy, Proof } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { ReconcileFinding } from './finding.ts';
 

@@ -2,9 +2,9 @@
 import { whyNoLongerReusable } from '../../decide/copies/kept.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { Assessment } from '../../decide/case.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { removeReusableCopy } from '../copy/kept.ts';
 import type { ActContext } from '../operation/context.ts';
 import { runReconcileOperation } from '../operation/small.ts';

@@ -1,13 +1,13 @@
 /** Finds the remains of ended operations: copies that were never started, and guards of a copy that is current. */
-import { guestLabel, isTask, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { attemptOf, type Copies } from '../../decide/copies/incarnations.ts';
 import { copyName, copyKey } from '../../decide/copies/names.ts';
-import { isRetired, parseLineage, RETIRED_TAG } from '../../model/lineage.ts';
-import { parseOnbootNote } from '../../model/onboot-note.ts';
-import type { Observation } from '../../model/observation.ts';
+import { isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
+import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { findGuard, type GuardParts } from '../../decide/nodes/ha-guard.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { removeUnstarted } from '../copy/remove.ts';
@@ -18,10 +18,10 @@ import { runReconcileOperation } from '../operation/small.ts';
 import { removeGuard } from './ha-guard.ts';
 import { restoreOnbootByApi } from './onboot-back.ts';
 import { moveConfigBack } from './move-config.ts';
-import { detailOf, detailOfCopy } from '../../model/lookup.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/lookup.ts';
 import { unretire } from './retire.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 
 /** A restored copy that was never started. If its operation has ended here, the copy is deleted; otherwise people are told. */
 export function unstartedCopyFinding(

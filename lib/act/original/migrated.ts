@@ -1,12 +1,12 @@
 /** Records the new node of a migrated copy in its lineage line. From then on, its old node may fail or be switched off. */
 import { migratedCopies, migrationText, type MigratedCopy } from '../../decide/copies/migrated.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { FailedError } from '../../errors.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatLineage, parseLineage, withLineage } from '../../model/lineage.ts';
-import { guestsAt } from '../../model/lookup.ts';
-import type { Observation } from '../../model/observation.ts';
+import { FailedError } from '../../util/errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatLineage, parseLineage, withLineage } from '../../model/copies/lineage.ts';
+import { guestsAt } from '../../model/cluster/lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { runReconcileOperation } from '../operation/small.ts';

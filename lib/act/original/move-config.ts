@@ -3,16 +3,16 @@
  * (PROXMOX.md, “What can cost you data”), so that nothing can start the original and the copy can have its vmid. The disks
  * stay. An undo moves the config back. The file's name explains it to people, and lets a cut operation recognise its own file.
  */
-import { configPath, guestLabel } from '../../model/guest-kind.ts';
+import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { copyKey } from '../../decide/copies/names.ts';
-import { lineageMatchesGuest, parseLineage } from '../../model/lineage.ts';
+import { lineageMatchesGuest, parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
 import { configMoveObstacles, RETIRED_CONFIG_DIRECTORY } from '../../decide/copies/same-vmid.ts';
 import { knownMacs, NO_MACS, macMismatch } from '../../decide/backups/identity.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { configFacts, configFromText, type ConfigFacts } from '../../pve/parse.ts';
+import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
 import type { Operation } from '../../model/operation.ts';
 import { addDetails } from '../../observe/additions.ts';
 import { clusterView } from '../../observe/view.ts';

@@ -1,8 +1,8 @@
 /** Gives an original its onboot back that was turned off while its node was dead (kept-off.ts), if its failover has failed. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/onboot-note.ts';
+import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { setConfig } from '../operation/read-back.ts';

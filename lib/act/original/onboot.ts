@@ -1,16 +1,16 @@
 /** Gives a container the onboot that it had before a failover which did not get as far as giving it back. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
 import type { Copies } from '../../decide/copies/incarnations.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { GuestState } from '../../model/state.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { runReconcileOperation } from '../operation/small.ts';
 import { quorateApi } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { RETIRED_TAG } from '../../model/lineage.ts';
+import { RETIRED_TAG } from '../../model/copies/lineage.ts';
 
 /**
  * A current copy that runs with onboot=0 because a failover has turned it off, or never turned it on: after the next boot of

@@ -2,10 +2,10 @@
  * Ends copies that run without a config, as the inventory allows: with `lxc-stop` through a root shell, or with a reboot
  * through the API.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeInMaintenance } from '../../decide/brakes.ts';
 import { copiesOf, type Copies } from '../../decide/copies/incarnations.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import {
   orphanStopProblem,
   orphanAdvice,
@@ -14,10 +14,10 @@ import {
   orphanPolicy,
   type Orphan,
 } from '../../decide/copies/orphans.ts';
-import { BlockedError, FailedError, messageOf, PveError } from '../../errors.ts';
-import type { ProtectedGuest, OrphanPolicy } from '../../model/inventory.ts';
+import { BlockedError, FailedError, messageOf, PveError } from '../../util/errors.ts';
+import type { ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { formatAgo } from '../../units.ts';
+import { formatAgo } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runReconcileOperation } from '../operation/small.ts';

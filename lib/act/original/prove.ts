@@ -1,12 +1,12 @@
 /** Proves that a container's other copies are off, right before a step that depends on it. */
 import { copiesOf } from '../../decide/copies/incarnations.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { isProofSufficient, proofOf, stepsToRaiseProof } from '../../decide/proof/proof.ts';
 import { insufficientProofText, proofText } from '../../decide/proof/words.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
-import { apiResponds, isNodeOnline } from '../../model/alive.ts';
-import { BlockedError } from '../../errors.ts';
+import { apiResponds, isNodeOnline } from '../../model/cluster/alive.ts';
+import { BlockedError } from '../../util/errors.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';
 

@@ -1,11 +1,11 @@
 /** Deletes the remains of ProxWarden's own interrupted restores, or names the commands that do. */
 import { deletionAdvice, isBareVm, isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { BlockedError } from '../../errors.ts';
-import type { AbandonedCopy } from '../../model/attempt.ts';
-import { configPath, guestLabel, guestCommand } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { GuestDetail } from '../../model/observation.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { AbandonedCopy } from '../../model/copies/attempt.ts';
+import { configPath, guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { readCopy } from '../copy/copy.ts';
 import { ownRestoreStatus } from '../copy/cut-short.ts';

@@ -1,14 +1,14 @@
 /** Notes which copies rest, and which one runs, as their own nodes have just said (decide/copies/resting.ts). */
-import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/attempt.ts';
-import { storedKind } from '../../model/guest-kind.ts';
+import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/attempt.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Assessment } from '../../decide/case.ts';
 import { isListed } from '../../decide/copies/incarnations.ts';
 import { findGuard } from '../../decide/nodes/ha-guard.ts';
-import { detailOf, detailOfCopy } from '../../model/lookup.ts';
-import { isRetired, parseLineage } from '../../model/lineage.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { GuestState } from '../../model/state.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/lookup.ts';
+import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestState } from '../../model/state/state.ts';
 
 /** The copies that rest. For those that were not read again now, the earlier facts stay. */
 export function cacheStoppedCopies(

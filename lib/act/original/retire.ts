@@ -2,14 +2,14 @@
  * Makes sure that an original cannot start again by itself: sets onboot=0. If its node is dead, a root shell writes that
  * (kept-off.ts); if there is none, an inert HA guard is set (ha-guard.ts).
  */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { apiResponds } from '../../model/alive.ts';
-import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/lineage.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
+import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
 import { copiesOf } from '../../decide/copies/incarnations.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isGuardInPlace } from '../../decide/nodes/ha-guard.ts';
 import { decideRetirement } from '../../decide/proof/return.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
+import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 import { setGuard } from './ha-guard.ts';

@@ -1,13 +1,13 @@
 /** Handles an older copy whose node is back: it is kept down, and loses its guard once it stays down by itself. */
-import { guestLabel, isHaSidOf, guestCommand } from '../../model/guest-kind.ts';
-import { detailOf } from '../../model/lookup.ts';
+import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
 import type { Copies } from '../../decide/copies/incarnations.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import type { GuestDetail, Observation } from '../../model/observation.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { isRetired } from '../../model/lineage.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
 import { findGuard, type GuardParts } from '../../decide/nodes/ha-guard.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { armedNodes, disarmWatchdog } from '../fence/stand-down.ts';
@@ -19,7 +19,7 @@ import { retireOnline } from './retire.ts';
 import { stopSource } from './source.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { isHaStartRequested } from '../../decide/nodes/ha-guard.ts';
-import { outdatedCopy } from '../../model/outdated.ts';
+import { outdatedCopy } from '../../model/cluster/outdated.ts';
 import { runsWithoutConfig } from '../../decide/copies/outdated.ts';
 
 const POLL_INTERVAL_MS = 1_000;

@@ -2,7 +2,7 @@
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { allCopies, copiesOf, isUnstarted } from '../../decide/copies/incarnations.ts';
 import { isProofSufficient, proofOf } from '../../decide/proof/proof.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import type { Copy } from '../../model/decision.ts';
 import { observeGuestFresh } from '../operation/observe-closely.ts';
 import type { OperationContext } from '../operation/steps.ts';

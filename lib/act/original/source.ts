@@ -1,5 +1,5 @@
 /** Stops and backs up the source on a living node, and starts it again when the failover is undone. */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
 import {
@@ -7,7 +7,7 @@ import {
   FailedError,
   rethrowUnlessRequestFailed,
   rethrowUnlessStepFailed,
-} from '../../errors.ts';
+} from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { prestartChecks } from '../../observe/services.ts';
 import { ensureBackupPossible } from '../backup/before-stop.ts';

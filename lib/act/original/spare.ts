@@ -1,10 +1,10 @@
 /** For `cleanup: 7d`: automatically removes older copies that hold nothing of their own (decide/leftovers/spare.ts). */
 import { cleanupPlan, removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { volumeBytes } from '../../model/guest-config.ts';
-import { formatSize } from '../../units.ts';
-import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { volumeBytes } from '../../model/cluster/guest-config.ts';
+import { formatSize } from '../../util/units.ts';
+import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { whyMayHoldUniqueData } from '../copy/why-kept.ts';
 import type { ActContext } from '../operation/context.ts';
 import { deleteSupersededCopies, observeForCleanup } from './cleanup.ts';

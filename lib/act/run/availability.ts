@@ -1,8 +1,8 @@
 /** Adds what a run has seen of each container to the summary of its day. The summary is for people, so a run goes on without it. */
-import type { Observation, ProbeResult } from '../../model/observation.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { messageOf, StateError } from '../../errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { messageOf, StateError } from '../../util/errors.ts';
 import { updateDay, type GuestDay, type Day } from '../../state/availability.ts';
 import { withRun } from '../../state/hours.ts';
 import { bucketOf } from '../../state/latency.ts';

@@ -3,8 +3,8 @@
  * turn comes, and is checked again then (preflight), however old the decision is.
  */
 import type { Decision } from '../../model/decision.ts';
-import { LockedError, messageOf } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { LockedError, messageOf } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { beginOperation } from '../failover/operate.ts';

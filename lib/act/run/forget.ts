@@ -1,16 +1,16 @@
 /** Forgets a container that has left the inventory, when a person says so. */
-import { haSid } from '../../model/guest-kind.ts';
-import { detailOf } from '../../model/lookup.ts';
+import { haSid } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
 import { trackedGuests } from '../../decide/copies/left-inventory.ts';
 import { copyKey } from '../../decide/copies/names.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { findGuard } from '../../decide/nodes/ha-guard.ts';
-import { InputError } from '../../errors.ts';
+import { InputError } from '../../util/errors.ts';
 import { observe } from '../../observe/observe.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseBusy } from '../operation/running.ts';
-import { getOwn } from '../../lists.ts';
+import { getOwn } from '../../util/lists.ts';
 import { removeConfigs } from '../../state/saved-configs.ts';
 
 export interface ForgottenGuest {

@@ -5,9 +5,9 @@
  */
 import pLimit from 'p-limit';
 import { hasOnlyInternetCanaries } from '../../decide/canaries.ts';
-import { rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { NetworkPosition } from '../../model/outside.ts';
+import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { NetworkPosition } from '../../model/state/outside.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 

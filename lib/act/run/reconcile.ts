@@ -3,8 +3,8 @@
  * removed; unfinished copies of ended operations are removed; people are told of copies that run without a config. A lower
  * epoch is never started, a higher one never stopped.
  */
-import { mayBeBackupLock } from '../../model/backup-lock.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
+import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copiesOf, isAttempt, type Copies } from '../../decide/copies/incarnations.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -15,14 +15,14 @@ import {
   isProvenCopy,
   type TrackedGuest,
 } from '../../decide/copies/left-inventory.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { orphansOf, findOrphans } from '../../decide/copies/orphans.ts';
-import { BlockedError, LockedError, messageOf } from '../../errors.ts';
-import { groupBy } from '../../lists.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
+import { BlockedError, LockedError, messageOf } from '../../util/errors.ts';
+import { groupBy } from '../../util/lists.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
 import type { ActContext } from '../operation/context.ts';
 import { staleLockFinding } from '../original/backup-lock.ts';
 import { missingOnbootFinding } from '../original/onboot.ts';

@@ -2,12 +2,12 @@
 import { checkedAddresses } from '../../decide/canaries.ts';
 import type { Assessment } from '../../decide/case.ts';
 import { allCopies } from '../../decide/copies/incarnations.ts';
-import { detailOf, diskUsedBy, memoryUsedBy } from '../../model/lookup.ts';
-import { isEndpointOfNode } from '../../model/node.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { GuestState, State } from '../../model/state.ts';
+import { detailOf, diskUsedBy, memoryUsedBy } from '../../model/cluster/lookup.ts';
+import { isEndpointOfNode } from '../../model/cluster/node.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
 import { nodesThatMissedFailover } from '../../decide/copies/outdated.ts';
-import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/outdated.ts';
+import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/cluster/outdated.ts';
 import { savedConfig } from '../../state/saved-configs.ts';
 import type { StateStore } from '../../state/store.ts';
 import { dropDeletedAttempts, cacheStoppedCopies, cacheRunningCopy } from '../original/resting.ts';

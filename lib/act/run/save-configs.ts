@@ -1,12 +1,12 @@
 /** Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every database. */
-import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../errors.ts';
-import { apiResponds } from '../../model/alive.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import { parseLineage } from '../../model/lineage.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
-import type { Observation } from '../../model/observation.ts';
-import { outdatedCopy } from '../../model/outdated.ts';
-import { configFileText } from '../../pve/config-file.ts';
+import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../util/errors.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated.ts';
+import { configFileText } from '../../pve/replies/config-file.ts';
 import { saveConfig, savedDigest } from '../../state/saved-configs.ts';
 import type { ActContext } from '../operation/context.ts';
 

@@ -1,8 +1,8 @@
 /** Tells people about a container after a counted run. */
 import { isSameKind } from '../../decide/copies/kind.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestState } from '../../model/state.ts';
-import { formatSince } from '../../units.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** Reminds people once a day: a stop that was to last for an hour is easily forgotten, and meanwhile nothing protects the service. */

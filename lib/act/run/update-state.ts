@@ -19,16 +19,16 @@ import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
 import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/silent-since.ts';
 import { isUnreachableStandalone } from '../../decide/nodes/silent-cluster.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import { emptyGuestState, type State } from '../../model/state.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { emptyGuestState, type State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
-import { formatSince } from '../../units.ts';
+import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { recordNetworkPosition } from './outside.ts';
 import { updateKnownNodes, recordMissedFailovers, lastQuorumOf, cacheCopyFacts } from './remember.ts';
 import { reportGuestChanges, reportKindChange, remindStillStopped } from './tell-container.ts';
-import { outdatedCopy } from '../../model/outdated.ts';
+import { outdatedCopy } from '../../model/cluster/outdated.ts';
 
 /** People are told of trouble with a whole view after this time. */
 const INCONCLUSIVE_ALERT_MS = 600_000;

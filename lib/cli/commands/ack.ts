@@ -1,20 +1,20 @@
 /** `proxwarden ack`: clears the error of a guest, and resets its counts. */
 import { refuseBusy } from '../../act/operation/running.ts';
 import type { Invocation } from '../command.ts';
-import { printOut } from '../print.ts';
+import { printOut } from '../terminal/print.ts';
 import { resolveNode } from '../../act/fence/word.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { requireGuest, openInventoryOrFallback, openSession } from '../session.ts';
 import { resetCounts } from '../../decide/brakes.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { Copy } from '../../model/decision.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import { BlockedError, EXIT, InputError, type ExitCode } from '../../errors.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
-import { toJson } from '../../tell/json.ts';
-import { formatAgo } from '../../units.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { formatAgo } from '../../util/units.ts';
 import { confirm } from './fence.ts';
 
 interface AckArgs extends CommonArgs {

@@ -5,12 +5,12 @@ import { quorateApi } from '../../act/operation/steps.ts';
 import { setProtection } from '../../act/operation/read-back.ts';
 import { planPrune, pruneNow } from '../../act/backup/prune.ts';
 import type { Invocation } from '../command.ts';
-import { printOut, printOutcome } from '../print.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
-import { EXIT, FailedError, InputError, type ExitCode } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   backupRow,
   backupTable,
@@ -19,9 +19,9 @@ import {
   pruneTable,
   type BackupRow,
   type PruneRow,
-} from '../../tell/backup-table.ts';
-import { toJson } from '../../tell/json.ts';
-import { formatSize } from '../../units.ts';
+} from '../../tell/views/backup-table.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { formatSize } from '../../util/units.ts';
 import type { CommonArgs } from '../folders.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];

@@ -4,38 +4,38 @@ import { rarePollingProblem } from '../../decide/health/pace.ts';
 import { nextUsefulPollMs } from '../../decide/health/quiet.ts';
 import { runOnce, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
-import { QuickPoller } from '../glances.ts';
+import { QuickPoller } from '../run/glances.ts';
 import {
   repeatRuns,
   parseSchedule,
   scheduleFromIntervals,
   type RepeatSchedule,
   type IterationResult,
-} from '../repeat.ts';
+} from '../run/repeat.ts';
 import type { Invocation } from '../command.ts';
-import { toCommandFailure, printFailure, printOut, printWarnings } from '../print.ts';
+import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 import type { CommonArgs } from '../folders.ts';
 import { runDirsOf, selectGuests, openSession, openEffectiveInventory, type Session } from '../session.ts';
-import { notifyInventoryWithdrawn } from '../tell-withdrawn.ts';
+import { notifyInventoryWithdrawn } from '../run/tell-withdrawn.ts';
 import { InventoryError } from '../../inventory/problems.ts';
 import { inventoryAlerts, protectionSummary } from '../../tell/notify/broken-inventory.ts';
-import { handOver } from '../handover.ts';
+import { handOver } from '../run/handover.ts';
 import { internalProblem, problemText } from '../../decide/view-problems.ts';
-import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../errors.ts';
+import { EXIT, messageOf, ProxwardenError, rethrowUnlessExpected, type ExitCode } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
-import { pauseLines } from '../../tell/brakes.ts';
-import { explainCopies, explainDecision } from '../../tell/format.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
+import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
 import { stateLocation } from '../../state/folder/place.ts';
-import { toJson } from '../../tell/json.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import {
   hostOf,
   sendAlerts,
   sendInventoryAlerts,
   recoverOperationNotices,
 } from '../../tell/notify/tell-needs.ts';
-import { healthText, statusRows } from '../../tell/status-table.ts';
-import { formatDuration } from '../../units.ts';
+import { healthText, statusRows } from '../../tell/views/status-table.ts';
+import { formatDuration } from '../../util/units.ts';
 import { stoppingGate } from '../../decide/gate.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
 

@@ -4,15 +4,15 @@ import { applyObservation } from '../../act/run/update-state.ts';
 import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
 import { endpointProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
-import { printWarnings } from '../print.ts';
+import { printWarnings } from '../terminal/print.ts';
 import { selectGuests, openSession } from '../session.ts';
 import { decide } from '../../decide/decide.ts';
 import { observe } from '../../observe/observe.ts';
 import { writeObservation } from '../../state/observation.ts';
-import { pauseLines } from '../../tell/brakes.ts';
-import { statusList, statusRows } from '../../tell/status-table.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
-import { toJson } from '../../tell/json.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
+import { statusList, statusRows } from '../../tell/views/status-table.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface CheckArgs extends CommonArgs {

@@ -1,14 +1,14 @@
 /** `proxwarden cleanup`: deletes retired copies after a confirmation. */
 import { deleteSupersededCopies, planManualCleanup } from '../../act/original/cleanup.ts';
-import { terminalPrompter } from '../ask.ts';
+import { terminalPrompter } from '../terminal/ask.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { printOut } from '../print.ts';
+import { printOut } from '../terminal/print.ts';
 import { requireGuest, openSession } from '../session.ts';
 import { removableEntries } from '../../decide/leftovers/cleanup.ts';
-import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../errors.ts';
-import { cleanupRows, cleanupText } from '../../tell/cleanup.ts';
-import { toJson } from '../../tell/json.ts';
+import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
+import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface CleanupArgs extends CommonArgs {

@@ -1,6 +1,6 @@
 /** `proxwarden completion`: prints the completion script for a shell. */
 import type { Invocation } from '../command.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { CommonArgs } from '../folders.ts';
 
 /** Each script asks the program itself for the matching words, so it never becomes outdated. */

@@ -2,21 +2,21 @@
 import { busyGuests } from '../../act/operation/running.ts';
 import { viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
-import { planLine } from '../move.ts';
-import { printOut, printWarnings } from '../print.ts';
+import { planLine } from '../move/move.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { decide } from '../../decide/decide.ts';
 import { makePlan, planHasActions } from '../../decide/plan.ts';
-import { EXIT, InconclusiveError, type ExitCode } from '../../errors.ts';
+import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
 import { freshObservation, RUN_CHECK_HINT } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { savePlan } from '../../state/plans.ts';
 import { openState } from '../../state/store.ts';
-import { pauseLines } from '../../tell/brakes.ts';
-import { explainCopies, explainDecision } from '../../tell/format.ts';
-import { toJson } from '../../tell/json.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
+import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
+import { toJson } from '../../tell/formats/json.ts';
 
 interface DecideArgs extends CommonArgs {
   readonly names: readonly string[];

@@ -2,19 +2,19 @@
 import { readFileSync } from 'node:fs';
 import { busyGuests } from '../../act/operation/running.ts';
 import type { Invocation } from '../command.ts';
-import { writeOutputFile } from '../out-file.ts';
-import { printOut } from '../print.ts';
+import { writeOutputFile } from '../terminal/out-file.ts';
+import { printOut } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { assess } from '../../decide/decide.ts';
 import { displacedGuests, type DisplacedGuest } from '../../decide/copies/home.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { withHomeNode } from '../../inventory/record-home.ts';
-import type { Inventory } from '../../model/inventory.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
 import { freshObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
-import { toJson } from '../../tell/json.ts';
+import { toJson } from '../../tell/formats/json.ts';
 
 interface DriftArgs extends CommonArgs {
   readonly names: readonly string[];

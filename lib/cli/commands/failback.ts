@@ -1,16 +1,16 @@
 /** `proxwarden failback`: moves guests back to their home nodes. */
 import { decideFailback, decideFailbacks } from '../../act/run/request.ts';
-import { printOut } from '../print.ts';
+import { printOut } from '../terminal/print.ts';
 import type { Invocation } from '../command.ts';
-import { moveGuest, type MoveArgs } from '../move.ts';
-import { moveSeveral } from '../move-several.ts';
+import { moveGuest, type MoveArgs } from '../move/move.ts';
+import { moveSeveral } from '../move/move-several.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { UsageError } from '../usage.ts';
+import { UsageError } from '../arguments/usage.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { toJson } from '../../tell/json.ts';
-import { listed } from '../../text.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { listed } from '../../util/text.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface FailbackArgs extends CommonArgs {

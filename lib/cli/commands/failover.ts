@@ -1,24 +1,24 @@
 /** `proxwarden failover`: moves guests on request, executes a plan, or resumes an operation. */
 import { decideRequest, decideRequests, findGuestsDownOn } from '../../act/run/request.ts';
 import type { Invocation } from '../command.ts';
-import { decideWithConfirmation, type ConfirmArgs } from '../confirm-off.ts';
-import { finishAndPrint, moveGuest, type MoveArgs } from '../move.ts';
-import { moveSeveral } from '../move-several.ts';
-import { decisionsFromPlan, saveDryRunPlan } from '../planned.ts';
-import { printOut } from '../print.ts';
-import { UsageError } from '../usage.ts';
+import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
+import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
+import { moveSeveral } from '../move/move-several.ts';
+import { decisionsFromPlan, saveDryRunPlan } from '../move/planned.ts';
+import { printOut } from '../terminal/print.ts';
+import { UsageError } from '../arguments/usage.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { takeOverWhenFree } from '../handover.ts';
+import { takeOverWhenFree } from '../run/handover.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import { EXIT, InputError, type ExitCode } from '../../errors.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { parseNodeKey } from '../../model/node.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { parseNodeKey } from '../../model/cluster/node.ts';
 import { resolveNodeKey } from '../../decide/brake-begin.ts';
-import { toJson } from '../../tell/json.ts';
-import { listed } from '../../text.ts';
-import { parseDuration } from '../../units.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { listed } from '../../util/text.ts';
+import { parseDuration } from '../../util/units.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface FailoverArgs extends CommonArgs {

@@ -3,12 +3,12 @@ import { powerOffManually, powerOnManually } from '../../act/fence/by-hand.ts';
 import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
 import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/word.ts';
 import type { Invocation } from '../command.ts';
-import { printOut } from '../print.ts';
+import { printOut } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
 import { openSession, type Session } from '../session.ts';
-import { EXIT, InputError, type ExitCode } from '../../errors.ts';
-import { toJson } from '../../tell/json.ts';
-import { table } from '../../tell/tables.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { table } from '../../tell/formats/tables.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface FenceArgs extends CommonArgs {

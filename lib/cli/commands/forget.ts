@@ -2,10 +2,10 @@
 import { forgetGuest } from '../../act/run/forget.ts';
 import type { Invocation } from '../command.ts';
 import { openSession } from '../session.ts';
-import { printOut } from '../print.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
-import { forgottenText } from '../../tell/forget.ts';
-import { toJson } from '../../tell/json.ts';
+import { printOut } from '../terminal/print.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import { forgottenText } from '../../tell/views/forget.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface ForgetArgs extends CommonArgs {

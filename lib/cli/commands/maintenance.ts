@@ -1,15 +1,15 @@
 /** `proxwarden maintenance`: begins, lists and ends the maintenance of guests and nodes. */
-import { parseEndTime } from '../until.ts';
+import { parseEndTime } from '../arguments/until.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
 import { recordEvents } from '../record.ts';
-import { printOut, printWarnings } from '../print.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { requireGuest, openInventoryOrFallback } from '../session.ts';
 import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/brake-begin.ts';
 import { endMaintenance } from '../../decide/brakes.ts';
-import { BlockedError, EXIT, InputError, type ExitCode } from '../../errors.ts';
-import type { Suspension, State } from '../../model/state.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { Suspension, State } from '../../model/state/state.ts';
 import { lastObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
@@ -19,9 +19,9 @@ import {
   maintenanceLine,
   maintenanceRows,
   maintenanceTable,
-} from '../../tell/brakes.ts';
-import { toJson } from '../../tell/json.ts';
-import { formatAgo } from '../../units.ts';
+} from '../../tell/views/brakes.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { formatAgo } from '../../util/units.ts';
 
 const ACTIONS = ['begin', 'list', 'end'];
 

@@ -1,16 +1,16 @@
 /** `proxwarden notify`: sends a test message, or lists the messages that wait. */
 import type { Invocation } from '../command.ts';
-import { printOut } from '../print.ts';
+import { printOut } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { openInventory } from '../session.ts';
-import { EXIT, InputError, messageOf, type ExitCode } from '../../errors.ts';
-import type { NotifyTarget } from '../../model/notify.ts';
+import { EXIT, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
+import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import { openOutbox } from '../../tell/notify/outbox.ts';
 import { openState } from '../../state/store.ts';
-import { toJson } from '../../tell/json.ts';
+import { toJson } from '../../tell/formats/json.ts';
 import { deliver } from '../../tell/notify/deliver.ts';
-import { table } from '../../tell/tables.ts';
-import { formatAgo } from '../../units.ts';
+import { table } from '../../tell/formats/tables.ts';
+import { formatAgo } from '../../util/units.ts';
 
 interface NotifyArgs extends CommonArgs {
   readonly action: 'test' | 'status';

@@ -1,19 +1,19 @@
 /** `proxwarden pause`: stops all automatic actions. */
-import { parseEndTime } from '../until.ts';
+import { parseEndTime } from '../arguments/until.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
 import { recordEvents } from '../record.ts';
-import { printOut, printWarnings } from '../print.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { mergeSuspensions } from '../../decide/brake-begin.ts';
 import { pauseText } from '../../decide/brakes.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
-import type { Suspension } from '../../model/state.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { Suspension } from '../../model/state/state.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';
-import { runningOperationLine, describeRunningOperations } from '../../tell/brakes.ts';
-import { toJson } from '../../tell/json.ts';
-import { beginWait } from '../../waits.ts';
+import { runningOperationLine, describeRunningOperations } from '../../tell/views/brakes.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { beginWait } from '../../util/waits.ts';
 
 const POLL_MS = 1000;
 

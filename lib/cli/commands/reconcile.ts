@@ -4,15 +4,15 @@ import { reconcileFindings, reconcile } from '../../act/run/reconcile.ts';
 import { busyGuests } from '../../act/operation/running.ts';
 import { outdatedProblems, viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
-import { printOut, printWarnings } from '../print.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { openSession } from '../session.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
-import { pauseLines } from '../../tell/brakes.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import { pauseLines } from '../../tell/views/brakes.ts';
 import { observe } from '../../observe/observe.ts';
 import { readOldDisks } from '../../observe/old-disks.ts';
-import { toJson } from '../../tell/json.ts';
-import { diskLines } from '../../tell/old-disks.ts';
-import { oneLine } from '../../text.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { diskLines } from '../../tell/views/old-disks.ts';
+import { oneLine } from '../../util/text.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface ReconcileArgs extends CommonArgs {

@@ -1,14 +1,14 @@
 /** `proxwarden status`: prints what the last run saw. */
 import type { Invocation } from '../command.ts';
-import { toCommandFailure, printFailure, printOut, printWarnings } from '../print.ts';
+import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
 import { brokenInventoryText } from '../session.ts';
 import { readStatus, statusExitCode } from '../status.ts';
-import { EXIT, InputError, type ExitCode } from '../../errors.ts';
-import { toJson } from '../../tell/json.ts';
-import { nodeTable } from '../../tell/node-table.ts';
-import { lastRunText, statusNotes, statusWarnings, withoutReasons } from '../../tell/status-text.ts';
-import { statusList } from '../../tell/status-table.ts';
-import { requiredActionLines } from '../../tell/waiting.ts';
+import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { nodeTable } from '../../tell/views/node-table.ts';
+import { lastRunText, statusNotes, statusWarnings, withoutReasons } from '../../tell/views/status-text.ts';
+import { statusList } from '../../tell/views/status-table.ts';
+import { requiredActionLines } from '../../tell/views/waiting.ts';
 import type { CommonArgs } from '../folders.ts';
 
 interface StatusArgs extends CommonArgs {
@@ -24,7 +24,7 @@ export async function runStatus(args: StatusArgs, invocation: Invocation): Promi
       throw new InputError('--watch needs a terminal', {
         hint: 'for a program: `proxwarden status --json`',
       });
-    const { watchStatus } = await import('../watch.ts');
+    const { watchStatus } = await import('../terminal/watch.ts');
     await watchStatus(async () => {
       const { status: seen, broken } = await readStatus(args, invocation);
       return broken === null ? seen : { ...seen, problems: [brokenInventoryText(broken), ...seen.problems] };

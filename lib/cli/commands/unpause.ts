@@ -2,14 +2,14 @@
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
 import { recordEvents } from '../record.ts';
-import { printOut, printWarnings } from '../print.ts';
+import { printOut, printWarnings } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../folders.ts';
 import { endPause } from '../../decide/brakes.ts';
-import { EXIT, type ExitCode } from '../../errors.ts';
-import type { Suspension } from '../../model/state.ts';
+import { EXIT, type ExitCode } from '../../util/errors.ts';
+import type { Suspension } from '../../model/state/state.ts';
 import { openState } from '../../state/store.ts';
-import { toJson } from '../../tell/json.ts';
-import { formatAgo } from '../../units.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { formatAgo } from '../../util/units.ts';
 
 export async function runUnpause(args: CommonArgs, invocation: Invocation): Promise<ExitCode> {
   const { runtime, io } = invocation;

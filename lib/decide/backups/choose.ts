@@ -1,10 +1,10 @@
 /** Which backup is used, and why not the others. Pure. Rule 7: the right backup. */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatDuration } from '../../units.ts';
-import type { BackupView } from '../../model/storage.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatDuration } from '../../util/units.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { clustersOf, guestForCluster } from '../copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/volid.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
 import { suspiciousSize } from './damaged.ts';
 import { isEpochOfCopy, postdatesCopy, NO_MACS, macMismatch, identifyBackup } from './identity.ts';

@@ -3,8 +3,8 @@
  * of its last shutdown until a time server answers, and backups that were made meanwhile seem to be from the future.
  * Pure.
  */
-import type { BackupView } from '../../model/storage.ts';
-import { formatDuration } from '../../units.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { formatDuration } from '../../util/units.ts';
 
 /** A smaller difference is only a slow answer, and too little to matter for an age. */
 const SIGNIFICANT_OFFSET_MS = 300_000;

@@ -3,8 +3,8 @@
  * off inside the archive does. The finding is kept in the state and in the backup's notes, where other runners see
  * it. Pure.
  */
-import type { BackupView } from '../../model/storage.ts';
-import { formatSize } from '../../units.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { formatSize } from '../../util/units.ts';
 
 export interface ArchiveReadError {
   /** The place where the restore broke off. */

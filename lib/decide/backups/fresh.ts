@@ -1,12 +1,12 @@
 /** Whether a fresh backup of a living source can be made. This is checked before the source is stopped for it. Pure. */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatSize } from '../../units.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatSize } from '../../util/units.ts';
 import { fail, pass } from '../gate.ts';
 import { guestForCluster } from '../copies/clusters-and-vmids.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { BackupView } from '../../model/storage.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import type { GuestState } from '../../model/state.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { backupAtRiskOfPruning } from './keep.ts';
 
 /** A container may grow by this factor between two backups. */

@@ -1,11 +1,11 @@
 /** Finds out which copy of a container a backup was made of, by the config inside it. Pure. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { outdatedCopy } from '../../model/outdated.ts';
-import type { GuestState } from '../../model/state.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { BackupView } from '../../model/storage.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { outdatedCopy } from '../../model/cluster/outdated.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 

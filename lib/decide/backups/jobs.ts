@@ -1,7 +1,7 @@
 /** Tells whether a scheduled job of Proxmox VE backs up the new copy after a failover. Pure. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { BackupJob, JobChange } from '../../model/storage.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
 

@@ -2,9 +2,9 @@
  * Keeps the last backup from before an outage from being pruned: later ones may contain the trouble, and a small
  * storage keeps only one backup. Pure.
  */
-import type { GuestState, PreOutageBackup } from '../../model/state.ts';
-import type { BackupView } from '../../model/storage.ts';
-import { archiveOf } from '../../model/volid.ts';
+import type { GuestState, PreOutageBackup } from '../../model/state/state.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { chooseBackup, type BackupRules } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
 

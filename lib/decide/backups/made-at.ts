@@ -1,7 +1,7 @@
 /** When a backup was made, where the nodes are in several time zones. Pure. */
-import type { ClusterView } from '../../model/observation.ts';
-import type { BackupView } from '../../model/storage.ts';
-import { isPbsSnapshot } from '../../model/volid.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { isPbsSnapshot } from '../../model/cluster/volid.ts';
 
 /**
  * When the backup was made, epoch ms. Proxmox VE reads the time of a file from its name, which has the local time of

@@ -2,9 +2,9 @@
  * A node makes one backup at a time, so a container that is to be stopped for its own backup runs on until its turn
  * comes. Pure.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Gate, Copy, FailoverRequest } from '../../model/decision.ts';
-import type { ClusterView } from '../../model/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import { waitGate, pass } from '../gate.ts';
 
 /** The gate of a move from a living node; null: no other backup comes first. A person's command waits for its turn. */

@@ -1,12 +1,12 @@
 /** Which backups `backup prune` removes, and why it spares the others. Pure. */
-import type { RetentionPolicy } from '../../model/inventory.ts';
+import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
 import { chooseBackup, CLOCK_SLACK_MS } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
 import { parseCopyKey } from '../copies/names.ts';
-import type { BackupView } from '../../model/storage.ts';
-import type { Lineage } from '../../model/lineage.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
 import { parseBackupNotes } from './notes.ts';
-import { archiveOf } from '../../model/volid.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import { identifyBackup, type BackupOwnerRules } from './identity.ts';
 
 export interface PruneRules extends BackupOwnerRules {

@@ -1,5 +1,5 @@
 /** Chooses the mode in which a container is backed up. Pure. */
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 
 export type BackupMode = 'snapshot' | 'suspend' | 'stop';
 

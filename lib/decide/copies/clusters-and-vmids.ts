@@ -1,12 +1,12 @@
 /** The clusters that the copies of a container may be in, and the vmids that they may have there. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { volidOnStorage } from '../../model/volid.ts';
-import { standbyVmids } from '../../model/standby.ts';
-import { usesDerivedVmids, poolIndex } from '../../model/vmid-pool.ts';
-import { parseNodeKey } from '../../model/node.ts';
+import { volidOnStorage } from '../../model/cluster/volid.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
+import { parseNodeKey } from '../../model/cluster/node.ts';
 
 /** The container's home cluster, those of its targets, and the one where it was last known to be. Each once, the home first. */
 export function clustersOf(

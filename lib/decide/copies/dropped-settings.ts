@@ -3,12 +3,12 @@
  * missing when the guest returns, and only root may set them again. Pure.
  */
 import type { Decision, FailoverAction } from '../../model/decision.ts';
-import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
-import { configPath, guestLabel, guestCommand, type GuestRef } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
-import { isHostUsbDevice } from '../../model/mappings.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import { configPath, guestLabel, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { isHostUsbDevice } from '../../model/cluster/mappings.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copies } from './incarnations.ts';
 
 interface Setting {

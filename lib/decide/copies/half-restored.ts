@@ -1,6 +1,6 @@
 /** Recognises copies whose restore was cut short or still goes on. Pure. */
-import { guestLabel, type GuestRef, guestCommand } from '../../model/guest-kind.ts';
-import type { GuestDetail } from '../../model/observation.ts';
+import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 
 /** Whether a guest has no disk, notes or lock. */
 function isEmpty({ description, lock, config }: GuestDetail): boolean {

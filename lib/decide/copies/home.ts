@@ -1,10 +1,10 @@
 /** Finds where a container belongs, and whether it should go back there now. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { lineageClaims } from './trusted-lines.ts';
 import { fail, pass } from '../gate.ts';
 import type { Copies } from './incarnations.ts';
 import { copyKey, parseCopyKey } from './names.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';
 
 /**

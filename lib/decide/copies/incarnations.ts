@@ -1,16 +1,16 @@
 /** Finds the copies of a container in the cluster views. Every run does this anew. Pure. */
-import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/attempt.ts';
-import { storedKind } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
-import { detailOfCopy, guestsAt } from '../../model/lookup.ts';
+import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/attempt.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { detailOfCopy, guestsAt } from '../../model/cluster/lookup.ts';
 import { guestOnOwnVmid } from './kind.ts';
 import { lineageClaims, macsOfCopies } from './trusted-lines.ts';
 import { migratedCopies, locateKnownCopy } from './migrated.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { Lineage } from '../../model/lineage.ts';
-import { isVolid } from '../../model/volid.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
+import { isVolid } from '../../model/cluster/volid.ts';
 import { isSameLocation, viewsOf } from './clusters-and-vmids.ts';
 import { identifyOwnVmidOccupant } from './own-vmid.ts';
 import { copyKey, copyName, parseCopyKey } from './names.ts';
@@ -20,7 +20,7 @@ import {
   missingLineageProblems,
   sameVmidProblems,
 } from './problems.ts';
-import { outdatedAt } from '../../model/outdated.ts';
+import { outdatedAt } from '../../model/cluster/outdated.ts';
 
 export interface Copies {
   /** The copy with the highest epoch whose start has been asked for; null: neither the original nor a copy can be seen. */

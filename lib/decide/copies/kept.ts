@@ -3,13 +3,13 @@
  * stopped, until the container answers. If its node dies again before that, the next failover starts such a copy
  * instead of restoring the same backup. Pure.
  */
-import { volumeBytes } from '../../model/guest-config.ts';
+import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { Attempts } from '../../model/attempt.ts';
-import { archiveOf } from '../../model/volid.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Attempts } from '../../model/copies/attempt.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { isAttempt, type Copies } from './incarnations.ts';
 
 /** Kept copies that the next failover may take over, or delete to make room: this state knows them, and their nodes answer. */

@@ -2,12 +2,12 @@
  * Notices a container that has become a virtual machine, or the other way round: once a guest has been deleted,
  * anybody may take its vmid. Pure.
  */
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import type { Copy } from '../../model/decision.ts';
-import { guestLabel, type GuestRef } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { guestsAt } from '../../model/lookup.ts';
-import type { ClusterView, GuestView } from '../../model/observation.ts';
+import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { guestsAt } from '../../model/cluster/lookup.ts';
+import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
 
 /**
  * The guest with the container's own vmid, if it can be the original; all copies are of one kind. While the

@@ -3,18 +3,18 @@
  * ProxWarden keeps their superseded copies down all the same, since it made two of one. A person ends that with
  * `forget`. Pure.
  */
-import { detailOfCopy } from '../../model/lookup.ts';
-import { StoredGuest } from '../../model/resolved-container.ts';
-import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { StoredGuest } from '../../model/inventory/resolved-container.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import { copiesOf, type Copies } from './incarnations.ts';
 import { parseCopyKey } from './names.ts';
-import { PROXWARDEN_TAG, type Lineage } from '../../model/lineage.ts';
-import type { Observation } from '../../model/observation.ts';
+import { PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { roleOf } from '../../model/role.ts';
+import { roleOf } from '../../model/copies/role.ts';
 import { clustersOf, isCopyVmid, mayHaveVmid } from './clusters-and-vmids.ts';
-import { addTo, getOwn } from '../../lists.ts';
+import { addTo, getOwn } from '../../util/lists.ts';
 import { allCopies } from './incarnations.ts';
 
 export interface TrackedGuest {

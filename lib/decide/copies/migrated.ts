@@ -7,11 +7,11 @@
  * and its netstat shows nothing of the vmid.
  */
 import type { Copy } from '../../model/decision.ts';
-import { guestLabel, storedKind, type GuestKind } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { lineageMatchesGuest, type Lineage } from '../../model/lineage.ts';
-import { guestsAt } from '../../model/lookup.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import { guestLabel, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import { guestsAt } from '../../model/cluster/lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { isSameKind } from './kind.ts';
 
 interface Migration {

@@ -1,5 +1,5 @@
 /** Names copies: `pve1/101@0` in JSON, notes and journals, "CT 101 on pve1" to people. Pure. */
-import { guestLabel } from '../../model/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
 
 /** Identifies an incarnation in tables and lines: `pve1/101@0`; seen from another cluster, `attic/pve1/101@0`. */

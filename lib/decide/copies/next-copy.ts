@@ -2,14 +2,14 @@
  * Chooses the epoch and vmid of a container's next copy. All runners come to the same result without talking to each
  * other. Pure.
  */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOf, guestsAt, lineagesAt } from '../../model/lookup.ts';
-import { lineageMatchesGuest } from '../../model/lineage.ts';
-import type { ClusterView } from '../../model/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/lookup.ts';
+import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/vmid-pool.ts';
+import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 
 type GuestsView = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
 

@@ -1,9 +1,9 @@
 /** Copies that run without a config: no list shows them, and no ordinary call can stop them (PROXMOX.md, “Copies that no list shows”). Pure. */
-import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/guest-kind.ts';
-import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory.ts';
+import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
 import type { Copies } from './incarnations.ts';
 import { copyName } from './names.ts';
-import type { ClusterView } from '../../model/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import { mayHaveVmid } from './clusters-and-vmids.ts';
 
 export interface Orphan {

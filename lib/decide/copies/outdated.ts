@@ -1,14 +1,19 @@
 /** Detects a view that lacks a guest's current copy because its config database has missed a failover. Pure. */
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import { detailOf, guestsAt, lineagesAt } from '../../model/lookup.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import { missedFailoversIn, outdatedAt, outdatedCopy, type OutdatedEntry } from '../../model/outdated.ts';
-import { STANDBY_TAG, standbyVmids } from '../../model/standby.ts';
-import type { GuestState, State } from '../../model/state.ts';
-import { listed } from '../../text.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import {
+  missedFailoversIn,
+  outdatedAt,
+  outdatedCopy,
+  type OutdatedEntry,
+} from '../../model/cluster/outdated.ts';
+import { STANDBY_TAG, standbyVmids } from '../../model/copies/standby.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
 import { fail } from '../gate.ts';
 
 /**

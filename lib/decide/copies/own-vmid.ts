@@ -3,11 +3,11 @@
  * then a later copy has that vmid, and its line says so. If that line can't be read, or has been edited away, the
  * copy must not pass for the original: the copies before or after it would count as newer. Pure.
  */
-import { guestLabel, storedKind } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { isRetired } from '../../model/lineage.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { GuestView, Observation } from '../../model/observation.ts';
+import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { GuestView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isSameLocation } from './clusters-and-vmids.ts';
 

@@ -1,7 +1,7 @@
 /** Finds problems with a container's copies: lines that contradict each other, and copies that nobody could read. Pure. */
 import { deletionAdvice, isHalfRestored } from './half-restored.ts';
-import { guestLabel, type GuestKind } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   detailOf,
   detailsAt,
@@ -9,9 +9,9 @@ import {
   guestsAt,
   guestsInVmidFamily,
   lineagesAt,
-} from '../../model/lookup.ts';
-import { lineageMatchesGuest } from '../../model/lineage.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+} from '../../model/cluster/lookup.ts';
+import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import {
   isCopyVmid,
@@ -22,7 +22,7 @@ import {
 } from './clusters-and-vmids.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { parseCopyKey } from './names.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 
 /** The inventory and the lineage lines must speak of the same vmid, and nobody else's line may have taken it over. */
 export function driftProblems(

@@ -3,9 +3,9 @@
  * and the current one while it runs. Their nodes' last answers hold for a while, as long as the lists, which every
  * run reads anyway, show no change. So a container that was moved once costs no more calls than before. Pure.
  */
-import { isHaSidOf } from '../../model/guest-kind.ts';
-import type { CachedCopy } from '../../model/state.ts';
-import type { ClusterView, GuestView } from '../../model/observation.ts';
+import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import type { CachedCopy } from '../../model/state/state.ts';
+import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
 
 const MINUTE_MS = 60_000;
 /** The copies are read again after half an hour to an hour, each at its own time. */

@@ -2,14 +2,14 @@
  * `identity: same-vmid`: the original's config is moved aside inside the cluster's file system, so that the copy can
  * have its vmid. This decides whether that can be done, and recognises later that it has been done. Pure.
  */
-import { guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
-import type { Cluster, ProtectedGuest } from '../../model/inventory.ts';
-import type { ArchivedConfig } from '../../model/guest-config.ts';
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { copyKey, parseCopyKey } from './names.ts';
-import { lineageMatchesGuest } from '../../model/lineage.ts';
-import type { ClusterView } from '../../model/observation.ts';
+import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import { storageOf } from '../../model/volid.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import { fail, pass } from '../gate.ts';
 
 /** The folder that configs are moved to, below /etc/pve. */

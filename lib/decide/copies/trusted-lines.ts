@@ -3,12 +3,12 @@
  * other guest can write one there. A line counts only where it is at home, and only if its guest can be a copy at
  * all: a copy keeps the MAC addresses of its original, and takes a vmid of the container's list. Pure.
  */
-import { guestLabel, type GuestKind } from '../../model/guest-kind.ts';
-import { detailOfCopy, detailsAt, lineagesAt } from '../../model/lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
-import { lineageMatchesGuest, type Lineage } from '../../model/lineage.ts';
-import type { Observation } from '../../model/observation.ts';
+import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy, detailsAt, lineagesAt } from '../../model/cluster/lookup.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import { mayHaveVmid } from './clusters-and-vmids.ts';
 
 export interface LineageClaim {

@@ -1,9 +1,9 @@
 /** The start that PVE's autostart would make, where the inventory leaves it to ProxWarden (autostart: proxwarden). Pure. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
-import type { Observation } from '../../model/observation.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 
 /**

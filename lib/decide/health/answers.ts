@@ -1,6 +1,6 @@
 /** Reads the answers of a service that fails its checks. Rule 11: a wrong answer is a sign of life. Pure. */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { ProbeResult } from '../../model/observation.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
 
 type Checked = Pick<ProtectedGuest, 'checks'>;
 

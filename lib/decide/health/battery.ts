@@ -2,8 +2,8 @@
  * Remembers which UPSs run on battery. Such a UPS, or the line to it, is what fails next, and then its server says
  * that it has lost the UPS. The UPS's last word counts on for as long as a battery lasts. Pure.
  */
-import type { ProbeResult } from '../../model/observation.ts';
-import { formatAgo } from '../../units.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
+import { formatAgo } from '../../util/units.ts';
 
 const BATTERY_MS = 3_600_000;
 

@@ -1,14 +1,14 @@
 /** Counts consecutive failures and successes from verdicts. Pure. */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
-import type { Streak } from '../../model/streak.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { Streak } from '../../model/state/streak.ts';
 import { recordedManualStop, stoppedCopyKey } from './stopped-by-hand.ts';
 import { resetCounts } from '../brakes.ts';
 import { graceLeftMs, isStable, nextStreak } from './grace.ts';
 import { startGraceLeftMs } from './starts.ts';
 import { countLifetimeMs } from './pace.ts';
 import type { Verdict } from '../../model/decision.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 
 interface CountContext {
   /** The container is in maintenance, so its failures don't count. */

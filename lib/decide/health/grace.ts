@@ -4,11 +4,11 @@
  * reboots. Pure; times are epoch milliseconds.
  */
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOf, guestsAt } from '../../model/lookup.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { GuestState } from '../../model/state.ts';
-import type { Streak } from '../../model/streak.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOf, guestsAt } from '../../model/cluster/lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { Streak } from '../../model/state/streak.ts';
 import { knownOffline } from './verdict.ts';
 
 type GraceSettings = Pick<ProtectedGuest, 'intervalMs' | 'serviceGraceMs' | 'nodeGraceMs' | 'rebootGraceMs'>;

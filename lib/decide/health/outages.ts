@@ -3,15 +3,15 @@
  * its grace is over, and each good answer resets the counts. So the outages of the last hour are remembered beside
  * them. Pure.
  */
-import { isTask } from '../../model/guest-kind.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOf, guestsAt } from '../../model/lookup.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { Outage } from '../../model/outage.ts';
-import type { GuestState } from '../../model/state.ts';
-import { formatDuration } from '../../units.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOf, guestsAt } from '../../model/cluster/lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Outage } from '../../model/state/outage.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { formatDuration } from '../../util/units.ts';
 import { respondsWithError } from './answers.ts';
 import { countLifetimeMs } from './pace.ts';
 

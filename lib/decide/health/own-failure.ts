@@ -2,10 +2,10 @@
  * Tells whose fault it is when several containers fail together. Silence may come from the runner's own network, but
  * a wrong answer has come through that network. Pure.
  */
-import { addTo } from '../../lists.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { ProbeResult } from '../../model/observation.ts';
-import { probeHost } from '../../model/probe.ts';
+import { addTo } from '../../util/lists.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
+import { probeHost } from '../../model/inventory/probe.ts';
 
 /** A container that fails. */
 export interface FailingGuest {

@@ -2,8 +2,8 @@
  * Measures how often runs really come, and for how long a count survives without one. An inventory's `interval` is a
  * wish: cron runs once a minute at most, and GitHub's schedule is late. Pure; times are epoch milliseconds.
  */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatDuration } from '../../units.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatDuration } from '../../util/units.ts';
 
 /** After more than this many intervals without a counted run, failures no longer count as consecutive. */
 const GAP_INTERVALS = 3;

@@ -1,8 +1,8 @@
 /** Decides how soon, and how closely, to look again after a run. Pure. */
-import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { Decision } from '../../model/decision.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { State } from '../../model/state.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
 import { graceLeftMs } from './grace.ts';
 
 /**

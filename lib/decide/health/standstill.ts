@@ -2,10 +2,10 @@
  * Explains why the guest of a virtual machine does nothing although the machine is called running. This reason takes precedence
  * over the results of its checks. Pure.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { GuestDetail, Observation } from '../../model/observation.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
 
 /** `VM 201 stands still, since local on pve1 has no room left`; null: no such reason is known. */
 export function stallReason(observation: Observation, current: Copy | null): string | null {

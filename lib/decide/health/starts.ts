@@ -1,10 +1,10 @@
 /** A container that has just been started gets the time that its service usually needs. Pure; times are epoch milliseconds. */
 import type { Copy } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { ClusterView } from '../../model/observation.ts';
-import type { StartHistory } from '../../model/starts.ts';
-import type { GuestState } from '../../model/state.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { StartHistory } from '../../model/state/starts.ts';
+import type { GuestState } from '../../model/state/state.ts';
 
 /** How many starts are remembered. */
 const HISTORY_LENGTH = 5;

@@ -1,9 +1,9 @@
 /** Recognises a container that somebody has stopped. That is no failure, whatever its checks say. Pure. */
-import { isHaSidOf, isTask } from '../../model/guest-kind.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { GuestState } from '../../model/state.ts';
+import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { isGuardInPlace, hasGuardComment } from '../nodes/ha-guard.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
 

@@ -1,15 +1,15 @@
 /** Gives the verdict of one run on one container. Pure. Rule 3: one observer's trouble is never enough. */
-import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/only-runs.ts';
-import type { NetworkContext } from '../../model/outside.ts';
-import type { GuestState } from '../../model/state.ts';
-import { formatDuration } from '../../units.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/only-runs.ts';
+import type { NetworkContext } from '../../model/state/outside.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
-import { detailOf, detailOfCopy, guestsAt } from '../../model/lookup.ts';
+import { detailOf, detailOfCopy, guestsAt } from '../../model/cluster/lookup.ts';
 import { respondingGuestOn } from '../nodes/signs-of-life.ts';
 import { stallReason } from './standstill.ts';
 import { recordedManualStop, manualStopReason } from './stopped-by-hand.ts';
-import type { Observation, ProbeResult } from '../../model/observation.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
 import {
@@ -21,7 +21,7 @@ import {
 } from '../canaries.ts';
 import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/silent-cluster.ts';
 import { independentlyFailing } from './own-failure.ts';
-import { outdatedCopy } from '../../model/outdated.ts';
+import { outdatedCopy } from '../../model/cluster/outdated.ts';
 import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';

@@ -2,19 +2,19 @@
  * Decides which superseded copies a person may delete, and says why the others stay (rule 2). Pure. Nothing is
  * deleted unless the current copy has lived for seven days, answers, and has a usable backup of its own.
  */
-import { guestLabel, isHaSidOf, guestCommand } from '../../model/guest-kind.ts';
+import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOfCopy } from '../../model/lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatDuration, formatSpan, formatUntil } from '../../units.ts';
+import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { fail, pass } from '../gate.ts';
-import type { Mount } from '../../model/guest-config.ts';
+import type { Mount } from '../../model/cluster/guest-config.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
-import { lineageMatchesGuest, isRetired } from '../../model/lineage.ts';
-import type { ClusterView, GuestDetail } from '../../model/observation.ts';
+import { lineageMatchesGuest, isRetired } from '../../model/copies/lineage.ts';
+import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { proofOf } from '../proof/proof.ts';
 import { macMismatch } from '../backups/identity.ts';

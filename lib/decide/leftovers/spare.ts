@@ -4,11 +4,11 @@
  * and nobody has used them since. The next copy's line says so. Copies that a dead node left behind are never among
  * them. Pure.
  */
-import { BACKUP_SNAPSHOT } from '../../model/backup-lock.ts';
-import { isTask } from '../../model/guest-kind.ts';
-import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { lineageMatchesGuest, type Lineage } from '../../model/lineage.ts';
-import type { GuestDetail, Observation } from '../../model/observation.ts';
+import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isTransientPath } from '../backups/fresh.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';

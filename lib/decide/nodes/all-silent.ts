@@ -2,13 +2,13 @@
  * Reports a cluster that is silent as a whole while this machine's network works: which nodes, and what a person does
  * first. Pure.
  */
-import { switchesPower } from '../../model/fence.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import type { State } from '../../model/state.ts';
-import { listed } from '../../text.ts';
-import { formatAgo } from '../../units.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { formatAgo } from '../../util/units.ts';
 import { canaryShortfall } from '../canaries.ts';
 import { powerOnAdvice, poweredOffTime } from './switched-off.ts';
 

@@ -1,10 +1,10 @@
 /**
  * Advises in which order to power on a cluster that has no quorum. A node that missed a failover must boot last: if it is
- * waiting when the others return, it gets quorum before their configs (model/boot-hold.ts). Pure.
+ * waiting when the others return, it gets quorum before their configs (model/cluster/boot-hold.ts). Pure.
  */
-import type { ClusterView } from '../../model/observation.ts';
-import type { State } from '../../model/state.ts';
-import { listed } from '../../text.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
 import { nodesThatMissedFailover } from '../copies/outdated.ts';
 import { poweredNodes } from './silent-since.ts';
 

@@ -3,17 +3,17 @@
  * Most of them come back by themselves. So before `rebootGrace` is over, ProxWarden neither powers the node off nor
  * uses last night's backup. Pure.
  */
-import { guestLabel } from '../../model/guest-kind.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { ClusterView, NodeView } from '../../model/observation.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
-import { findOffReading } from '../../model/fence.ts';
-import { formatAgo, formatDuration } from '../../units.ts';
+import { findOffReading } from '../../model/inventory/fence.ts';
+import { formatAgo, formatDuration } from '../../util/units.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import { waitGate } from '../gate.ts';
 import type { GuestCase } from '../case.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { powerOffAdvice } from './say-off.ts';
 
 /** A node may be configured to wait this long before it starts its containers (`startall-onboot-delay`). No task shows that. */

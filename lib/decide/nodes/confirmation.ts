@@ -1,7 +1,7 @@
 /** Supposes that an operator has confirmed a node as powered off. Pure. */
-import type { Inventory, Target } from '../../model/inventory.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { Observation } from '../../model/observation.ts';
+import type { Inventory, Target } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 
 /** The observation after `fence confirm`; null: the inventory accepts no confirmation for that node. */
 export function withConfirmation(

@@ -1,6 +1,6 @@
 /** Checks a person's word that a node is off: how long it holds, and which outage it was about. Pure. */
-import type { FenceConfig } from '../../model/fence.ts';
-import type { State } from '../../model/state.ts';
+import type { FenceConfig } from '../../model/inventory/fence.ts';
+import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';
 
 /** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */

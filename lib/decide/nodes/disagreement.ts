@@ -1,5 +1,5 @@
 /** Do all endpoints that answer see the same cluster? Several views that disagree prove nothing. Pure. */
-import type { ClusterView } from '../../model/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 
 /**
  * Why the views can't be trusted, as one clause; null: they agree. Two quorate views with different members show a

@@ -2,11 +2,11 @@
  * The inert guard: an HA entry that keeps a dead node's container from starting when the node returns (PROXMOX.md,
  * 9). This names it, says how to make it on this Proxmox VE, and tells whether it is there and counts. Pure.
  */
-import { haSid, isHaSidOf } from '../../model/guest-kind.ts';
-import type { ClusterView } from '../../model/observation.ts';
-import type { HaEntry, HaGroup, HaRule } from '../../model/ha.ts';
+import { haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { Copy } from '../../model/decision.ts';
-import { isEndpointOfNode } from '../../model/node.ts';
+import { isEndpointOfNode } from '../../model/cluster/node.ts';
 
 /** Name of the restricted HA group that holds only the dead node: 8.x. */
 export function guardGroup(node: string): string {

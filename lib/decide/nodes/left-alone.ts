@@ -4,19 +4,19 @@
  * “Quorum”). That also starts the guests in its configs, so it is allowed only where the configs are those of the
  * last quorum, and never from a machine that is on one of the two. Pure.
  */
-import { fenceName, switchesPower } from '../../model/fence.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
-import { SAME_BOOT_MS } from '../../model/left-alone.ts';
-import type { State } from '../../model/state.ts';
-import { listed } from '../../text.ts';
-import { formatAgo } from '../../units.ts';
+import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { SAME_BOOT_MS } from '../../model/cluster/left-alone.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { formatAgo } from '../../util/units.ts';
 import { canaryRatio, canaryShortfall } from '../canaries.ts';
 import { maxPollGapMs } from './silent-since.ts';
 import { inspectNodeAdvice } from './say-off.ts';
 import { unverifiedFences } from './takes-down.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 
 /** At most this many guests are named. */
 const LIST_MAX = 30;

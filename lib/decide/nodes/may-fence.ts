@@ -1,14 +1,14 @@
 /** Decides when a node may be powered off, and when again (rule 5). Pure. */
-import type { Inventory } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
-import { formatDuration } from '../../units.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from './disagreement.ts';
 import { whyNotContinueAlone } from './left-alone.ts';
 import { respondingGuestOn } from './signs-of-life.ts';
 import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
-import { switchesPower } from '../../model/fence.ts';
-import { fencesOf } from '../../model/node.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 
 /** Why a node may not be powered off automatically, or null when it may. */
 export function whyNotFence(

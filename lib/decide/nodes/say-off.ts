@@ -1,7 +1,7 @@
 /** The command with which a person says that a node is off, as the inventory allows it. Pure. */
-import type { Inventory } from '../../model/inventory.ts';
-import { switchesPower } from '../../model/fence.ts';
-import { fencesOf, parseNodeKey } from '../../model/node.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import { fencesOf, parseNodeKey } from '../../model/cluster/node.ts';
 
 /**
  * The advice to type `proxwarden fence confirm home/pve1`, and what has to be written into the inventory first.

@@ -3,10 +3,10 @@
  * (PROXMOX.md, 11; recording 18). That doesn't count as stopping them by hand, and only gives them the rebootGrace.
  * Pure.
  */
-import { isTask } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { NodeStop, State } from '../../model/state.ts';
-import type { ClusterView, GuestDetail, PowerTask } from '../../model/observation.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { NodeStop, State } from '../../model/state/state.ts';
+import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
 
 /**
  * The longest time from the end of a `stopall` until its node is gone. If the node is still seen later, only its

@@ -5,9 +5,9 @@
  * containers unhealthy while everything else answers. The silence of a cluster with several nodes says less: a site
  * whose line is cut goes on without us.
  */
-import { type GuestRef } from '../../model/guest-kind.ts';
-import type { State } from '../../model/state.ts';
-import type { ClusterView, GuestView, NodeView } from '../../model/observation.ts';
+import { type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { State } from '../../model/state/state.ts';
+import type { ClusterView, GuestView, NodeView } from '../../model/cluster/observation.ts';
 
 /**
  * Returns the view with the nodes and guests that the state remembers, if nothing in the cluster answers; else the

@@ -1,9 +1,9 @@
 /** Knows how long nodes have been silent, by the runs of this runner. Pure. */
-import type { Inventory } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
-import type { ClusterView, NodeView } from '../../model/observation.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../model/clock-skew.ts';
-import { isEndpointOfNode } from '../../model/node.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { isEndpointOfNode } from '../../model/cluster/node.ts';
 import { wasShutDownManually } from './shutdown.ts';
 
 /** If more than this many intervals lie between two looks, nobody has seen what happened in between. */

@@ -2,10 +2,10 @@
  * Remembers nodes that ProxWarden has switched off. It never switches one on by itself: a person first has to see why
  * the node died. Pure.
  */
-import { canPowerOn } from '../../model/fence.ts';
-import type { Inventory, Target } from '../../model/inventory.ts';
-import { fencesOf } from '../../model/node.ts';
-import type { State } from '../../model/state.ts';
+import { canPowerOn } from '../../model/inventory/fence.ts';
+import type { Inventory, Target } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
+import type { State } from '../../model/state/state.ts';
 
 /** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */
 const MEMBERSHIP_LAG_MS = 10_000;

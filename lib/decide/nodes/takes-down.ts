@@ -1,8 +1,8 @@
 /** Remembers which fences have been seen to take down their very own node. Pure. */
 import { createHash } from 'node:crypto';
-import { fenceDeviceIds, switchesPower } from '../../model/fence.ts';
-import type { FenceConfig } from '../../model/fence.ts';
-import type { State } from '../../model/state.ts';
+import { fenceDeviceIds, switchesPower } from '../../model/inventory/fence.ts';
+import type { FenceConfig } from '../../model/inventory/fence.ts';
+import type { State } from '../../model/state/state.ts';
 import { isSuspicionKey } from './wrong-plug.ts';
 
 /** A fingerprint of the switched device. Another plug, or another socket of a strip, has another one. */

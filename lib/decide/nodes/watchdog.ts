@@ -7,11 +7,11 @@
  * when that was its last word; and when it has written none for long enough, by two clocks. Whether the node was cut
  * off or lost its power makes no difference: nothing runs on it in the end. The guard handles the node's return.
  */
-import type { State } from '../../model/state.ts';
-import { formatDuration } from '../../units.ts';
+import type { State } from '../../model/state/state.ts';
+import { formatDuration } from '../../util/units.ts';
 import { isGuardEnforced, supportsHaRules } from './ha-guard.ts';
-import type { ClusterView, FenceStatus, Observation } from '../../model/observation.ts';
-import type { LrmStatus } from '../../model/ha.ts';
+import type { ClusterView, FenceStatus, Observation } from '../../model/cluster/observation.ts';
+import type { LrmStatus } from '../../model/cluster/ha.ts';
 import { isHaStartRequested } from './ha-guard.ts';
 
 /**

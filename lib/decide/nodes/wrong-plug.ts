@@ -3,10 +3,10 @@
  * off the other one, and its own node runs on. Until a person has cleared that up, an “off” of either proves nothing.
  * The same applies to a fence that reported “off” while its node responded. Pure.
  */
-import type { ClusterView } from '../../model/observation.ts';
-import { parseNodeKey } from '../../model/node.ts';
-import type { State } from '../../model/state.ts';
-import { listed } from '../../text.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import { parseNodeKey } from '../../model/cluster/node.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
 
 const WITHIN_MS = 60_000;
 /** Stored beside a suspicion, where an older version takes it for the fingerprint of some other fence. */

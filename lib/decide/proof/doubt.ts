@@ -1,7 +1,7 @@
 /** The proof for a silent node whose fence may belong to another machine: it says why, and how a person can settle it. Pure. */
 import type { Proof } from '../../model/decision.ts';
-import { parseNodeKey } from '../../model/node.ts';
-import { listed } from '../../text.ts';
+import { parseNodeKey } from '../../model/cluster/node.ts';
+import { listed } from '../../util/text.ts';
 import { confirmOffAdvice } from '../nodes/say-off.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import type { ProofInput } from './evidence.ts';

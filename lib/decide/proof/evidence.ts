@@ -1,8 +1,8 @@
 /** Collects the evidence about one copy and its node: the columns of the truth table in proof.ts. Pure. */
-import { guestLabel, haSid, isHaSidOf } from '../../model/guest-kind.ts';
-import type { GuestKind } from '../../model/guest-kind.ts';
+import { guestLabel, haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOf } from '../../model/lookup.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { respondingGuestOn } from '../nodes/signs-of-life.ts';
 import type {
@@ -11,13 +11,13 @@ import type {
   GuestDetail,
   NodeView,
   ProbeResult,
-} from '../../model/observation.ts';
+} from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
-import { fenceContradiction, findOffReading } from '../../model/fence.ts';
+import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
 import { unreachableForMs } from '../nodes/silent-since.ts';
 import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
-import { fencesOf } from '../../model/node.ts';
+import { fencesOf } from '../../model/cluster/node.ts';
 import { hasNoConfig } from '../copies/outdated.ts';
 
 /** A read that is older than this proves nothing at the moment of a start. */

@@ -2,10 +2,10 @@
  * Applies rule 1 across clusters: if a cluster can't be seen in which a container's copies may be, it could hold a
  * later copy that another runner has made. Pure.
  */
-import type { ProtectedGuest, Inventory } from '../../model/inventory.ts';
-import type { GuestState } from '../../model/state.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { fail, pass } from '../gate.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { freshOffReading } from './evidence.ts';
 import { confirmOffAdvice } from '../nodes/say-off.ts';

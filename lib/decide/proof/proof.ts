@@ -1,7 +1,7 @@
 /** Proves how sure it is that one copy is not running, with a truth table over the evidence. Pure. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatDuration } from '../../units.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
 import { withFenceDoubt } from './doubt.ts';
 import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';

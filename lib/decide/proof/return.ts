@@ -1,6 +1,6 @@
 /** Decides whether, and how, an original can be kept from starting by itself later (rule 1, last gate). Pure. */
-import { guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
   isGuardInPlace,
   guardObstacle,
@@ -9,9 +9,9 @@ import {
   type GuardObstacle,
 } from '../nodes/ha-guard.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
-import type { ClusterView } from '../../model/observation.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
-import type { State } from '../../model/state.ts';
+import type { State } from '../../model/state/state.ts';
 import { fail, pass } from '../gate.ts';
 import { hasNoConfig } from '../copies/outdated.ts';
 

@@ -2,24 +2,24 @@
  * Applies rule 1 right before a start, to fresh reads: every other copy is proven not to run, none of the container's
  * addresses answers, and no original can start by itself later. Pure.
  */
-import { guestLabel, isHaSidOf } from '../../model/guest-kind.ts';
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { Observation, ProbeResult } from '../../model/observation.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
 import { copiesOf, isAttempt, isUnstarted } from '../copies/incarnations.ts';
 import { copyName } from '../copies/names.ts';
 import { orphansOf } from '../copies/orphans.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { unreachableClusterProblems } from './hidden-clusters.ts';
 import { MAX_READ_AGE_MS, isFresh } from './evidence.ts';
 import { isContradicted, isProofSufficient, proofOf, stepsToRaiseProof } from './proof.ts';
 import { insufficientProofText } from './words.ts';
 import { decideRetirement } from './return.ts';
 import { allCopies } from '../copies/incarnations.ts';
-import { outdatedAt } from '../../model/outdated.ts';
+import { outdatedAt } from '../../model/cluster/outdated.ts';
 
 export interface PlannedStart {
   readonly guest: ProtectedGuest;

@@ -1,6 +1,6 @@
 /** Says for people how sure a proof is. */
 import type { Proof, ProofLevel } from '../../model/decision.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { copyName } from '../copies/names.ts';
 
 const LEVEL_TEXT: Readonly<Record<ProofLevel, string>> = {

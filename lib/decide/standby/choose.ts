@@ -1,14 +1,14 @@
 /** Finds the standbys that a failover can start instead of restoring a backup, and says why not the others. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
-import { detailOf } from '../../model/lookup.ts';
-import type { ClusterView, Observation } from '../../model/observation.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { detailOf } from '../../model/cluster/lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { ObservedStandby } from '../../model/standby.ts';
-import type { BackupView } from '../../model/storage.ts';
-import { archiveOf, storageOf, vmidOfVolid } from '../../model/volid.ts';
+import type { ObservedStandby } from '../../model/copies/standby.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import { macMismatch } from '../backups/identity.ts';
 import { copyName } from '../copies/names.ts';
-import { apiResponds } from '../../model/alive.ts';
+import { apiResponds } from '../../model/cluster/alive.ts';
 import { standbyModification } from './kept.ts';
 
 export interface StandbyChoice {

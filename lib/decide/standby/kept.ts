@@ -1,7 +1,7 @@
 /** Tells whether a standby is still as it was made. Only then may ProxWarden delete it by itself. Pure. */
-import { guestCommand, type GuestRef } from '../../model/guest-kind.ts';
-import type { GuestDetail } from '../../model/observation.ts';
-import type { ObservedStandby } from '../../model/standby.ts';
+import { guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { ObservedStandby } from '../../model/copies/standby.ts';
 
 const STARTED_REASON = 'somebody has started it';
 const PROTECTED_REASON = 'somebody has protected it';

@@ -1,12 +1,12 @@
 /** Sums up the standbys of each container. Pure. */
-import { guestLabel } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { guestsAt } from '../../model/lookup.ts';
-import type { ClusterView } from '../../model/observation.ts';
-import type { GuestState } from '../../model/state.ts';
-import type { ObservedStandby } from '../../model/standby.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { guestsAt } from '../../model/cluster/lookup.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { ObservedStandby } from '../../model/copies/standby.ts';
 import type { KnownStandby, StandbyRecord } from '../../state/standbys.ts';
-import { formatAgo } from '../../units.ts';
+import { formatAgo } from '../../util/units.ts';
 
 export interface StandbyOverview {
   readonly container: string;

@@ -1,5 +1,5 @@
 /** Decides where a restore by hand goes, what prevents it and what it would lose. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { choosePlacement, type PlacementInput } from './placement.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './container-issues.ts';
 import type { RestoreIssue } from './issue.ts';

@@ -2,11 +2,11 @@
  * Finds problems of a restore on a node before anything is stopped for it. Pure. Where Proxmox's answer is not in the
  * recordings it is taken from its source (pve-container: API2/LXC.pm, LXC/Create.pm), unmeasured.
  */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { ArchivedConfig, Mount } from '../../model/guest-config.ts';
-import type { ClusterView } from '../../model/observation.ts';
-import type { StorageView } from '../../model/storage.ts';
-import { roleInView } from '../../model/role.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
+import { roleInView } from '../../model/copies/role.ts';
 import {
   blockingIssue,
   lossIssue,

@@ -2,8 +2,8 @@
  * Finds the parts of QEMU and of the processor that a virtual machine's config needs and a node lacks: the copy would be
  * restored there and not start. `cpu: host`, and a machine type without a version, work on every node. Pure.
  */
-import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { listed } from '../../text.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { listed } from '../../util/text.ts';
 import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
 type Vm = ArchivedConfig['vm'];

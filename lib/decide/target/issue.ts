@@ -1,6 +1,6 @@
 /** The types and helpers for problems of a restore that are known before it is tried. Pure. */
-import type { Bridge } from '../../model/guest-config.ts';
-import type { StorageView } from '../../model/storage.ts';
+import type { Bridge } from '../../model/cluster/guest-config.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
 
 export interface RestoreIssue {
   /** The problem in one sentence without a full stop: `mp0 (/data) is a bind mount of /srv/data, which a token cannot restore`. */

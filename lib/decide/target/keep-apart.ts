@@ -1,9 +1,9 @@
 /** Keeps containers apart: finds where the others of a container's groups are, or are going. Pure. */
-import type { ProtectedGuest, Inventory, Target } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
+import type { ProtectedGuest, Inventory, Target } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import { copiesOf } from '../copies/incarnations.ts';
-import type { Observation } from '../../model/observation.ts';
-import type { PendingCopy } from '../../model/under-way.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { PendingCopy } from '../../model/copies/under-way.ts';
 
 /** A node that another container of its group uses. */
 export interface OccupiedNode {

@@ -1,8 +1,8 @@
 /** Finds problems of a restore on one node: storages with their room, bridges, memory, processor. Pure. */
-import { diskContent, guestCommand, type GuestRef } from '../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import { formatSize } from '../../units.ts';
-import { volumeBytes, type ArchivedConfig, type Mount, type Net } from '../../model/guest-config.ts';
+import { diskContent, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatSize } from '../../util/units.ts';
+import { volumeBytes, type ArchivedConfig, type Mount, type Net } from '../../model/cluster/guest-config.ts';
 import {
   blockingIssue,
   lossIssue,
@@ -15,7 +15,7 @@ import {
 import { requiredDiskBytes, freeSpaceReserve } from './disk-space.ts';
 import { hardwareIssues } from './hardware.ts';
 import { storageForDisk } from './mounts.ts';
-import { addTo } from '../../lists.ts';
+import { addTo } from '../../util/lists.ts';
 
 /** The issues of the node: storages with their room, bridges, memory, processor. */
 export function targetIssues(

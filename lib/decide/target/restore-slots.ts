@@ -1,8 +1,8 @@
 /** Counts what operations under way, here or in other processes, use of nodes and storages. Pure. */
-import type { Limits, Target } from '../../model/inventory.ts';
+import type { Limits, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import type { PendingCopy } from '../../model/under-way.ts';
+import type { PendingCopy } from '../../model/copies/under-way.ts';
 
 /** The parts of a journal that are needed for this. */
 type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'action'> & {

@@ -1,8 +1,8 @@
 /** The memory and the disk space that a copy takes on its target. Pure. */
 import type { ResourceDemand } from '../../model/decision.ts';
-import type { Target } from '../../model/inventory.ts';
-import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/lookup.ts';
-import type { StorageView } from '../../model/storage.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/lookup.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
 import { guestForCluster } from '../copies/clusters-and-vmids.ts';
 import { requiredDiskBytes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';

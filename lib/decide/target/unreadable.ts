@@ -1,7 +1,7 @@
 /** Keeps a failover from nodes that have failed to read its backup, so that another node tries, or an operator decides. Pure. */
 import type { Copy } from '../../model/decision.ts';
-import type { BackupView } from '../../model/storage.ts';
-import { archiveOf } from '../../model/volid.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import type { GuestCase } from '../case.ts';
 import type { Blocker } from './issue.ts';
 import { acceptLossCommand, chooseBackup } from '../backups/choose.ts';

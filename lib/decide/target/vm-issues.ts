@@ -2,10 +2,10 @@
  * Finds problems of a virtual machine's restore, on any node (PROXMOX.md, “Virtual machines”). Unlike a container's copy, one
  * of a virtual machine lacks disks that no backup holds, and only root restores real devices. Pure.
  */
-import type { ProtectedGuest } from '../../model/inventory.ts';
-import type { ArchivedConfig } from '../../model/guest-config.ts';
-import { mappingPath, RANDOM_DEVICE } from '../../model/mappings.ts';
-import { listed } from '../../text.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { mappingPath, RANDOM_DEVICE } from '../../model/cluster/mappings.ts';
+import { listed } from '../../util/text.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';
 

@@ -1,7 +1,7 @@
 /** Decides whether a container goes home by itself, to a node that it may have left because that had died. Pure. */
-import type { ProtectedGuest, Target } from '../../model/inventory.ts';
-import type { GuestState, State } from '../../model/state.ts';
-import { formatAgo, formatDuration } from '../../units.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
+import { formatAgo, formatDuration } from '../../util/units.ts';
 import { failoversWithinDay } from '../limits.ts';
 import type { Blocker } from './issue.ts';
 

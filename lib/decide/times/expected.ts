@@ -1,9 +1,9 @@
 /** Estimates how long something will take, from journals of earlier operations of its kind: failovers, and tests of them. Pure. */
-import { isTask, type GuestKind } from '../../model/guest-kind.ts';
+import { isTask, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
-import { formatDuration } from '../../units.ts';
+import { formatDuration } from '../../util/units.ts';
 
 /** Bytes of archive per millisecond, measured on a genuine cluster (PROXMOX.md, “Speed”): zstd, a directory storage. */
 const RATES = { restore: 89_000, dump: 105_000 } as const;

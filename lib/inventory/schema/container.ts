@@ -4,7 +4,7 @@ import { drillAndStandbyShape } from './ahead.ts';
 import { check, hook } from './checks.ts';
 import * as f from './fields.ts';
 import { restoreShape } from './restore.ts';
-import type { RetentionPolicy } from '../../model/inventory.ts';
+import type { RetentionPolicy } from '../../model/inventory/inventory.ts';
 
 export const hooks = f.strict({
   before: z

@@ -1,8 +1,8 @@
 /** Smart plugs that need no written calls: each becomes the same fence as a full `http:` entry. */
 import * as z from 'zod';
 import * as f from './fields.ts';
-import type { HttpCall, SwitchConfig } from '../../model/fence.ts';
-import type { SecretRef } from '../../model/references.ts';
+import type { HttpCall, SwitchConfig } from '../../model/inventory/fence.ts';
+import type { SecretRef } from '../../model/inventory/references.ts';
 
 type Plug = Extract<SwitchConfig, { driver: 'http' }>;
 

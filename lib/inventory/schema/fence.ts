@@ -5,7 +5,7 @@ import { agent } from './fence-agent.ts';
 import { shelly, tasmota } from './fence-plugs.ts';
 import * as f from './fields.ts';
 import { tls } from '../tls.ts';
-import type { FenceConfig, SwitchConfig } from '../../model/fence.ts';
+import type { FenceConfig, SwitchConfig } from '../../model/inventory/fence.ts';
 
 const MANUAL_VALID_MS = 1_800_000;
 const HTTP_TIMEOUT_MS = 10_000;

@@ -1,11 +1,11 @@
 /** The small values in the inventory's schema. Messages of custom checks have two lines: what is wrong, and the fix. */
 import * as z from 'zod';
-import { formatDuration, parseDuration, DURATION_PATTERN } from '../../units.ts';
-import { ProxwardenError } from '../../errors.ts';
-import { isReserved } from '../../text.ts';
+import { formatDuration, parseDuration, DURATION_PATTERN } from '../../util/units.ts';
+import { ProxwardenError } from '../../util/errors.ts';
+import { isReserved } from '../../util/text.ts';
 import { parseHttpUrl } from '../addresses.ts';
-import type { HttpCall } from '../../model/fence.ts';
-import type { SecretRef } from '../../model/references.ts';
+import type { HttpCall } from '../../model/inventory/fence.ts';
+import type { SecretRef } from '../../model/inventory/references.ts';
 
 /** Writes a message of the schema: the problem and the correction. `splitMessage` in issues.ts takes it apart. */
 export function issueMessage(message: string, fix: string): string {

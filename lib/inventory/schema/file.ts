@@ -1,6 +1,6 @@
 /**
  * The schema of ONE inventory file. It says what may be written; load.ts puts the files together, applies the defaults and
- * turns them into the types of model/inventory.ts. Editors show the descriptions.
+ * turns them into the types of model/inventory/inventory.ts. Editors show the descriptions.
  */
 import * as z from 'zod';
 import { parseEndpoint } from '../addresses.ts';

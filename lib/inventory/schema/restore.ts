@@ -1,7 +1,7 @@
 /** Settings of restores: the storages for disks, the way of the restore, and the root shell that the way `shell` needs. */
 import * as z from 'zod';
 import * as f from './fields.ts';
-import type { ShellConfig } from '../../model/inventory.ts';
+import type { ShellConfig } from '../../model/inventory/inventory.ts';
 
 const mountName = f.text(/^mp(0|[1-9]\d{0,2})$/, 'a mount point', 'mp0');
 

@@ -5,7 +5,7 @@ import { Tickets } from './tickets.ts';
 import { majorOf } from '../release.ts';
 import type { TokenSpec, WorldSpec } from '../spec.ts';
 import type { LabRequest } from '../types.ts';
-import { getOwn } from '../../lists.ts';
+import { getOwn } from '../../util/lists.ts';
 import { Accounts } from './accounts.ts';
 
 /** The privileges that API calls have granted at exactly this path; `below`: only those that also hold below it. */

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Invocation } from '../../cli/command.ts';
 import { main, type Commands } from '../../cli/main.ts';
-import { printOut } from '../../cli/print.ts';
-import { EXIT, FailedError, type ExitCode } from '../../errors.ts';
+import { printOut } from '../../cli/terminal/print.ts';
+import { EXIT, FailedError, type ExitCode } from '../../util/errors.ts';
 import { programIn } from '../control/greeting.ts';
 import { writeExample } from '../control/inventory.ts';
 import { DEFAULT_TOPOLOGY } from '../control/shape.ts';
 import type { RunningLab } from '../control/control.ts';
 import { openOperations } from '../../state/operations.ts';
-import { table } from '../../tell/tables.ts';
-import { formatDuration } from '../../units.ts';
+import { table } from '../../tell/formats/tables.ts';
+import { formatDuration } from '../../util/units.ts';
 
 /** How much faster than a real cluster the lab runs here: corosync's 8 s become 2 s, a boot 3 s. */
 const SPEED = 4;

@@ -1,8 +1,8 @@
 /** Talks to a running lab, which it finds by the run file in the inventory folder. */
 import { resolve } from 'node:path';
 import type * as z from 'zod';
-import { systemClock, withDeadline, type Clock } from '../../clock.ts';
-import { FailedError, InputError, messageOf } from '../../errors.ts';
+import { systemClock, withDeadline, type Clock } from '../../util/clock.ts';
+import { FailedError, InputError, messageOf } from '../../util/errors.ts';
 import { LabDone, LabRefusal, LabReport, type LabVerb } from './protocol.ts';
 import { readRunFile } from './runfile.ts';
 
@@ -30,7 +30,7 @@ export async function connectLab(
   }
   const { control, token } = run;
   async function ask<T>(method: 'GET' | 'POST', path: string, schema: z.ZodType<T>): Promise<T> {
-    const { request } = await import('../../undici.ts');
+    const { request } = await import('../../util/undici.ts');
     let status: number;
     let body: unknown;
     try {

@@ -2,9 +2,9 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { systemClock, type Clock } from '../../clock.ts';
-import { InputError } from '../../errors.ts';
-import { createDirectory } from '../../folder.ts';
+import { systemClock, type Clock } from '../../util/clock.ts';
+import { InputError } from '../../util/errors.ts';
+import { createDirectory } from '../../util/folder.ts';
 import { labCertificate } from '../sockets/certificate.ts';
 import { startControl } from './endpoint.ts';
 import type { LabReport } from './protocol.ts';

@@ -1,7 +1,7 @@
 /** The HTTP endpoint on loopback, protected by a random token, through which the `lab` command talks to a running lab. */
 import { timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { InputError, ProxwardenError, messageOf } from '../../errors.ts';
+import { InputError, ProxwardenError, messageOf } from '../../util/errors.ts';
 import { LAB_VERBS, LabSsh, type LabReport, type LabVerb } from './protocol.ts';
 import { runBySsh } from './root-shell.ts';
 import { listenTcp } from '../sockets/listen.ts';

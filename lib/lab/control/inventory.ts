@@ -1,8 +1,8 @@
 /** The folder of the lab's inventory: an existing one is used as it is, a new one is written like the example. */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { InputError, messageOf } from '../../errors.ts';
-import { createDirectory } from '../../folder.ts';
+import { InputError, messageOf } from '../../util/errors.ts';
+import { createDirectory } from '../../util/folder.ts';
 import { exampleInventory } from './example-inventory.ts';
 import { examplePorts, FIRST_API } from './example.ts';
 import { topologyFlags, nodeNames, topologyIn, DEFAULT_TOPOLOGY, type Topology } from './shape.ts';

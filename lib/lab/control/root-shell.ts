@@ -1,6 +1,6 @@
 /** The nodes' end of the lab's ssh: reads the scripts that lib/shell/scripts.ts sends, and prints the same output as a genuine node. */
-import { systemClock, type Clock } from '../../clock.ts';
-import { InputError } from '../../errors.ts';
+import { systemClock, type Clock } from '../../util/clock.ts';
+import { InputError } from '../../util/errors.ts';
 import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtime.ts';
 import { LabUnreachable, type LabControl } from '../types.ts';
 

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { InputError, LockedError, messageOf } from '../../errors.ts';
-import { readRegularFile } from '../../file.ts';
+import { InputError, LockedError, messageOf } from '../../util/errors.ts';
+import { readRegularFile } from '../../util/file.ts';
 
 export const RunFile = z.object({
   pid: z.number().int().positive(),

@@ -1,5 +1,5 @@
 /** The hardware that the lab simulates: the flags of `lab up`, which its inventory also names in that command. */
-import { InputError } from '../../errors.ts';
+import { InputError } from '../../util/errors.ts';
 
 export interface Topology {
   readonly nodes: number;

@@ -4,7 +4,7 @@ import type { InGuestProbe, ShellCommand, ShellResult } from '../../model/runtim
 import { stopTask } from '../api/tasks.ts';
 import { isLockedByBackup } from '../storage/vzdump-snapshot.ts';
 import { parseConfig } from './config.ts';
-import { DRILL_POOL } from '../../roles.ts';
+import { DRILL_POOL } from '../../model/cluster/roles.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { ServiceSpec } from '../spec.ts';
 import type { World } from '../world.ts';

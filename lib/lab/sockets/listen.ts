@@ -1,6 +1,6 @@
 /** Sockets of the lab: binds them, with errors that a person understands, and closes them at once with all connections. */
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf } from '../../util/errors.ts';
 
 /** A TCP server (net, http or https) and its connections, so that it can vanish like a machine without power. */
 export interface TcpListener {

@@ -2,7 +2,7 @@
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer as createTcpServer, type Socket } from 'node:net';
-import { FailedError, messageOf } from '../../errors.ts';
+import { FailedError, messageOf } from '../../util/errors.ts';
 import { listenTcp, serialised, type TcpListener } from './listen.ts';
 import { LabUnreachable, type LabControl, type LabResponse, type NodeStatus } from '../types.ts';
 

@@ -3,7 +3,7 @@ import { createSocket } from 'node:dgram';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer as createTcpServer, isIPv6 } from 'node:net';
 import * as dnsPacket from 'dns-packet';
-import { FailedError } from '../../errors.ts';
+import { FailedError } from '../../util/errors.ts';
 import { bindError, listenTcp, serialised } from './listen.ts';
 import type { ServiceSpec } from '../spec.ts';
 import type { LabControl, RunningCopy } from '../types.ts';

@@ -4,7 +4,7 @@
  */
 import { ApiError } from '../api/http.ts';
 import type { Core } from '../core.ts';
-import { InputError } from '../../errors.ts';
+import { InputError } from '../../util/errors.ts';
 import type { StorageSpec } from '../spec.ts';
 
 export const SERVER_STATES = [

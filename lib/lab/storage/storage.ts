@@ -1,7 +1,7 @@
 import { isDirectory, isPbs, isShared, isSubvolume, isThick } from './types.ts';
 import { isSnapshot } from './names.ts';
 import type { Core } from '../core.ts';
-import { InputError } from '../../errors.ts';
+import { InputError } from '../../util/errors.ts';
 import { ApiError } from '../api/http.ts';
 import { BackupServers, repository } from './backup-server.ts';
 import type { Kind } from '../guests/kind.ts';

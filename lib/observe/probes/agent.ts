@@ -1,7 +1,7 @@
 /** The agent probe: whether the system in a virtual machine is up, as its guest agent says through the cluster's API. */
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { GuestProbe } from '../../model/probe.ts';
-import { isAgentUnresponsive } from '../../pve/agent.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { GuestProbe } from '../../model/inventory/probe.ts';
+import { isAgentUnresponsive } from '../../pve/resources/agent.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /** Rejects with ProbeError. Only if the node itself says that the agent is silent, that speaks against the machine. */

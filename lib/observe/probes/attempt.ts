@@ -1,6 +1,6 @@
 /** The input and output of a single probe attempt. probe.ts runs attempts; the other files here make one each. */
-import type { Clock } from '../../clock.ts';
-import type { GuestProbe } from '../../model/probe.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { GuestProbe } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { lookUpAddresses } from './lookup.ts';
 

@@ -1,10 +1,10 @@
 /** The dns probe: asks one server a question, which it has to answer with at least one record. */
 import { Resolver } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
-import type { ProbeSpec } from '../../model/probe.ts';
-import { messageOf } from '../../errors.ts';
-import { plainText } from '../../text.ts';
-import { formatDuration } from '../../units.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { messageOf } from '../../util/errors.ts';
+import { plainText } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { networkErrorCode, connectionFailure, nameFailure } from './reasons.ts';
 import { tcpAttempt } from './tcp.ts';

@@ -1,7 +1,7 @@
 /** The exec probe: a monitoring plugin. Exit 0 is fine, 1 a warning, 2 critical, 3 (and all else) unknown. */
-import type { ProbeSpec } from '../../model/probe.ts';
-import { redact } from '../../redact.ts';
-import { plainText } from '../../text.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import { redact } from '../../util/redact.ts';
+import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /**

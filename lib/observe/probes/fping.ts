@@ -5,7 +5,7 @@
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
 import { execFile } from '../../system/exec.ts';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { timeoutFailure, routeFailure } from './reasons.ts';
 

@@ -4,13 +4,13 @@
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
-import { messageOf } from '../../errors.ts';
-import type { Tls } from '../../model/references.ts';
+import { messageOf } from '../../util/errors.ts';
+import type { Tls } from '../../model/inventory/references.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
-import { plainText, roughSpanText } from '../../text.ts';
+import { plainText, roughSpanText } from '../../util/text.ts';
 import { ProbeError, type Attempt } from './attempt.ts';
 import { socketLookup } from './lookup.ts';
-import { hostIn } from '../../url.ts';
+import { hostIn } from '../../util/url.ts';
 
 /**
  * Connects to the origin of `url`, and checks the certificate as `tls` says. The connection ends with the attempt, connected or

@@ -1,9 +1,9 @@
 /** The http probe: checks the status and, if wanted, a text in the body. Redirects are not followed: their status is a status. */
 import { request, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { ProbeSpec } from '../../model/probe.ts';
-import type { Tls } from '../../model/references.ts';
-import { plainText } from '../../text.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import type { Tls } from '../../model/inventory/references.ts';
+import { plainText } from '../../util/text.ts';
 import type { Attempt, AttemptOutcome } from './attempt.ts';
 import { connectForProbe } from './http-connect.ts';
 import { connectionFailure } from './reasons.ts';

@@ -6,7 +6,7 @@
 import { lookup as systemLookup, type LookupAddress } from 'node:dns';
 import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
-import { beginWait } from '../../waits.ts';
+import { beginWait } from '../../util/waits.ts';
 
 const pendingLookups = new Map<string, Promise<readonly LookupAddress[]>>();
 

@@ -1,9 +1,9 @@
 /** The ping probe: uses fping or the system's own ping, which may open the raw sockets that this process may not. */
 import pLimit from 'p-limit';
-import type { ProbeSpec } from '../../model/probe.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { ExecResult } from '../../model/runtime.ts';
 import { execFile } from '../../system/exec.ts';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { pingWithFping, findFping } from './fping.ts';
 import { connectionFailure, nameFailure, timeoutFailure, routeFailure } from './reasons.ts';

@@ -1,8 +1,8 @@
 /** Turns the error codes of sockets, TLS and resolvers into a sentence, and tells whether they are a sign of life. */
-import { isLoopback } from '../../address.ts';
-import { plainText } from '../../text.ts';
-import { messageOf } from '../../errors.ts';
-import { formatDuration } from '../../units.ts';
+import { isLoopback } from '../../util/address.ts';
+import { plainText } from '../../util/text.ts';
+import { messageOf } from '../../util/errors.ts';
+import { formatDuration } from '../../util/units.ts';
 import { ProbeError } from './attempt.ts';
 
 /** The `code` of an error of Node or undici. It looks through aggregates (several addresses) and causes. */

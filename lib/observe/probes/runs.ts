@@ -1,6 +1,6 @@
 /** The probe for a guest that can't be asked in any other way: whether it runs, as its node says through the cluster's API. */
-import { messageOf, rethrowUnlessRequestFailed } from '../../errors.ts';
-import type { GuestProbe } from '../../model/probe.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { GuestProbe } from '../../model/inventory/probe.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /** States in which QEMU is there, but no system works in it. */

@@ -1,6 +1,6 @@
 /** The ups probe, for canaries: reads a UPS's state from its NUT server (networkupstools.org, “Network protocol”). */
 import { connect } from 'node:net';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { socketLookup } from './lookup.ts';
 import { connectionFailure } from './reasons.ts';

@@ -4,7 +4,7 @@
  * read; and a reader sees everything that was written before.
  */
 import type { Mount } from './mounts.ts';
-import { getOwn } from '../../lists.ts';
+import { getOwn } from '../../util/lists.ts';
 
 export type FileSystemSupport =
   /** A disk of this machine. */

@@ -1,6 +1,6 @@
 /** Reads the cluster's members, as pmxcfs on this node sees them. */
 import * as z from 'zod';
-import { FailedError, StandbyError } from '../../errors.ts';
+import { FailedError, StandbyError } from '../../util/errors.ts';
 import { CLUSTER_FS } from './pmxcfs.ts';
 import { readText } from '../durable.ts';
 

@@ -6,7 +6,7 @@
  */
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { FailedError, InputError } from '../../errors.ts';
+import { FailedError, InputError } from '../../util/errors.ts';
 import { CLUSTER_FS, isOnClusterFs } from './pmxcfs.ts';
 import { errnoOf } from '../durable.ts';
 import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';

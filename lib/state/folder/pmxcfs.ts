@@ -1,5 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs';
-import { StateError } from '../../errors.ts';
+import { StateError } from '../../util/errors.ts';
 
 /** The place where Proxmox VE mounts pmxcfs, the file system that all nodes of a cluster share. */
 export const CLUSTER_FS = '/etc/pve';

@@ -13,8 +13,8 @@
  */
 import { lstatSync, mkdirSync, rmdirSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Clock } from '../../clock.ts';
-import { LockedError } from '../../errors.ts';
+import type { Clock } from '../../util/clock.ts';
+import { LockedError } from '../../util/errors.ts';
 import { CLUSTER_FS } from '../folder/pmxcfs.ts';
 import { errnoOf, fileFailure } from '../durable.ts';
 import type { BusyLock, HeldLock, Lock } from './held.ts';

@@ -1,5 +1,5 @@
 /** The interface of a lock, however it is implemented, and of its holder. */
-import type { StateError, LockedError } from '../../errors.ts';
+import type { StateError, LockedError } from '../../util/errors.ts';
 
 export interface Lock {
   /** The time before the first repeated try, and the longest wait unless the caller says otherwise. */

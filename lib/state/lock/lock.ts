@@ -2,12 +2,12 @@
  * The lock between processes that share a state folder. It is held for a read-modify-write, which takes milliseconds, and never
  * during a restore. Its form depends on the file system: ticket-lock.ts, cluster-lock.ts.
  */
-import type { Clock } from '../../clock.ts';
-import { messageOf, StateError } from '../../errors.ts';
+import type { Clock } from '../../util/clock.ts';
+import { messageOf, StateError } from '../../util/errors.ts';
 import { isOnClusterFs } from '../folder/pmxcfs.ts';
 import { clusterLock } from './cluster-lock.ts';
 import { ticketLock } from './ticket-lock.ts';
-import { beginWait, refreshWaitLine } from '../../waits.ts';
+import { beginWait, refreshWaitLine } from '../../util/waits.ts';
 import type { Lock, HeldLock } from './held.ts';
 
 export interface LockOptions {

@@ -17,8 +17,8 @@
  *   we find a ticket of our own, we could not release it (a disk error), and may go on from it.
  */
 import { join } from 'node:path';
-import { LockedError, StateError } from '../../errors.ts';
-import { createSubdirectory } from '../../folder.ts';
+import { LockedError, StateError } from '../../util/errors.ts';
+import { createSubdirectory } from '../../util/folder.ts';
 import { fileFailure } from '../durable.ts';
 import type { BusyLock, HeldLock, Lock } from './held.ts';
 import { describeOwner, livenessOf, sameOwner, thisProcess } from './owner.ts';

@@ -1,8 +1,8 @@
 /** Tells people that the inventory is broken, through the services that the last valid one names. Pure. */
 import { createHash } from 'node:crypto';
-import { groupBy } from '../../lists.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import type { State } from '../../model/state.ts';
+import { groupBy } from '../../util/lists.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import type { Alert } from './notices.ts';
 
 /** Each machine has its own files, and several may share the state: `inventory HOST DIGEST`. */

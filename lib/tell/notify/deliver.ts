@@ -1,14 +1,14 @@
 /** Sends one message to one target. */
-import { withDeadline } from '../../clock.ts';
-import { FailedError, messageOf } from '../../errors.ts';
+import { withDeadline } from '../../util/clock.ts';
+import { FailedError, messageOf } from '../../util/errors.ts';
 import { whyUnsafeToRun } from '../../inventory/programs.ts';
 import { readSecret } from '../../inventory/secrets.ts';
-import type { SecretRef, Tls } from '../../model/references.ts';
-import type { NotifyTarget, NotifyChannel } from '../../model/notify.ts';
-import { redact } from '../../redact.ts';
+import type { SecretRef, Tls } from '../../model/inventory/references.ts';
+import type { NotifyTarget, NotifyChannel } from '../../model/inventory/notify.ts';
+import { redact } from '../../util/redact.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { withCertificateHint } from '../../system/certificate.ts';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import { errorInResponse } from '../refusal.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
@@ -93,7 +93,7 @@ async function sendHttp(
   failed: Failed,
 ): Promise<void> {
   if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) throw failed('its secret holds no http(s) URL');
-  const { request } = await import('../../undici.ts');
+  const { request } = await import('../../util/undici.ts');
   const dispatcher =
     tls === undefined ? await runtime.httpDispatcher() : await runtime.dispatcher(new URL(url).origin, tls);
   await withDeadline(runtime.clock, TIMEOUT_MS, signal, async (inner) => {

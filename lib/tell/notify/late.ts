@@ -2,7 +2,7 @@
  * Delays the message that a service answers again, since the end of its failover says so, too. It is only sent by itself if
  * that end takes long.
  */
-import type { Clock } from '../../clock.ts';
+import type { Clock } from '../../util/clock.ts';
 import type { Notice } from './notices.ts';
 
 /** By then a small copy is backed up. */

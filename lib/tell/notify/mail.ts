@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
 import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
-import type { NotifyChannel } from '../../model/notify.ts';
+import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import type { MailRequest } from '../../model/runtime.ts';
-import { isLoopback } from '../../address.ts';
+import { isLoopback } from '../../util/address.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
-import { formatStamp } from '../../units.ts';
+import { formatStamp } from '../../util/units.ts';
 import type { Message } from './message.ts';
 
 type Email = Extract<NotifyChannel, { readonly kind: 'email' }>;

@@ -1,8 +1,8 @@
 /** Writes one message, and adapts it to each service. Pure. */
-import { formatStamp } from '../../units.ts';
-import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../together.ts';
+import { formatStamp } from '../../util/units.ts';
+import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../progress/together.ts';
 import type { Notice } from './notices.ts';
-import { getOwn } from '../../lists.ts';
+import { getOwn } from '../../util/lists.ts';
 
 export interface Message {
   readonly title: string;

@@ -9,13 +9,13 @@ import { bootOrder } from '../../decide/nodes/boot-order.ts';
 import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
 import { LONG_SUSPENSION_MS, pauseText } from '../../decide/brakes.ts';
 import type { Decision } from '../../model/decision.ts';
-import { SYSTEM_AUTHOR, type Suspension, type GuestState } from '../../model/state.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import { maintenanceLine } from '../brakes.ts';
+import { SYSTEM_AUTHOR, type Suspension, type GuestState } from '../../model/state/state.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { maintenanceLine } from '../views/brakes.ts';
 import { nodeDownAlert } from './node-down.ts';
 import type { Alert } from './notices.ts';
-import { addTo } from '../../lists.ts';
-import { listed } from '../../text.ts';
+import { addTo } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
 import { plainEvidence, stoppingGate } from '../../decide/gate.ts';
 import { INTERNAL } from '../../model/internal.ts';
 

@@ -3,8 +3,8 @@ import type { NodeDown } from '../../decide/node-down.ts';
 import { mayHaveWrittenUntil } from '../../decide/nodes/silent-since.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
-import { counted } from '../../text.ts';
-import { formatMoment, formatSpan } from '../../units.ts';
+import { counted } from '../../util/text.ts';
+import { formatMoment, formatSpan } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
 /** One guest's part of the alert. Title and command are the same for all guests of the node, so they make one message. */

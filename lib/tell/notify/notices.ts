@@ -1,14 +1,14 @@
 /** The messages that people get beyond the screen: transitions, and everything that needs a person. Pure. */
 import * as z from 'zod';
-import type { Topic } from '../../model/notify.ts';
-import type { State } from '../../model/state.ts';
+import type { Topic } from '../../model/inventory/notify.ts';
+import type { State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/expected.ts';
 import { measuredIntervalMs } from '../../decide/health/pace.ts';
-import { formatDuration, formatMoment, formatSince } from '../../units.ts';
+import { formatDuration, formatMoment, formatSince } from '../../util/units.ts';
 import type { Event } from '../../model/events.ts';
-import { getOwn } from '../../lists.ts';
+import { getOwn } from '../../util/lists.ts';
 
 export const Notice = z.object({
   /** The same key for the same fact, so that people are told once. */

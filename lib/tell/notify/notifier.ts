@@ -1,14 +1,14 @@
 /** Puts notices into the outbox, and sends its content. */
-import type { Clock } from '../../clock.ts';
-import { messageOf } from '../../errors.ts';
-import type { NotifyTarget } from '../../model/notify.ts';
-import { redact } from '../../redact.ts';
+import type { Clock } from '../../util/clock.ts';
+import { messageOf } from '../../util/errors.ts';
+import type { NotifyTarget } from '../../model/inventory/notify.ts';
+import { redact } from '../../util/redact.ts';
 import type { OutboxStore } from './outbox.ts';
-import { plainText } from '../../text.ts';
+import { plainText } from '../../util/text.ts';
 import { deliver, type DeliverRuntime } from './deliver.ts';
 import { composeMessage } from './message.ts';
 import type { Notice } from './notices.ts';
-import { waitingFor } from '../../waits.ts';
+import { waitingFor } from '../../util/waits.ts';
 
 const TEXT_MAX = 2000;
 

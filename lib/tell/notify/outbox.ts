@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock } from '../../clock.ts';
-import type { NotifyTarget } from '../../model/notify.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import { Notice } from './notices.ts';
 import { isOnClusterFs } from '../../state/folder/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';

@@ -1,6 +1,6 @@
 /** Builds the HTTP request that each service wants for a message. Pure: the caller passes the secrets. */
-import type { SecretRef, UrlRef } from '../../model/references.ts';
-import type { NotifyChannel } from '../../model/notify.ts';
+import type { SecretRef, UrlRef } from '../../model/inventory/references.ts';
+import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import { fillTemplate, messageText, shorten, shortenBytes, type Message } from './message.ts';
 
 export interface HttpRequest {

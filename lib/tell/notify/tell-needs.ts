@@ -1,9 +1,9 @@
 /** Tells people at the end of a run what needs them, and reports what an interrupted run could not send any more. */
 import type { RunResult } from '../../act/check-and-failover.ts';
-import { LockedError, messageOf, StateError } from '../../errors.ts';
-import type { Inventory } from '../../model/inventory.ts';
-import { redact } from '../../redact.ts';
-import type { State } from '../../model/state.ts';
+import { LockedError, messageOf, StateError } from '../../util/errors.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { redact } from '../../util/redact.ts';
+import type { State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { StateStore } from '../../state/store.ts';
 import type { Runtime } from '../../model/runtime.ts';

@@ -7,7 +7,7 @@ import {
   createEstimator,
   type ArchiveTask,
 } from '../../../lib/decide/times/expected.ts';
-import { STATUS_ONLY_TEXT } from '../../../lib/model/only-runs.ts';
+import { STATUS_ONLY_TEXT } from '../../../lib/model/inventory/only-runs.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { ActBench } from '../../act/bench.ts';
 import type { FailoverAction } from '../../../lib/model/decision.ts';

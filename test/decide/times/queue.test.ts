@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { estimateRecoveryTimes, type QueuedFailover } from '../../../lib/decide/times/queue.ts';
-import type { Limits } from '../../../lib/model/inventory.ts';
+import { estimateRecoveryTimes, type QueuedFailover } from '../../../lib/features/doctor/decide/queue.ts';
+import type { Limits } from '../../../lib/model/inventory/inventory.ts';
 
 const MINUTE = 60_000;
 const LIMITS: Limits = { failoversPerRun: 3, failoversPerHour: 6, restoresPerNode: 1, restoresPerStorage: 2 };

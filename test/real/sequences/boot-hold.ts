@@ -1,6 +1,6 @@
 /** The boot hold never keeps a node from starting its guests, or from shutting down. */
 import assert from 'node:assert/strict';
-import { HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/boot-hold.ts';
+import { HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
 import { expectLog, installHold, untilHeld } from '../boot-hold.ts';
 import { CLUSTER } from '../proxwarden.ts';
 import { Sequence } from '../sequence.ts';

@@ -1,7 +1,7 @@
 /** Everything that a user does, from a fresh installation to `uninstall --cluster`. */
 import assert from 'node:assert/strict';
 import * as z from 'zod';
-import { EXIT } from '../../../lib/errors.ts';
+import { EXIT } from '../../../lib/util/errors.ts';
 import type { Guest } from '../guest.ts';
 import { CLUSTER } from '../proxwarden.ts';
 import { Sequence, type Context } from '../sequence.ts';

@@ -1,7 +1,7 @@
 /** A copy's role follows from its lineage, not from its vmid or its node. */
 import assert from 'node:assert/strict';
 import * as z from 'zod';
-import { DRILL_POOL, leavePoolCommand } from '../../../lib/roles.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../../lib/model/cluster/roles.ts';
 import type { Cluster } from '../cluster.ts';
 import { Sequence } from '../sequence.ts';
 

@@ -1,9 +1,9 @@
 /** Checks the expectations of a scenario against the lab's true state, the state files and the last command. */
 import assert from 'node:assert/strict';
 import * as z from 'zod';
-import { archiveOf } from '../../../lib/model/volid.ts';
+import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 import { guestPath } from '../../../lib/pve/calls.ts';
-import { parseDuration } from '../../../lib/units.ts';
+import { parseDuration } from '../../../lib/util/units.ts';
 import type { Stage } from './stage.ts';
 
 type Check = (stage: Stage, ...groups: string[]) => void | Promise<void>;

@@ -1,10 +1,10 @@
 /** What a runner has written down before it acts, for rule 6. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { taskType, type TaskVerb } from '../../../lib/model/guest-kind.ts';
+import { taskType, type TaskVerb } from '../../../lib/model/cluster/guest-kind.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import { phaseOf, TRANSITIONS, type Phase } from '../../../lib/model/phase.ts';
-import { State } from '../../../lib/model/state.ts';
+import { State } from '../../../lib/model/state/state.ts';
 
 /** Calls that start a task of PVE, with the task's verb. */
 const TASKS: readonly (readonly [RegExp, TaskVerb])[] = [

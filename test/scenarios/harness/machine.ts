@@ -1,6 +1,6 @@
 /** The parts of a runner's machine that commands use: its clock, its network to the lab, hooks, mail, a root shell. */
-import { withDeadline } from '../../../lib/clock.ts';
-import { FailedError } from '../../../lib/errors.ts';
+import { withDeadline } from '../../../lib/util/clock.ts';
+import { FailedError } from '../../../lib/util/errors.ts';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
 import type { LabRequest } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';

@@ -1,11 +1,11 @@
 /** Probes without sockets: returns the result that a runner's probe would get in the lab's world, on virtual time. */
-import { isPublic } from '../../../lib/address.ts';
-import type { Clock } from '../../../lib/clock.ts';
-import type { ProbeResult } from '../../../lib/model/observation.ts';
-import type { ProbeSpec } from '../../../lib/model/probe.ts';
+import { isPublic } from '../../../lib/util/address.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
+import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
+import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
 import { NO_ROUTE_MS } from '../../../lib/lab/cluster/power.ts';
-import { formatDuration } from '../../../lib/units.ts';
+import { formatDuration } from '../../../lib/util/units.ts';
 
 /**
  * The answer that a step sets for an address: it answers well, refuses, or is silent. `other`: a service answers, but not as

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../lib/clock.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
 import type { QuickOrder } from '../../../lib/lab/guests/shell.ts';
 import type { LabRequest, RunningCopy } from '../../../lib/lab/types.ts';
-import { isDrillVmid } from '../../../lib/model/drill.ts';
+import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { hasAsked, isJournalled, taskOf, underWay, unlistedTransition } from './journals.ts';
 import type { Labs } from './labs.ts';

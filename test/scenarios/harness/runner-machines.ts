@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import type { State } from '../../../lib/model/state.ts';
+import type { State } from '../../../lib/model/state/state.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { CLUSTER_MOUNT, ClusterFs, mountLine, type Machine } from './cluster-fs.ts';

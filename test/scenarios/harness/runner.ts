@@ -4,7 +4,7 @@
  * everything that happened meanwhile afterwards.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { Clock } from '../../../lib/clock.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
 import type { Machine } from './cluster-fs.ts';
 
 /** The disk with the state. `full`: no more files can be created whose path matches; null: there is space. */

@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
-import type { State } from '../../../lib/model/state.ts';
+import type { State } from '../../../lib/model/state/state.ts';
 import { watchFiles } from './files.ts';
 import { countingHex } from './hex.ts';
 import { scratchFolder } from '../../scratch.ts';

@@ -1,7 +1,7 @@
 /** The steps of a scenario: short sentences, one per line of steps.yaml, and their actions. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseDuration } from '../../../lib/units.ts';
+import { parseDuration } from '../../../lib/util/units.ts';
 import {
   admin,
   attached,

@@ -2,8 +2,8 @@
 import * as z from 'zod';
 import { macOf } from '../../../lib/lab/build.ts';
 import type { ContainerSpec, StorageSpec, TokenSpec, WorldSpec } from '../../../lib/lab/spec.ts';
-import { DRILL_POOL, privilegesOf } from '../../../lib/roles.ts';
-import { parseDuration } from '../../../lib/units.ts';
+import { DRILL_POOL, privilegesOf } from '../../../lib/model/cluster/roles.ts';
+import { parseDuration } from '../../../lib/util/units.ts';
 import { tokenSecret } from '../../secrets.ts';
 
 /** No scenario may ever show this secret or leave it in a file. */

@@ -101,7 +101,7 @@
 'warning of lift protection': protection-lifted
 'warning of protect backup': protection-limit
 'warning of retire': guard-refused
-'standby: * stays: *': lib/act/standby/remove.ts
+'standby: * stays: *': lib/features/standby/act/remove.ts
 'reconcile: watchdog': rehearse
 'rehearsal: wait for the watchdog': rehearse-armed-watchdog
 'failover: backup while it runs': pbs-refuses-backups

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { State } from '../../../lib/model/state.ts';
+import type { State } from '../../../lib/model/state/state.ts';
 import { composeMessage, fillTemplate, messageText } from '../../../lib/tell/notify/message.ts';
 import { reconcileAlerts, noticeOf, noticeOfGap, type Alert } from '../../../lib/tell/notify/notices.ts';
 import { EVENTS } from '../events.ts';

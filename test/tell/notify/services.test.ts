@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { SMTPServer } from 'smtp-server';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import type { NotifyTarget } from '../../../lib/model/notify.ts';
+import type { NotifyTarget } from '../../../lib/model/inventory/notify.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import type { Message } from '../../../lib/tell/notify/message.ts';

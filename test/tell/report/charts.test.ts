@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bars, curve } from '../../../lib/tell/report/charts.ts';
+import { bars, curve } from '../../../lib/features/report/tell/charts.ts';
 
 const paths = (svg: string): [string, string][] =>
   [...svg.matchAll(/<path (?:class="(\w+)" )?d="([^"]*)"/g)].map(([, kind = '', path = '']) => [kind, path]);

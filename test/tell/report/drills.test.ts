@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drillLines, drillsMarkdown, type DrillsInput } from '../../../lib/tell/report/drills.ts';
+import { drillLines, drillsMarkdown, type DrillsInput } from '../../../lib/features/report/tell/drills.ts';
 import { containerOf, HOUR, NOW, TESTED } from '../../decide/parts.ts';
 
 const names = ['web', 'db', 'files', 'wiki', 'media'];

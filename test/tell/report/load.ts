@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import type { Inventory } from '../../../lib/model/inventory.ts';
+import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 
 export function loadFrom(text: string): Inventory {
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-report-'));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { reportPage } from '../../../lib/tell/report/page.ts';
+import { reportPage } from '../../../lib/features/report/tell/page.ts';
 import { CHROMIUM, openBrowser, type Browser } from './browser.ts';
 import { sampleReport } from './sample.ts';
 

@@ -1,8 +1,8 @@
 /** A report of a small company's cluster: most of it is well, some is not, and a stranger has chosen some of the words. */
 import { decide } from '../../../lib/decide/decide.ts';
-import { emptyGuestState } from '../../../lib/model/state.ts';
+import { emptyGuestState } from '../../../lib/model/state/state.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
-import { buildReport, type Report, type ReportInput } from '../../../lib/tell/report/model.ts';
+import { buildReport, type Report, type ReportInput } from '../../../lib/features/report/tell/model.ts';
 import { healthyInventory, visit, type Patient } from '../../doctor/clinic.ts';
 import { draftOperation, elsewhere } from '../../state/fixtures.ts';
 import { loadFrom } from './load.ts';

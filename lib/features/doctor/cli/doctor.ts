@@ -1,12 +1,12 @@
 /** `proxwarden doctor`: checks that a failover would work, and prints the findings. */
 import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from '../../../cli/examine.ts';
-import { printWarnings } from '../../../cli/print.ts';
+import { runDiagnosis } from './examine.ts';
+import { printWarnings } from '../../../cli/terminal/print.ts';
 import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
 import { selectGuests, openInventory } from '../../../cli/session.ts';
-import { EXIT, type ExitCode } from '../../../errors.ts';
-import { doctorJson, doctorReport } from '../../../tell/doctor.ts';
-import { toJson } from '../../../tell/json.ts';
+import { EXIT, type ExitCode } from '../../../util/errors.ts';
+import { doctorJson, doctorReport } from '../tell/doctor.ts';
+import { toJson } from '../../../tell/formats/json.ts';
 
 interface DoctorArgs extends CommonArgs {
   readonly names: readonly string[];

@@ -1,19 +1,19 @@
 /** `proxwarden drill`: runs test restores, and prints their results. */
-import { cleanUpInterruptedDrills } from '../../../act/drill/clear.ts';
-import { planDrill, type DrillOptions } from '../../../act/drill/plan.ts';
-import { drillSeries } from '../../../act/drill/series.ts';
+import { cleanUpInterruptedDrills } from '../act/clear.ts';
+import { planDrill, type DrillOptions } from '../act/plan.ts';
+import { drillSeries } from '../act/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { printOut, printOutcome, printWarnings } from '../../../cli/print.ts';
+import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/print.ts';
 import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
-import { parseDurationFlag, parseEndTime } from '../../../cli/until.ts';
-import { leastRecentlyTestedFirst } from '../../../decide/drill/due.ts';
-import { drillResultText } from '../../../decide/drill/verdict.ts';
-import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { guestLabel } from '../../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../../model/inventory.ts';
+import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/until.ts';
+import { leastRecentlyTestedFirst } from '../decide/due.ts';
+import { drillResultText } from '../../../model/copies/drill-text.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { readDrillResults } from '../../../state/drilled.ts';
-import { toJson } from '../../../tell/json.ts';
-import { formatAgo } from '../../../units.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { formatAgo } from '../../../util/units.ts';
 import type { CommonArgs } from '../../../cli/folders.ts';
 
 interface DrillArgs extends CommonArgs {

@@ -1,19 +1,25 @@
 /** `proxwarden rehearse`: asks for confirmation, then rehearses the failure of a node. */
 import { resolveNode } from '../../../act/fence/word.ts';
-import { planRehearsal } from '../../../act/rehearsal/plan.ts';
-import { endInterruptedRehearsals } from '../../../act/rehearsal/put-back.ts';
-import { rehearse } from '../../../act/rehearsal/rehearse.ts';
-import type { Operator } from '../../../act/rehearsal/steps.ts';
-import { terminalPrompter } from '../../../cli/ask.ts';
+import { planRehearsal } from '../act/plan.ts';
+import { endInterruptedRehearsals } from '../act/put-back.ts';
+import { rehearse } from '../act/rehearse.ts';
+import type { Operator } from '../act/steps.ts';
+import { terminalPrompter } from '../../../cli/terminal/ask.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { predictRehearsalObstacle, assertQuorumWithoutNode } from '../../../cli/foresee.ts';
-import { printOutcome } from '../../../cli/print.ts';
+import { predictRehearsalObstacle, assertQuorumWithoutNode } from './foresee.ts';
+import { printOutcome } from '../../../cli/terminal/print.ts';
 import { openSession } from '../../../cli/session.ts';
 import { operatorName } from '../../../cli/user-name.ts';
-import { BlockedError, EXIT, InputError, rethrowUnlessExpected, type ExitCode } from '../../../errors.ts';
-import { toJson } from '../../../tell/json.ts';
-import { rehearsalText } from '../../../tell/rehearsal.ts';
-import { wrapLines } from '../../../tell/wrap.ts';
+import {
+  BlockedError,
+  EXIT,
+  InputError,
+  rethrowUnlessExpected,
+  type ExitCode,
+} from '../../../util/errors.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { rehearsalText } from '../tell/rehearsal.ts';
+import { wrapLines } from '../../../tell/formats/wrap.ts';
 import type { CommonArgs } from '../../../cli/folders.ts';
 
 interface RehearseArgs extends CommonArgs {

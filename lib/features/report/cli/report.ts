@@ -2,24 +2,24 @@
 import { resolve } from 'node:path';
 import { busyGuests } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from '../../../cli/examine.ts';
-import { writeOutputFile } from '../../../cli/out-file.ts';
-import { printOut, printWarnings } from '../../../cli/print.ts';
+import { runDiagnosis } from '../../doctor/cli/examine.ts';
+import { writeOutputFile } from '../../../cli/terminal/out-file.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { recordedEvents } from '../../../cli/record.ts';
 import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
 import { selectGuests, openInventory } from '../../../cli/session.ts';
-import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { redact } from '../../../redact.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { redact } from '../../../util/redact.ts';
 import { readDays } from '../../../state/availability.ts';
 import { readDrillResults, readUntested } from '../../../state/drilled.ts';
 import { readStandbys } from '../../../state/standbys.ts';
 import { lastObservation } from '../../../state/observation.ts';
 import { openOperations } from '../../../state/operations.ts';
 import { openState } from '../../../state/store.ts';
-import { toJson } from '../../../tell/json.ts';
-import { drillLines, drillsMarkdown } from '../../../tell/report/drills.ts';
-import { buildReport, type Report } from '../../../tell/report/model.ts';
-import { printable } from '../../../text.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { drillLines, drillsMarkdown } from '../tell/drills.ts';
+import { buildReport, type Report } from '../tell/model.ts';
+import { printable } from '../../../util/text.ts';
 
 export const FORMATS = ['md', 'html', 'prometheus'] as const;
 type Format = (typeof FORMATS)[number];
@@ -97,10 +97,10 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
 async function formatted(made: Report, format: Format): Promise<string> {
   switch (format) {
     case 'md':
-      return (await import('../../../tell/report/markdown.ts')).reportMarkdown(made);
+      return (await import('../tell/markdown.ts')).reportMarkdown(made);
     case 'html':
-      return (await import('../../../tell/report/page.ts')).reportPage(made);
+      return (await import('../tell/page.ts')).reportPage(made);
     case 'prometheus':
-      return (await import('../../../tell/report/prometheus.ts')).reportMetrics(made);
+      return (await import('../tell/prometheus.ts')).reportMetrics(made);
   }
 }

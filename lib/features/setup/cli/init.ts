@@ -1,24 +1,24 @@
 /** `proxwarden init`: chooses the step of the setup that the flags ask for. */
 import { dirname, relative, resolve } from 'node:path';
-import { prompterFor } from '../../../cli/ask.ts';
+import { prompterFor } from '../../../cli/terminal/ask.ts';
 import { main, type Commands } from '../../../cli/main.ts';
-import { counted } from '../../../text.ts';
+import { counted } from '../../../util/text.ts';
 import type { Io, Invocation } from '../../../cli/command.ts';
-import { toJson } from '../../../tell/json.ts';
-import { init } from '../../../cli/init/init.ts';
-import { installBootHold } from '../../../cli/init/boot-hold.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { init } from './init/init.ts';
+import { installBootHold } from './init/boot-hold.ts';
 import {
   selectCluster,
   initialSetupCommands,
   missingPrivilegeCommands,
   updateClusterPrivileges,
-} from '../../../cli/init/complete.ts';
-import { enableAutoFailover } from '../../../cli/init/auto.ts';
-import { existingInventory } from '../../../cli/init/target.ts';
-import { initJson, initSummary } from '../../../cli/init/summary.ts';
-import { printErr, printOut } from '../../../cli/print.ts';
+} from './init/complete.ts';
+import { enableAutoFailover } from './init/auto.ts';
+import { existingInventory } from './init/target.ts';
+import { initJson, initSummary } from './init/summary.ts';
+import { printErr, printOut } from '../../../cli/terminal/print.ts';
 import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/folders.ts';
-import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { shellQuote } from '../../../system/sh.ts';
 
 interface InitArgs extends CommonArgs {
@@ -90,7 +90,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   else if (args.dryRun) io.out(result.text.trimEnd());
   else printOut(io, initSummary(result, file, where, !goesOn));
   if (!goesOn) return EXIT.ok;
-  const { runGuidedSetup } = await import('../../../cli/init/onward.ts');
+  const { runGuidedSetup } = await import('./init/onward.ts');
   // `install` finds the owner of a state by itself if no folder was named.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];

@@ -1,27 +1,27 @@
 /** `proxwarden install`: writes the systemd units or the cron file. */
 import { lstatSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { parseSchedule, scheduleFromIntervals } from '../../../cli/repeat.ts';
+import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { printOut, printWarnings } from '../../../cli/print.ts';
-import { parseDurationFlag } from '../../../cli/until.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
+import { parseDurationFlag } from '../../../cli/arguments/until.ts';
 import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { slowPollingWarning } from '../../../decide/health/pace.ts';
-import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { ensureReadAccess, ensureWriteAccess, assertFilesExist } from '../../../install/access.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { ensureReadAccess, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
 import {
   readInstalledSettings,
   withManagedHeader,
   managedFileStatus,
   writeManagedFile,
-} from '../../../install/marked.ts';
-import { secretLocations } from '../../../install/secrets.ts';
+} from '../install/marked.ts';
+import { secretLocations } from '../install/secrets.ts';
 import { allowedPrograms } from '../../../inventory/programs.ts';
-import { checkedShell, uncheckedShell } from '../../../install/run.ts';
-import { isSystemdRunning, TIMER_UNIT } from '../../../install/systemd.ts';
-import { installWrapper } from '../../../install/command.ts';
-import { SERVICE_DIRS } from '../../../install/places.ts';
+import { checkedShell, uncheckedShell } from '../install/run.ts';
+import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
+import { installWrapper } from '../install/command.ts';
+import { SERVICE_DIRS } from '../../../system/service-places.ts';
 import {
   ENVIRONMENT_FILE,
   RUN_DURATION,
@@ -29,15 +29,15 @@ import {
   serviceFiles,
   type ServiceConfig,
   type SchedulerKind,
-} from '../../../install/texts.ts';
-import { parseDuration } from '../../../units.ts';
-import { createServiceUser, SERVICE_USER, userId, userName } from '../../../install/users.ts';
-import type { Inventory } from '../../../model/inventory.ts';
+} from '../install/texts.ts';
+import { parseDuration } from '../../../util/units.ts';
+import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import { directoryOwner } from '../../../state/folder/owner.ts';
 import { stateLocation } from '../../../state/folder/place.ts';
 import { isOnClusterFs } from '../../../state/folder/pmxcfs.ts';
-import { toJson } from '../../../tell/json.ts';
+import { toJson } from '../../../tell/formats/json.ts';
 import { kindOf } from './service-kind.ts';
 
 const MINUTE_MS = 60_000;

@@ -1,10 +1,10 @@
 /** The choice between systemd and cron, which `install` and `uninstall` share. */
 import { existsSync } from 'node:fs';
 import type { Argv } from 'yargs';
-import { InputError } from '../../../errors.ts';
-import { SERVICE_DIRS, SERVICE_FILES } from '../../../install/places.ts';
-import { isSystemdRunning } from '../../../install/systemd.ts';
-import type { SchedulerKind } from '../../../install/texts.ts';
+import { InputError } from '../../../util/errors.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-places.ts';
+import { isSystemdRunning } from '../install/systemd.ts';
+import type { SchedulerKind } from '../install/texts.ts';
 
 /** The flags --systemd, --cron and --dir of `install` and `uninstall`. */
 export function kindFlags<T>(yargs: Argv<T>) {

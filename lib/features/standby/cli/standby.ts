@@ -1,20 +1,20 @@
 /** `proxwarden standby`: lists, refreshes and drops standbys. */
-import { cleanUpInterruptedRefreshes } from '../../../act/standby/clear.ts';
-import { findStandbys } from '../../../act/standby/find.ts';
-import { planStandby } from '../../../act/standby/plan.ts';
-import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../../../act/standby/series.ts';
+import { cleanUpInterruptedRefreshes } from '../act/clear.ts';
+import { findStandbys } from '../act/find.ts';
+import { planStandby } from '../act/plan.ts';
+import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../act/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { printOut, printWarnings } from '../../../cli/print.ts';
+import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
 import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
-import { isWanted } from '../../../decide/standby/due.ts';
+import { isWanted } from '../decide/due.ts';
 import { blockerFromLocks, standbyOverview } from '../../../decide/standby/overview.ts';
-import { EXIT, InputError, type ExitCode } from '../../../errors.ts';
-import { guestLabel, guestCommand } from '../../../model/guest-kind.ts';
-import type { ProtectedGuest } from '../../../model/inventory.ts';
+import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
+import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { readStandbys } from '../../../state/standbys.ts';
-import { toJson } from '../../../tell/json.ts';
-import { standbyTable } from '../../../tell/standby-table.ts';
-import { formatAgo } from '../../../units.ts';
+import { toJson } from '../../../tell/formats/json.ts';
+import { standbyTable } from '../tell/standby-table.ts';
+import { formatAgo } from '../../../util/units.ts';
 import type { CommonArgs } from '../../../cli/folders.ts';
 
 const ACTIONS = ['list', 'refresh', 'drop'];

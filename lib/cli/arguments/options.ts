@@ -1,0 +1,63 @@
+/** The common flags of (almost) every command. */
+import type { Argv } from 'yargs';
+import { COMMON_FLAGS } from './help.ts';
+
+const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
+export type LogLevel = (typeof LOG_LEVELS)[number];
+
+/** Adds --inventory, --state, --json, --log-level. */
+export function commonFlags<T>(yargs: Argv<T>) {
+  return yargs
+    .option('inventory', {
+      type: 'string',
+      requiresArg: true,
+      describe:
+        'folder of the inventory [$PROXWARDEN_INVENTORY, else ./inventory, else /etc/proxwarden/inventory]',
+    })
+    .option('state', {
+      type: 'string',
+      requiresArg: true,
+      describe:
+        "folder of the state [$PROXWARDEN_STATE, else ./state, with /etc's inventory /var/lib/proxwarden/state; the lab's: .lab/state in its inventory]",
+    })
+    .option('json', {
+      type: 'boolean',
+      default: false,
+      describe: 'print one JSON document; progress on stderr is JSON, too, one event per line',
+    })
+    .option('log-level', {
+      choices: LOG_LEVELS,
+      default: 'info' as const,
+      describe: 'how much is told on stderr',
+    })
+    .group(['inventory', 'state', 'json', 'log-level', 'help', 'version'], COMMON_FLAGS);
+}
+
+/** Adds container names and --cluster, to select containers. */
+export function guestFilterFlags<T>(yargs: Argv<T>) {
+  return yargs
+    .positional('names', {
+      type: 'string',
+      array: true,
+      default: [] as string[],
+      describe: 'only these guests',
+    })
+    .option('cluster', { type: 'string', requiresArg: true, describe: 'only guests of this cluster' });
+}
+
+export function dryRunFlag<T>(yargs: Argv<T>) {
+  return yargs.option('dry-run', {
+    type: 'boolean',
+    default: false,
+    describe: 'say what would be done, and do nothing',
+  });
+}
+
+/** Adds the flag for commands that ask before they stop a running container (move/move.ts). */
+export function yesFlag<T>(yargs: Argv<T>) {
+  return yargs.option('yes', {
+    type: 'boolean',
+    default: false,
+    describe: 'do not ask before stopping what runs, or moving several',
+  });
+}

@@ -1,0 +1,50 @@
+/** Reads when a person's pause or maintenance ends: `--for 2h`, `--until 06:00`. */
+import { InputError } from '../../util/errors.ts';
+import { plainText } from '../../util/text.ts';
+import { parseDuration } from '../../util/units.ts';
+
+const DAY_MS = 86_400_000;
+
+export interface EndFlags {
+  readonly for?: string | undefined;
+  readonly until?: string | undefined;
+}
+
+/** The end (epoch ms) in the flags; null: they have none. Throws InputError for one that isn't in the future. */
+export function parseEndTime(flags: EndFlags, now: number): number | null {
+  if (flags.for !== undefined && flags.until !== undefined)
+    throw new InputError("--for and --until don't go together");
+  const flagName = flags.for === undefined ? '--until' : '--for';
+  const text = flags.for ?? flags.until;
+  if (text === undefined) return null;
+  const end = flags.for === undefined ? parseTime(text, now) : now + parseDurationFlag('--for', text);
+  if (end <= now) throw new InputError(`${flagName} ${plainText(text)} is over already`);
+  return end;
+}
+
+/** The milliseconds in a flag. Throws InputError. */
+export function parseDurationFlag(flag: string, text: string): number {
+  try {
+    return parseDuration(text);
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error;
+    throw new InputError(`${flag} ${plainText(text)} ${error.message}`, { hint: error.hint });
+  }
+}
+
+/** Parses a time. `06:00` is the next one on this machine's clock, and a date without a zone is in this machine's, too. */
+function parseTime(text: string, now: number): number {
+  const [, hours, minutes] = /^(\d{1,2}):(\d\d)$/.exec(text) ?? [];
+  if (hours !== undefined && minutes !== undefined && Number(hours) < 24 && Number(minutes) < 60) {
+    const today = new Date(now).setHours(Number(hours), Number(minutes), 0, 0);
+    // This need not be 24 hours later: a night may make it 23 or 25.
+    return today > now ? today : new Date(now + DAY_MS).setHours(Number(hours), Number(minutes), 0, 0);
+  }
+  const isDateTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?(Z|[+-]\d\d:\d\d)?$/.test(text);
+  const at = isDateTime ? Date.parse(text.replace(' ', 'T')) : Number.NaN;
+  if (Number.isNaN(at))
+    throw new InputError(`--until ${plainText(text)} is no time`, {
+      hint: "write 06:00, or 2026-12-01T06:00 (this machine's time), or 2026-12-01T06:00Z",
+    });
+  return at;
+}

@@ -1,0 +1,117 @@
+/** Runs `failover` for several containers: one plan, one question, and a result for each. */
+import { executeDecisions } from '../../act/run/batch.ts';
+import { checkJobCoverage } from '../../act/backup/jobs.ts';
+import { executeOperation } from '../../act/failover/operate.ts';
+import type { OperationOutcome } from '../../act/operation/outcome.ts';
+import {
+  BlockedError,
+  EXIT,
+  FailedError,
+  messageOf,
+  rethrowUnlessExpected,
+  type ExitCode,
+} from '../../util/errors.ts';
+import type { Decision, Plan } from '../../model/decision.ts';
+import type { Operation } from '../../model/operation.ts';
+import { decisionLine } from '../../tell/progress/format.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { nextSteps, reasonsOf } from '../../tell/progress/together.ts';
+import { guestNoun } from '../../model/cluster/guest-kind.ts';
+import { counted, listed } from '../../util/text.ts';
+import { confirmAtTerminal, planLine, type MoveArgs } from './move.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
+import type { Session } from '../session.ts';
+
+/** Another run may be restoring. A person waits no longer than an operation does. */
+const MAX_WAIT_MS = 3_600_000;
+
+interface MoveResult {
+  readonly container: string;
+  readonly operation: string;
+  /** `running`: the operation was interrupted, and the next run goes on with it. */
+  readonly status: OperationOutcome['status'] | 'running';
+  readonly text: string;
+}
+
+/**
+ * Shows the plan and carries it out, unless this is a dry run. A container that can't be moved holds up no other; its error is
+ * thrown at the end.
+ */
+export async function moveSeveral(
+  session: Session,
+  { decisions, plan = null }: { readonly decisions: readonly Decision[]; readonly plan?: Plan | null },
+  args: MoveArgs,
+): Promise<ExitCode> {
+  const { invocation, reporter } = session;
+  const { io } = invocation;
+  const { dryRun, json } = args;
+  const moving = decisions.filter(isActionable);
+  const left = decisions.filter((decision) => !isActionable(decision)).map(skippedGuest);
+  const lines = decisions.map(decisionLine);
+  const saved = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
+  if (json && (dryRun || moving.length === 0)) io.out(toJson({ decisions, ...saved }));
+  else if (dryRun) {
+    const names = moving.map(({ container }) => container).join(' ');
+    for (const line of [...lines, ...(plan === null ? [] : [planLine(plan, names)])]) printOut(io, line);
+  }
+  if (moving.length === 0) throw new BlockedError(...notMovedMessage(left, dryRun));
+  if (dryRun) return left.length === 0 ? EXIT.unhealthy : EXIT.blocked;
+  const question = `${counted(moving.length, guestNoun(moving.flatMap(({ current }) => current ?? [])))} will be moved:\n${lines.map((line) => `  ${line}`).join('\n')}`;
+  if (!(await confirmAtTerminal(question, args, invocation)))
+    for (const text of lines) reporter.report({ kind: 'note', level: 'info', container: null, text });
+  const ended: MoveResult[] = [];
+  await executeDecisions(session, moving, async (op) => void ended.push(await runToEnd(session, op)), {
+    waitMs: MAX_WAIT_MS,
+  });
+  if (ended.some(({ status }) => status === 'done')) await checkJobCoverage(session);
+  await reporter.end();
+  if (json) io.out(toJson({ operations: ended, left }));
+  else for (const { status, text } of ended) if (status === 'done') printOutcome(io, text);
+  const unfinished = ended.filter(({ status }) => status !== 'done');
+  const notStarted = moving
+    .filter(({ container }) => !ended.some((moveResult) => moveResult.container === container))
+    .map(({ container }) => ({ container, text: 'another run is at it, or its turn has not come' }));
+  const all = [...left, ...notStarted, ...unfinished.map(({ container, text }) => ({ container, text }))];
+  if (all.length === 0) return EXIT.ok;
+  const failed = unfinished.some(({ status }) => status !== 'cancelled');
+  throw new (failed ? FailedError : BlockedError)(...notMovedMessage(all, false));
+}
+
+function isActionable({ kind }: Decision): boolean {
+  return kind === 'failover' || kind === 'start' || kind === 'restart';
+}
+
+/** Rejects with errors that end the whole command. */
+async function runToEnd(session: Session, op: Operation): Promise<MoveResult> {
+  const about = { container: op.container, operation: op.id };
+  try {
+    const { status, text } = await executeOperation(session, op);
+    return { ...about, status, text };
+  } catch (error) {
+    rethrowUnlessExpected(error, session.signal);
+    return { ...about, status: 'running', text: messageOf(error) };
+  }
+}
+
+interface SkippedGuest {
+  readonly container: string;
+  readonly text: string;
+  readonly next?: string;
+}
+
+function skippedGuest({ container, why, gates }: Decision): SkippedGuest {
+  const next = gates.find(({ ok }) => !ok)?.flip ?? null;
+  return { container, text: why, ...(next === null ? {} : { next }) };
+}
+
+/** The message and hint for containers that were not moved. Equal ones appear once. */
+function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): [string, { hint?: string }] {
+  const names = left.map(({ container }) => container);
+  const all = left.map((guest) => ({ ...guest, title: '' }));
+  const hint = nextSteps(all).join('; ');
+  const verb = dryRun ? 'would not be' : names.length === 1 ? 'is not' : 'are not';
+  return [
+    `${listed(names)} ${verb} failed over: ${reasonsOf({ all }).join('; ')}`,
+    hint === '' ? {} : { hint },
+  ];
+}

@@ -1,0 +1,109 @@
+/** The common parts of commands that move one container at a person's request. */
+import { terminalPrompter } from '../terminal/ask.ts';
+import type { Invocation } from '../command.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
+import { checkJobCoverage } from '../../act/backup/jobs.ts';
+import { assertDone, beginOperation, executeOperation } from '../../act/failover/operate.ts';
+import type { OperationOutcome } from '../../act/operation/outcome.ts';
+import type { Decision, Plan } from '../../model/decision.ts';
+import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Operation } from '../../model/operation.ts';
+import { explainDecision } from '../../tell/progress/format.ts';
+import { toJson } from '../../tell/formats/json.ts';
+import { printOut, printOutcome } from '../terminal/print.ts';
+import type { Session } from '../session.ts';
+
+export interface MoveArgs {
+  readonly dryRun: boolean;
+  readonly json: boolean;
+  readonly yes: boolean;
+  /** With a plan nobody is asked, since the plan has shown the actions. */
+  readonly plan?: string | undefined;
+}
+
+/** Asks at a terminal before a running container is stopped, since at night it is easy to type the wrong name. Scripts are not asked. */
+async function confirmIfRunning(
+  { container, action, why }: Decision,
+  args: MoveArgs,
+  invocation: Invocation,
+): Promise<void> {
+  if (action?.sourceAlive === true)
+    await confirmAtTerminal(
+      `${container} is alive. It will be down while this is done:\n  ${why}`,
+      args,
+      invocation,
+    );
+}
+
+/** Whether a person was asked, and has agreed. Throws InputError when they don't agree. */
+export async function confirmAtTerminal(
+  what: string,
+  { json, yes, plan }: MoveArgs,
+  { io, signal }: Invocation,
+): Promise<boolean> {
+  if (json || yes || plan !== undefined || !io.tty || !process.stdin.isTTY) return false;
+  const asker = terminalPrompter(process.stdin, process.stderr, signal);
+  if (!(await asker.confirm(`${wrapLines(what, io.columns)}\nGo on?`)))
+    throw new InputError('nothing was done', { hint: '--dry-run shows every gate' });
+  return true;
+}
+
+/** Shows a decision, carries it out unless this is a dry run, and prints the result. Throws the operation's error. */
+export async function moveGuest(
+  session: Session,
+  {
+    guest,
+    decision,
+    plan = null,
+  }: {
+    guest: ProtectedGuest;
+    decision: Decision;
+    /** The plan that a dry run has stored, so that it can be executed by its id. */
+    plan?: Plan | null;
+  },
+  args: MoveArgs,
+): Promise<ExitCode> {
+  const { invocation, reporter } = session;
+  const { dryRun, json } = args;
+  const text = explainDecision(decision).join('\n');
+  if (dryRun || (json && decision.kind === 'blocked')) {
+    if (json) {
+      const planned = plan === null ? {} : { plan: plan.id, expiresAt: plan.expiresAt };
+      invocation.io.out(toJson({ ...decision, ...planned }));
+    } else {
+      printOut(invocation.io, text);
+      if (plan !== null) printOut(invocation.io, planLine(plan, guest.name));
+    }
+  }
+  if (decision.kind === 'blocked')
+    throw new BlockedError(
+      `${guest.name} ${dryRun ? 'would not be' : 'is not'} failed over: ${decision.why}`,
+      {
+        hint: decision.gates.find((g) => !g.ok)?.flip ?? undefined,
+      },
+    );
+  if (dryRun) return EXIT.unhealthy;
+  await confirmIfRunning(decision, args, invocation);
+  reporter.report({ kind: 'note', level: 'info', container: null, text });
+  return finishAndPrint(session, await beginOperation(session, { guest, decision }), json);
+}
+
+/** Carries an operation to its end and prints the result. Throws the operation's error. */
+export async function finishAndPrint(session: Session, op: Operation, json: boolean): Promise<ExitCode> {
+  const outcome = await executeOperation(session, op);
+  if (outcome.status === 'done') await checkJobCoverage(session);
+  await session.reporter.end();
+  assertDone(op, outcome);
+  printOutcome(session.invocation.io, resultText(op, outcome, json));
+  return EXIT.ok;
+}
+
+function resultText(op: Operation, outcome: OperationOutcome, json: boolean): string {
+  return json ? toJson({ operation: op.id, ...outcome }) : outcome.text;
+}
+
+/** The command that executes a plan. */
+export function planLine({ id }: Plan, name: string): string {
+  return `plan ${id}, holds for 30 min: \`proxwarden failover ${name} --plan ${id}\``;
+}

@@ -1,0 +1,119 @@
+/** Makes several runs within a minute, more often than cron can: `--for 55s --every 10s`. */
+import type { Clock } from '../../util/clock.ts';
+import {
+  EXIT,
+  InputError,
+  rethrowUnlessExpected,
+  type ExitCode,
+  type ProxwardenError,
+} from '../../util/errors.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { waitingFor } from '../../util/waits.ts';
+import { parseDurationFlag } from '../arguments/until.ts';
+
+const MAX_DURATION_MS = 3_600_000;
+
+export interface RepeatSchedule {
+  readonly forMs: number;
+  readonly everyMs: number;
+}
+
+/** The pace in the flags; null: a single run. Throws InputError for one flag without the other, and for senseless values. */
+export function parseSchedule(flags: {
+  readonly for?: string | undefined;
+  readonly every?: string | undefined;
+}): RepeatSchedule | null {
+  if (flags.for === undefined && flags.every === undefined) return null;
+  if (flags.for === undefined || flags.every === undefined)
+    throw new InputError('--every needs --for: --for 55s --every 10s');
+  const schedule = {
+    forMs: parseDurationFlag('--for', flags.for),
+    everyMs: parseDurationFlag('--every', flags.every),
+  };
+  if (schedule.everyMs < 1000) throw new InputError(`--every ${flags.every} is less than a second`);
+  if (schedule.everyMs > schedule.forMs)
+    throw new InputError(`--every ${flags.every} is longer than --for ${flags.for}`);
+  if (schedule.forMs > MAX_DURATION_MS)
+    throw new InputError(`--for ${flags.for} is longer than an hour; let cron or a timer call it again`);
+  return schedule;
+}
+
+/** The pace for the container with the shortest interval, for this long (`55s`); null: one run is enough. Throws InputError. */
+export function scheduleFromIntervals(
+  forFlag: string,
+  { guests }: Pick<Inventory, 'guests'>,
+): RepeatSchedule | null {
+  const forMs = parseDurationFlag('--for', forFlag);
+  const watched = Object.values(guests).filter(({ mode }) => mode !== 'off');
+  const everyMs = Math.min(...watched.map(({ intervalMs }) => intervalMs));
+  return everyMs > forMs ? null : parseSchedule({ for: forFlag, every: `${everyMs}ms` });
+}
+
+export interface IterationResult {
+  readonly code: ExitCode;
+  /** No other run may follow. */
+  readonly last: boolean;
+  /** After this time (ms) another run can count new failures; undefined: there is no hurry. */
+  readonly soonMs?: number | undefined;
+}
+
+/**
+ * Repeats `run` at a fixed pace, and begins no run that would end too late, by the longest so far. Most errors of a run go to
+ * `failed`, and the next one is tried; wrong usage, a bad inventory and bugs end the series. So does the signal: between runs
+ * with the code of the earlier ones, during a run with its error. Returns the most severe code of all.
+ */
+export async function repeatRuns(
+  { forMs, everyMs }: RepeatSchedule,
+  { clock, signal, failed }: { clock: Clock; signal: AbortSignal; failed: (error: ProxwardenError) => void },
+  run: () => Promise<IterationResult>,
+): Promise<ExitCode> {
+  const startedAt = clock.now();
+  const codes: ExitCode[] = [];
+  let longest = 0;
+  for (;;) {
+    const at = clock.now();
+    const {
+      code,
+      last,
+      soonMs = Infinity,
+    } = await run().catch((error: unknown): IterationResult => {
+      rethrowUnlessExpected(error, signal);
+      if (error.exitCode === EXIT.usage) throw error;
+      failed(error);
+      return { code: error.exitCode, last: false };
+    });
+    codes.push(code);
+    const now = clock.now();
+    longest = Math.max(longest, now - at);
+    // Runs begin at fixed intervals after the first. A run that takes longer than an interval skips the beats that it has
+    // missed.
+    const nextTick = startedAt + (Math.floor((now - startedAt) / everyMs) + 1) * everyMs;
+    const next = soonMs < everyMs ? now + soonMs : nextTick;
+    // If the clock is set back, this must still end in time.
+    if (last || now < at || next + longest > startedAt + forMs) break;
+    try {
+      await waitingFor('the next run', clock.sleep(next - now, signal));
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      break;
+    }
+    // The clock was set back meanwhile.
+    if (clock.now() < now) break;
+  }
+  return mostSevereCode(codes);
+}
+
+/** The most severe code comes first. The code for a lock that another run had comes last, since it says nothing about the containers. */
+const EXIT_CODE_PRIORITY: readonly ExitCode[] = [
+  EXIT.failed,
+  EXIT.usage,
+  EXIT.blocked,
+  EXIT.inconclusive,
+  EXIT.unhealthy,
+  EXIT.ok,
+  EXIT.locked,
+];
+
+function mostSevereCode(codes: readonly ExitCode[]): ExitCode {
+  return EXIT_CODE_PRIORITY.find((code) => codes.includes(code)) ?? EXIT.failed;
+}

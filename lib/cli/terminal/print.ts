@@ -1,0 +1,56 @@
+import { redact } from '../../util/redact.ts';
+import type { ExitCode, ProxwardenError } from '../../util/errors.ts';
+import { InventoryError } from '../../inventory/problems.ts';
+import type { Event } from '../../model/events.ts';
+import { wrapLines } from '../../tell/formats/wrap.ts';
+import { oneLine } from '../../util/text.ts';
+import type { Io } from '../command.ts';
+
+/** Prints a sentence for people on stderr: without secrets, and on a terminal broken between words. */
+export function printErr(io: Io, text: string): void {
+  const clean = redact(text);
+  io.err(io.tty ? wrapLines(clean, io.columns, true) : clean);
+}
+
+/**
+ * Prints a result in sentences on stdout; on a terminal it is broken between words, unless it is JSON. Tables go to `io.out`
+ * directly.
+ */
+export function printOut(io: Io, text: string): void {
+  io.out(io.tty && io.json !== true ? wrapLines(text, io.columns, true) : text);
+}
+
+/** Prints the result of an operation for pipes and programs. A terminal has just shown its end. */
+export function printOutcome(io: Io, text: string): void {
+  if (!io.tty || io.json === true) io.out(text);
+}
+
+/** Prints warnings about the whole run; as JSON they have the same form as those about a container. */
+export function printWarnings(io: Io, texts: readonly string[]): void {
+  for (const text of texts.map(oneLine))
+    if (io.json === true)
+      io.err(JSON.stringify({ kind: 'note', level: 'warn', container: null, text } satisfies Event));
+    else printErr(io, `warning: ${text}`);
+}
+
+interface CommandFailure {
+  readonly message: string;
+  readonly hint?: string | undefined;
+  readonly exitCode: ExitCode;
+}
+
+/** Prints why a command has failed, and what to do next: for people, or as one line of JSON. */
+export function printFailure(io: Io, { message, hint, exitCode }: CommandFailure): void {
+  if (io.json === true) return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint }));
+  printErr(io, `proxwarden: ${message}`);
+  if (hint !== undefined) printErr(io, `  → ${hint}`);
+}
+
+/** The message on one line; an inventory with several problems gets a line for each. */
+export function toCommandFailure(error: ProxwardenError): CommandFailure {
+  return {
+    message: error instanceof InventoryError ? error.message : oneLine(error.message),
+    hint: error.hint === undefined ? undefined : oneLine(error.hint),
+    exitCode: error.exitCode,
+  };
+}

@@ -1,0 +1,26 @@
+/** Shows on the last line of a terminal what the program waits for, and removes that line again. */
+import { watchWaits } from '../../util/waits.ts';
+
+const CLEAR = '\r\u001B[K';
+
+interface Terminal {
+  write(text: string): unknown;
+  readonly columns?: number;
+}
+
+export interface WaitLine {
+  /** Call this before anything else is written. The line comes back by itself. */
+  clear(): void;
+  end(): void;
+}
+
+export function openWaitLine(terminal: Terminal): WaitLine {
+  let shown: string | null = null;
+  const show = (text: string | null): void => {
+    if (text === shown) return;
+    // A line that wraps could not be removed again.
+    terminal.write(`${CLEAR}${text?.slice(0, (terminal.columns ?? 80) - 1) ?? ''}`);
+    shown = text;
+  };
+  return { clear: () => show(null), end: watchWaits(show) };
+}

@@ -1,0 +1,276 @@
+/**
+ * Predicts what would happen to each container if its node died, its service hung or the network split. `decide` itself judges
+ * supposed observations. Where it blocks, the suggested remedies are tried on the same observation, until it goes on or no
+ * command of a person helps. Pure.
+ */
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import { assess, decide } from '../../../decide/decide.ts';
+import type { Decision, FailoverAction, Gate } from '../../../model/decision.ts';
+import { isGuestStoppedManually } from '../../../decide/health/stopped-by-hand.ts';
+import { findManualSteps, reliesOnOfflineStatus } from './by-hand.ts';
+import { plannedCopyOf } from '../../../decide/target/restore-slots.ts';
+import { withRecoveryTimes, type RecoveryTime } from './back.ts';
+import type { DoctorFacts } from './facts.ts';
+import { withDataLoss } from './loss.ts';
+import { qdeviceFix } from './third-vote.ts';
+import {
+  offlineNodes,
+  simulateNodePartition,
+  simulateNodeFailure,
+  simulateHostPartition,
+  simulateServiceFailure,
+  currentCopies,
+  type Simulation,
+} from './suppose.ts';
+import { ruleOf } from '../../../model/gate-rules.ts';
+
+export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';
+
+export interface Consequence {
+  readonly cluster: string;
+  readonly event: FailureScenario;
+  /** The node that dies or is cut off; for other events, the container's node. */
+  readonly node: string;
+  /** The node is not in a cluster. */
+  readonly standalone: boolean;
+  /** The node is down already, so this is about its containers now. */
+  readonly isDown: boolean;
+  /** Other nodes of its cluster that are offline now. */
+  readonly offline: readonly string[];
+  /** The step that makes the cluster's QDevice vote again; null: there is none, or it votes. */
+  readonly voteAgain: string | null;
+  readonly container: string;
+  /**
+   * `automatic`: it is failed over. `by-hand`: it is failed over after the `commands`. `nothing`: nothing needs to be done, or
+   * nothing may be. `blocked`: no command helps.
+   */
+  readonly outcome: 'automatic' | 'by-hand' | 'nothing' | 'blocked';
+  /** All its checks ask the API. If no other node reaches its node, nobody can ask them, though the service may answer. */
+  readonly askedByApi: boolean;
+  /** The container is first started or restarted on its own node. */
+  readonly restarts: boolean;
+  readonly decision: Decision;
+  /** The action in the end; null: there is none. */
+  readonly action: FailoverAction | null;
+  /** The copy is started on the cluster's word alone (P1), so after a partition the original runs on beside it. */
+  readonly twoCopies: boolean;
+  /** The commands to type, in this order. */
+  readonly commands: readonly string[];
+  /** One of the commands confirms that the node is powered off. */
+  readonly needsConfirmation: boolean;
+  /** The gate that blocks: the first one, or the last one that no command opens. */
+  readonly stuck: Gate | null;
+  /**
+   * When the container is back after the death of its node; absent: it isn't, nothing has been measured, or this is about
+   * another event.
+   */
+  readonly back?: RecoveryTime;
+  /**
+   * The most data, as milliseconds of work, that is lost when the node dies; absent: the container isn't back, or no backup is
+   * scheduled.
+   */
+  readonly worstLossMs?: number;
+}
+
+const UNLIMITED = 100_000;
+
+/**
+ * The consequences by cluster and event, in the containers' order. Containers that are nowhere, or never acted on, are left out.
+ * Those that somebody has stopped have only one: they stay off when their node dies.
+ */
+export function predictConsequences(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  only?: ReadonlySet<string>,
+): readonly Consequence[] {
+  // The limits on simultaneous failovers have a finding of their own, so each container is judged without them.
+  const unlimited = {
+    ...inventory,
+    limits: {
+      failoversPerRun: UNLIMITED,
+      failoversPerHour: UNLIMITED,
+      restoresPerNode: UNLIMITED,
+      restoresPerStorage: UNLIMITED,
+    },
+  };
+  const where = currentCopies(inventory, facts);
+  const off = new Set(
+    assess(inventory, facts.observation, facts.state).flatMap(({ guest, verdict }) =>
+      isGuestStoppedManually(verdict) ? [guest.name] : [],
+    ),
+  );
+  const found: Consequence[] = [];
+  for (const cluster of Object.keys(facts.clusters)) {
+    const all = Object.values(inventory.guests).filter(
+      (c) => c.mode === 'protect' && where.get(c.name)?.cluster === cluster && (only?.has(c.name) ?? true),
+    );
+    const here = all.filter(({ name }) => !off.has(name));
+    const nodes = [...new Set(all.map((c) => where.get(c.name)?.node ?? ''))].toSorted();
+    const of = (node: string): ProtectedGuest[] => here.filter((c) => where.get(c.name)?.node === node);
+    const down = offlineNodes(facts.observation.clusters[cluster]);
+    const up = nodes.filter((node) => !down.includes(node));
+    for (const node of nodes) {
+      const stopped = all.filter(({ name }) => off.has(name) && where.get(name)?.node === node);
+      found.push(
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'node-dies',
+          node,
+          of(node),
+          simulateNodeFailure(unlimited, facts, cluster, node),
+        ),
+        // The death changes nothing for them, so the decision is today's.
+        ...(stopped.length === 0
+          ? []
+          : simulateDecisions(unlimited, facts, 'node-dies', node, stopped, facts)),
+      );
+    }
+    for (const guest of here.filter((c) => up.includes(where.get(c.name)?.node ?? '')))
+      found.push(serviceFailureConsequence(unlimited, facts, guest, where.get(guest.name)?.node ?? ''));
+    for (const node of up)
+      found.push(
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'node-cut-off',
+          node,
+          of(node),
+          simulateNodePartition(unlimited, facts, cluster, node),
+        ),
+      );
+    for (const node of up)
+      found.push(
+        ...simulateDecisions(
+          unlimited,
+          facts,
+          'runner-cut-off',
+          node,
+          of(node),
+          simulateHostPartition(unlimited, facts),
+        ),
+      );
+  }
+  return withDataLoss(inventory, facts, withRecoveryTimes(inventory, facts, found));
+}
+
+/** The consequences without people's brakes. `found`: those with them. */
+export function withoutSuspensions(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  found: readonly Consequence[],
+): readonly Consequence[] {
+  const isSuspensionGate = (gate: Gate): boolean => !gate.ok && ruleOf(gate).isBrake === true;
+  if (!found.some(({ decision }) => decision.gates.some(isSuspensionGate))) return found;
+  const { observation, state } = facts;
+  const clusters = Object.fromEntries(
+    Object.entries(observation.clusters).map(
+      ([name, view]) =>
+        [name, { ...view, nodes: view.nodes.map((node) => ({ ...node, maintenance: false })) }] as const,
+    ),
+  );
+  return predictConsequences(inventory, {
+    ...facts,
+    observation: { ...observation, clusters },
+    state: { ...state, paused: null, maintenance: {} },
+  });
+}
+
+function serviceFailureConsequence(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
+  node: string,
+): Consequence {
+  // A container that fails alone doesn't compete with the others, and says nothing about the runner's network.
+  const alone = { ...inventory, guests: { [guest.name]: guest } };
+  const after = (restarted: boolean): Consequence => {
+    const [found] = simulateDecisions(
+      alone,
+      facts,
+      'service-dies',
+      node,
+      [guest],
+      simulateServiceFailure(alone, facts, guest, restarted),
+      inventory.guests,
+    );
+    if (found === undefined) throw new Error(`no decision on ${guest.name}`);
+    return found;
+  };
+  const first = after(false);
+  const restarts = first.decision.kind === 'restart' || first.decision.kind === 'start';
+  return restarts ? { ...after(true), restarts } : first;
+}
+
+/** Decides on all containers together, as a run does, since they compete for the same memory. */
+function simulateDecisions(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  event: FailureScenario,
+  node: string,
+  guests: readonly ProtectedGuest[],
+  supposed: Simulation,
+  neighbours = inventory.guests,
+): Consequence[] {
+  const decisions = decide({
+    inventory,
+    neighbours,
+    observation: supposed.observation,
+    state: supposed.state,
+    now: facts.at,
+    busy: new Map(),
+    pendingCopies: [],
+  });
+  // Each container takes room that later ones can't have, even if a person moves it.
+  const taken = decisions.flatMap(({ action }) => (action === null ? [] : [plannedCopyOf(action)]));
+  const found = new Map<string, Consequence>();
+  const asked = new Map(guests.map((guest) => [guest.name, guest]));
+  for (const decision of decisions) {
+    const guest = asked.get(decision.container);
+    if (guest === undefined) continue;
+    const cluster = decision.current?.cluster ?? guest.cluster;
+    const { standalone = false, nodes = [] } = facts.observation.clusters[cluster] ?? {};
+    const offline = nodes.flatMap((one) => (one.online || one.name === node ? [] : [one.name]));
+    const common = {
+      cluster,
+      event,
+      node,
+      standalone,
+      isDown: offlineNodes(facts.observation.clusters[cluster]).includes(node),
+      offline,
+      voteAgain: qdeviceFix(facts.clusters[cluster] ?? { qdevice: null }),
+      container: guest.name,
+      askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
+      restarts: false,
+    };
+    // If a node's death leaves no quorum, it looks like trouble of the runner, and the obstacles of a failover by hand say
+    // more.
+    const stands =
+      isGuestStoppedManually(decision.verdict) ||
+      (decision.kind !== 'blocked' && (event !== 'node-dies' || decision.kind === 'failover'));
+    if (stands) {
+      found.set(guest.name, {
+        ...common,
+        outcome: decision.kind === 'failover' ? 'automatic' : 'nothing',
+        decision,
+        action: decision.action,
+        twoCopies: reliesOnOfflineStatus(decision),
+        commands: [],
+        needsConfirmation: false,
+        stuck: null,
+      });
+      continue;
+    }
+    const mended = findManualSteps(
+      { inventory, neighbours, pendingCopies: taken },
+      facts,
+      guest,
+      node,
+      supposed,
+      decision,
+    );
+    if (mended.action !== null) taken.push(plannedCopyOf(mended.action));
+    found.set(guest.name, { ...common, ...mended });
+  }
+  return guests.flatMap(({ name }) => found.get(name) ?? []);
+}

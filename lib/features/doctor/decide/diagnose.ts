@@ -1,0 +1,233 @@
+/** Runs all checks, and makes a line for every subject, with its problems. Pure. */
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { formatDuration, formatSize, formatSpan } from '../../../util/units.ts';
+import { copyName } from '../../../decide/copies/names.ts';
+import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+import { splitBrainExposures } from './exposure.ts';
+import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import { fenceName } from '../../../model/inventory/fence.ts';
+import { checkBackups } from './backups.ts';
+import { checkBootHold, hasBootRisk } from './boot-hold.ts';
+import { checkClusters } from './cluster.ts';
+import { predictConsequences, type Consequence } from './consequences.ts';
+import { checkGuests } from './containers.ts';
+import { checkEndpoints } from './endpoints.ts';
+import { checkDrills } from './drills.ts';
+import { checkStandbys } from './standbys.ts';
+import type { DoctorFacts, DoctorFinding, FindingLevel, Subject } from './facts.ts';
+import { checkFences } from './fences.ts';
+import { buildDoctorContext, type ClusterContext, type DoctorContext } from './look.ts';
+import { checkBackupFrequency } from './more-often.ts';
+import { checkStoragesAndTargets, restoreStorages, usableTargets } from './places.ts';
+import { checkRestores } from './restores.ts';
+import { exposureText } from './returns.ts';
+import { checkPrivileges } from './rights.ts';
+import { checkNetworkGuests } from './way-out.ts';
+import { canariesSummary, checkCanaries, checkHost } from './runner.ts';
+import { checkSharedDirectories } from './shared-directory.ts';
+import { checkShells } from './shells.ts';
+import { checkVotes } from './votes.ts';
+
+/** A subject that was checked. `summary` describes its state, without the findings. */
+export interface SubjectLine extends Subject {
+  /** `unknown`: the subject could not be checked. */
+  readonly level: FindingLevel | 'ok' | 'unknown';
+  readonly summary: string;
+  readonly findings: readonly DoctorFinding[];
+}
+
+export interface Diagnosis {
+  readonly lines: readonly SubjectLine[];
+  readonly findings: readonly DoctorFinding[];
+  readonly consequences: readonly Consequence[];
+  /** No cluster could be seen. */
+  readonly blind: boolean;
+}
+
+const RANK = { fail: 3, warn: 2, note: 1, ok: 0 } as const;
+
+export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: ReadonlySet<string>): Diagnosis {
+  const context = buildDoctorContext(inventory, facts, only);
+  const findings = [
+    // Quorum comes first, since without it nothing else matters.
+    ...checkVotes(context),
+    ...checkHost(context),
+    ...checkCanaries(context),
+    ...checkNetworkGuests(context),
+    ...checkPrivileges(context),
+    ...checkEndpoints(context),
+    ...checkClusters(context),
+    ...checkFences(context),
+    ...checkBootHold(context),
+    ...checkStoragesAndTargets(context),
+    ...checkRestores(context),
+    ...checkShells(context),
+    ...checkGuests(context),
+    ...checkSharedDirectories(context),
+    ...checkBackups(context),
+    ...checkBackupFrequency(context),
+    ...checkDrills(context),
+    ...checkStandbys(context),
+  ]
+    .map((finding) => ({ ...finding, ...guestTypeOf(context, finding) }))
+    .toSorted((a, b) => RANK[b.level] - RANK[a.level]);
+  return {
+    lines: subjectLines(context, findings).map((subject) => {
+      const own = findings.filter((f) => isSameSubject(f, subject));
+      return {
+        ...subject,
+        ...guestTypeOf(context, subject),
+        level: own[0]?.level ?? (subject.seen ? 'ok' : 'unknown'),
+        findings: own,
+      };
+    }),
+    findings,
+    consequences: predictConsequences(inventory, facts, only),
+    blind: context.clusters.every((c) => c.view === null),
+  };
+}
+
+function isSameSubject(a: Subject, b: Subject): boolean {
+  return a.cluster === b.cluster && a.kind === b.kind && a.name === b.name;
+}
+
+function guestTypeOf({ clusters }: DoctorContext, { cluster, kind, name }: Subject): Pick<Subject, 'type'> {
+  const guests = clusters.find((context) => context.name === cluster)?.containers ?? [];
+  return kind === 'container'
+    ? storedKind(guests.find((context) => context.guest.name === name)?.at ?? {})
+    : {};
+}
+
+type Line = Subject & { readonly summary: string; readonly seen: boolean };
+
+/** All checked subjects, in the order of reading, and any other subject with a finding. */
+function subjectLines(context: DoctorContext, findings: readonly DoctorFinding[]): Line[] {
+  const { runner } = context.facts;
+  const lines: Line[] = [
+    {
+      cluster: null,
+      kind: 'runner',
+      name: 'this machine',
+      summary: `state in ${runner.stateDir}`,
+      seen: true,
+    },
+    ...context.clusters.flatMap((cluster) => clusterLines(cluster, context)),
+  ];
+  for (const { cluster, kind, name } of findings)
+    if (!lines.some((line) => isSameSubject(line, { cluster, kind, name })))
+      lines.push({ cluster, kind, name, summary: '', seen: true });
+  return lines;
+}
+
+function clusterLines(cluster: ClusterContext, context: DoctorContext): Line[] {
+  const { name, facts, view, config } = cluster;
+  const at = (kind: Subject['kind'], what: string, summary: string, seen = view !== null): Line => ({
+    cluster: name,
+    kind,
+    name: what,
+    summary: seen ? summary : 'not checked',
+    seen,
+  });
+  const quorate = view?.nodes.filter((n) => n.online).length ?? 0;
+  return [
+    at(
+      'cluster',
+      name,
+      view === null
+        ? 'not seen'
+        : `Proxmox VE ${view.version ?? '?'}, ${view.standalone ? 'a stand-alone node' : `quorate, ${quorate} of ${view.nodes.length} nodes online${facts.qdevice === null || facts.qdevice === 'unread' ? '' : ' and a QDevice'}`}`,
+    ),
+    at('credential', facts.tokenId ?? 'token', 'holds what is needed', facts.privileges !== null),
+    ...facts.endpoints.map((e) =>
+      at(
+        'endpoint',
+        e.endpoint,
+        `${e.node ?? ''}${e.certificate === null ? '' : `, certificate for ${formatDuration(e.certificate.expires - context.facts.at)} more`}`,
+        e.ok,
+      ),
+    ),
+    ...(config.canaries.length > 0
+      ? [
+          at(
+            'canaries',
+            'canaries',
+            canariesSummary(context, name),
+            context.facts.observation.canaries.length > 0,
+          ),
+        ]
+      : []),
+    ...(view?.nodes ?? []).map((node) => at('node', node.name, nodeSummary(cluster, node.name))),
+    ...storagesOf(cluster).map((id) => at('storage', id, storageSummary(cluster, id))),
+    ...cluster.containers.map((c) => at('container', c.guest.name, guestSummary(cluster, c, context))),
+  ];
+}
+
+function nodeSummary({ view, facts, config }: ClusterContext, name: string): string {
+  const node = view?.nodes.find((n) => n.name === name);
+  const free = node?.memTotal == null || node.memUsed === null ? null : node.memTotal - node.memUsed;
+  const offset = facts.nodes.find((n) => n.name === name)?.clockOffsetMs;
+  const fences = (config.nodes[name]?.fence ?? []).map((f) => {
+    const read = view?.fences.find((r) => r.node === name && r.driver === fenceName(f));
+    return f.driver === 'manual' ? 'a person' : `${fenceName(f)} (${read?.power ?? 'not read'})`;
+  });
+  return [
+    node?.online === true ? 'online' : 'offline',
+    ...(free === null ? [] : [`${formatSize(free)} of memory free`]),
+    ...(offset == null
+      ? []
+      : [Math.abs(offset) < 1000 ? 'clock right' : `clock off by ${formatDuration(Math.abs(offset))}`]),
+    fences.length === 0 ? 'no fence' : `fence: ${fences.join(', ')}`,
+  ].join(', ');
+}
+
+function storagesOf({ containers }: ClusterContext): string[] {
+  return [
+    ...new Set(
+      containers.flatMap((c) => [c.guest.backup.storage, ...(c.isProtected ? restoreStorages(c.guest) : [])]),
+    ),
+  ].toSorted();
+}
+
+function storageSummary({ view, facts }: ClusterContext, id: string): string {
+  const on = view?.storages.filter((s) => s.storage === id && s.active) ?? [];
+  const type = facts.storages?.find((s) => s.storage === id)?.type;
+  const [first] = on;
+  const free = on.flatMap((s) => (s.total === null || s.used === null ? [] : [s.total - s.used]));
+  return [
+    ...(type === undefined ? [] : [type]),
+    first?.shared === true ? 'shared' : 'local',
+    `on ${on.map((s) => s.node).join(', ') || 'no node'}`,
+    ...(free.length === 0 ? [] : [`${formatSize(Math.min(...free))} free`]),
+  ].join(', ');
+}
+
+function guestSummary(
+  cluster: ClusterContext,
+  context: ClusterContext['containers'][number],
+  { clusters, facts }: DoctorContext,
+): string {
+  const { guest, at, choice, detail, isProtected } = context;
+  const where = at === null ? 'not found' : copyName(at, guest.cluster);
+  if (!isProtected) return `${where}, observed only`;
+  const places = clusters
+    .flatMap((each) => usableTargets(context, each))
+    .map((t) => (t.cluster === guest.cluster ? t.node : `${t.cluster}/${t.node}`));
+  const backup = choice?.chosen ?? null;
+  const drilled = facts.drilled?.[guest.name];
+  return [
+    where,
+    guest.failover.auto ? 'automatic' : 'by hand',
+    `may go to ${places.join(', ') || 'no node'}`,
+    backup === null ? 'no usable backup' : `backup ${formatSpan(facts.at - backup.at)} old`,
+    ...(drilled === undefined || drilled.last.failure !== null ? [] : [drillHistoryText(drilled, facts.at)]),
+    ...(at === null || cluster.view === null
+      ? []
+      : [
+          exposureText(
+            splitBrainExposures(guest, at, cluster.view, detail?.onboot),
+            at.node,
+            hasBootRisk(cluster, context),
+          ),
+        ]),
+  ].join(', ');
+}

@@ -1,0 +1,106 @@
+/** Checks test restores: may they be made, what were their results, and are there remains. Pure. */
+import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
+import { roleInView } from '../../../model/copies/role.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import { listed } from '../../../util/text.ts';
+import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+import { destroyPartialCopyCommand } from '../../../decide/copies/half-restored.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { heldAt } from '../../../model/cluster/privileges.ts';
+import { grantPrivilegesCommand } from './rights.ts';
+
+export function checkDrills(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...checkDrillPrivileges(cluster),
+    ...checkFailedDrills(cluster, context),
+    ...checkUnknownTestCopies(cluster, context),
+    ...checkInterruptedRestores(cluster, context),
+  ]);
+}
+
+/** Whether the token may name the network cards of copies in their own pool; also true if its rights have not been read. */
+export function mayCreateTestCopies({ facts: { privileges } }: Pick<ClusterContext, 'facts'>): boolean {
+  return (
+    privileges === null ||
+    [`/pool/${DRILL_POOL}`, '/vms'].some((path) => heldAt(privileges, path).has('VM.Config.Network'))
+  );
+}
+
+/** Checks the rights for test copies, which are made in a pool of their own, where the token may name network cards. */
+function checkDrillPrivileges(cluster: ClusterContext): DoctorFinding[] {
+  const { name, containers, facts } = cluster;
+  const { tokenId } = facts;
+  const about: Subject = { cluster: name, kind: 'credential', name: tokenId ?? 'token' };
+  const wanted = containers.filter(({ guest, isProtected }) => isProtected && guest.drill != null);
+  if (wanted.length === 0 || mayCreateTestCopies({ facts })) return [];
+  return [
+    finding(
+      'drill-right',
+      about,
+      `it may not make test copies, so nobody knows whether ${listed(wanted.map(({ guest }) => guest.name))} would come back`,
+      'this gives it a pool for them, with the password of root:',
+      [grantPrivilegesCommand(cluster)],
+    ),
+  ];
+}
+
+function checkFailedDrills(
+  { name: cluster, containers }: ClusterContext,
+  { facts }: DoctorContext,
+): DoctorFinding[] {
+  return containers.flatMap(({ guest: { name } }) => {
+    const drilled = facts.drilled?.[name];
+    if (drilled === undefined || drilled.last.failure === null) return [];
+    const about: Subject = { cluster, kind: 'container', name };
+    return [
+      finding(
+        'drill-failed',
+        about,
+        drillHistoryText(drilled, facts.at),
+        'when it is mended, test it again:',
+        [`proxwarden drill ${name}`],
+      ),
+    ];
+  });
+}
+
+/**
+ * Finds test copies that no test here knows. After a lost state, a runner can't tell at once whether another one is testing
+ * with them.
+ */
+function checkUnknownTestCopies({ name, view }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
+  if (view === null) return [];
+  return view.guests
+    .filter((guest) => guest.lock !== 'create' && roleInView(view, guest) === 'test')
+    .filter(({ vmid }) => facts.drilling?.includes(vmid) !== true)
+    .map(({ vmid, node, type }) =>
+      finding(
+        'drill-left',
+        { cluster: name, kind: 'node', name: node },
+        `${guestLabel({ vmid, type })} is a test copy, and no test that is known here is at work on it`,
+        `check-and-failover deletes it a day after its test; sooner, if no other machine runs \`proxwarden drill\` now, on ${node}:`,
+        [`${guestCommand({ vmid, type }, 'stop')}; ${guestCommand({ vmid, type }, 'destroy')}`],
+      ),
+    );
+}
+
+/**
+ * Remains of a test or a standby whose restore was cut short. Only the vmid says what the copy was for, and its disk has its
+ * full size.
+ */
+function checkInterruptedRestores({ name, view }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
+  if (view === null) return [];
+  return view.guests
+    .filter((guest) => guest.lock === 'create' && !['copy', 'other'].includes(roleInView(view, guest)))
+    .filter(({ vmid }) => facts.drilling?.includes(vmid) !== true)
+    .map(({ vmid, node, type }) =>
+      finding(
+        'restore-left',
+        { cluster: name, kind: 'node', name: node },
+        `${guestLabel({ vmid, type })} is what a cut restore has left, and its disks take room`,
+        `if no other machine runs \`proxwarden drill\` or refreshes a standby now, on ${node}:`,
+        [`${guestCommand({ vmid, type }, 'unlock')} && ${destroyPartialCopyCommand({ vmid, type })}`],
+      ),
+    );
+}

@@ -1,0 +1,201 @@
+/** Checks the API endpoints: do they answer, for this cluster, with an accepted certificate. Pure. */
+import { formatDuration } from '../../../util/units.ts';
+import type { EndpointFacts, DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { isEndpointOfNode } from '../../../model/cluster/node.ts';
+import { offlineNodes } from './suppose.ts';
+import { listed } from '../../../util/text.ts';
+
+const DAY_MS = 86_400_000;
+/**
+ * Proxmox VE renews its certificates by itself two weeks before their end. If one has less time left than this, the renewal has
+ * failed.
+ */
+const RENEWAL_OVERDUE_MS = 10 * DAY_MS;
+/** If the certificate itself is pinned, people have to be told before the renewal. */
+const PINNED_WARNING_MS = 30 * DAY_MS;
+
+export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...cluster.facts.endpoints.flatMap((endpoint) => [
+      ...checkResponse(context, cluster, endpoint),
+      ...checkCertificate(cluster, endpoint, context.facts.at),
+    ]),
+    ...checkPinning(cluster),
+    ...checkRedundancy(cluster),
+  ]);
+}
+
+function endpointSubject(cluster: ClusterContext, { endpoint }: Pick<EndpointFacts, 'endpoint'>): Subject {
+  return { cluster: cluster.name, kind: 'endpoint', name: endpoint };
+}
+
+function checkResponse(
+  context: DoctorContext,
+  cluster: ClusterContext,
+  endpoint: EndpointFacts,
+): DoctorFinding[] {
+  const about = endpointSubject(cluster, endpoint);
+  if (cluster.facts.credentialProblem !== null) return [];
+  if (!endpoint.ok) {
+    if (endpoint.failure === 'auth' || (endpoint.failure === 'tls' && couldShareCertificate(cluster)))
+      return [];
+    if (endpoint.failure !== 'tls' && isOfFailedNode(context, cluster, endpoint)) return [];
+    const error = endpoint.error ?? 'no answer';
+    return endpoint.failure === 'tls'
+      ? [
+          finding(
+            'tls-mismatch',
+            about,
+            error,
+            'compare its fingerprint or CA with the inventory; on that node:',
+            ['pvenode cert info'],
+          ),
+        ]
+      : [
+          {
+            ...finding(
+              'endpoint-silent',
+              about,
+              error,
+              'correct api.endpoints, or make the node reachable from this machine (port 8006)',
+            ),
+            level: cluster.facts.endpoints.some((e) => e.ok) ? 'warn' : 'fail',
+          },
+        ];
+  }
+  const view = cluster.view?.endpoints.find((e) => e.endpoint === endpoint.endpoint);
+  const known = cluster.facts.nodes.map((n) => n.name);
+  if (endpoint.node !== null && known.length > 0 && !known.includes(endpoint.node))
+    return [
+      finding(
+        'endpoint-foreign',
+        about,
+        `it is ${endpoint.node}, which is not a node of ${cluster.name} (${listed(known)})`,
+        'one file of the inventory is one cluster: give stand-alone nodes and other clusters a file each',
+      ),
+    ];
+  if (view !== undefined && view.ok && !view.quorate && cluster.view !== null)
+    return [
+      finding(
+        'endpoint-no-quorum',
+        about,
+        `${endpoint.node ?? 'it'} has no quorum, and others have: it is cut off from the cluster`,
+        'mend the cluster network of that node; on it:',
+        ['pvecm status'],
+      ),
+    ];
+  return [];
+}
+
+/**
+ * Whether the endpoint belongs to a dead node, which has a finding of its own. If it names no address of a node, it may belong
+ * to any silent one.
+ */
+function isOfFailedNode(
+  context: DoctorContext,
+  { name, facts, view }: ClusterContext,
+  { endpoint }: EndpointFacts,
+): boolean {
+  const down = offlineNodes(context.facts.observation.clusters[name]);
+  const owner = view?.nodes.find((node) => isEndpointOfNode(node, endpoint));
+  if (owner !== undefined) return down.includes(owner.name);
+  return facts.endpoints.filter(({ ok }) => !ok).length <= down.length;
+}
+
+/** Whether the endpoints could share a pinned certificate. Every node has one of its own. */
+function couldShareCertificate({ config, facts }: ClusterContext): boolean {
+  const { tls } = config;
+  if (tls.kind !== 'fingerprint') return false;
+  const shown = facts.endpoints.flatMap((e) => e.certificate?.fingerprint ?? []);
+  return shown.some((one) => tls.sha256.includes(one)) && !shown.every((one) => tls.sha256.includes(one));
+}
+
+function checkPinning(cluster: ClusterContext): DoctorFinding[] {
+  const { config, facts } = cluster;
+  const about: Subject = { cluster: cluster.name, kind: 'credential', name: 'TLS' };
+  if (config.tls.kind === 'insecure')
+    return [
+      finding(
+        'tls-insecure',
+        about,
+        'certificates are not checked (tls.insecure): whoever is in between gets the token',
+        'copy /etc/pve/pve-root-ca.pem of any node to this machine and set tls: { ca: FILE }',
+      ),
+    ];
+  if (config.tls.kind !== 'fingerprint' || !couldShareCertificate(cluster)) return [];
+  const { sha256 } = config.tls;
+  const others = facts.endpoints.filter(
+    (e) => e.certificate !== null && !sha256.includes(e.certificate.fingerprint),
+  );
+  return [
+    finding(
+      'tls-fingerprint-shared',
+      about,
+      `${sha256.length === 1 ? 'one fingerprint is' : `${sha256.length} fingerprints are`} pinned for ${facts.endpoints.length} endpoints, and every node has a certificate of its own: ${listed(others.map((e) => e.endpoint))} can't be used`,
+      'pin each node’s fingerprint (`pvenode cert info` there), or copy /etc/pve/pve-root-ca.pem to this machine and set tls: { ca: FILE }, which holds for all nodes',
+    ),
+  ];
+}
+
+function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now: number): DoctorFinding[] {
+  if (endpoint.certificate === null) return [];
+  const left = endpoint.certificate.expires - now;
+  const { kind } = cluster.config.tls;
+  const pinned = kind === 'fingerprint';
+  if (left > (pinned ? PINNED_WARNING_MS : RENEWAL_OVERDUE_MS)) return [];
+  const when = left < 0 ? `expired ${formatDuration(-left)} ago` : `expires in ${formatDuration(left)}`;
+  const about = endpointSubject(cluster, endpoint);
+  if (pinned)
+    return [
+      {
+        ...finding(
+          'tls-expires',
+          about,
+          `its certificate ${when}; Proxmox VE renews it two weeks before its end, the new one has another fingerprint, and this machine then refuses the node`,
+          'copy /etc/pve/pve-root-ca.pem of any node to this machine and set tls: { ca: FILE }, which holds for years',
+        ),
+        level: 'warn',
+      },
+    ];
+  const refused = kind === 'ca' || kind === 'system';
+  return [
+    {
+      ...finding(
+        'tls-expires',
+        about,
+        `its certificate ${when}${left < 0 || !refused ? '' : ', and is then refused'}`,
+        'Proxmox VE should have renewed it by itself two weeks before its end; on that node:',
+        ['pvecm updatecerts --force', 'pvenode cert info'],
+      ),
+      level: left < 0 && refused ? 'fail' : 'warn',
+    },
+  ];
+}
+
+/** Reports a missing second endpoint: when the only one dies with its node, nobody can be asked. */
+function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
+  const { facts, view, config } = cluster;
+  if (view === null || view.standalone) return [];
+  const known = new Set(facts.endpoints.map((e) => e.node));
+  // A silent endpoint may belong to the node that seems to have none.
+  if (facts.endpoints.some((e) => !e.ok)) return [];
+  const without = facts.nodes.filter((n) => !known.has(n.name));
+  if (without.length === 0) return [];
+  const one = config.endpoints.length === 1;
+  const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
+  const add = without.map((n) => (n.ip === null ? n.name : `https://${n.ip}:8006`));
+  return [
+    {
+      ...finding(
+        'endpoint-missing',
+        about,
+        one
+          ? `${config.endpoints[0] ?? ''} is the only endpoint: when its node dies the cluster can't be asked, and nothing is failed over`
+          : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not among the endpoints: when the others are down nobody can be asked`,
+        `add to api.endpoints: ${add.join(', ')}`,
+      ),
+      level: one ? 'fail' : 'warn',
+    },
+  ];
+}

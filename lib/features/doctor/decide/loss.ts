@@ -1,0 +1,39 @@
+/** Estimates how much may be lost when a node dies: all work since the last backup of its scheduled job. Pure. */
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import type { BackupJob } from '../../../model/cluster/storage.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import type { Consequence } from './consequences.ts';
+import type { DoctorFacts } from './facts.ts';
+import { longestScheduleGap } from './schedule.ts';
+
+/** The longest time between two backups on that storage, milliseconds; null: none is scheduled, or the schedule is not understood. */
+export function longestBackupInterval(
+  jobs: readonly BackupJob[],
+  vmid: number,
+  storage: string,
+): number | null {
+  const gaps = jobs
+    .filter((job) => job.enabled && job.storage === storage && job.guests.includes(vmid))
+    .map((job) => (job.schedule === null ? null : longestScheduleGap(job.schedule)));
+  const known = gaps.filter((gap) => gap !== null);
+  // Several jobs together save the container at least as often as the most frequent one.
+  return known.length === 0 ? null : Math.min(...known);
+}
+
+/** Adds the largest loss to consequences in which a backup is restored after the death of a node. */
+export function withDataLoss(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  found: readonly Consequence[],
+): readonly Consequence[] {
+  return found.map((consequence) => {
+    const guest = inventory.guests[consequence.container];
+    const { from, backupAt = null } = consequence.action ?? {};
+    if (consequence.event !== 'node-dies' || guest === undefined || from === undefined || backupAt === null)
+      return consequence;
+    const { storage } = guestForCluster(guest, from.cluster).backup;
+    const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storage);
+    // If a job has failed, or is late, the present gap may be longer already.
+    return gap === null ? consequence : { ...consequence, worstLossMs: Math.max(gap, facts.at - backupAt) };
+  });
+}

@@ -1,0 +1,99 @@
+/** Finds problems that would make each container's restore fail, on each node that it may go to. Pure. */
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import { storedKind, type GuestRef } from '../../../model/cluster/guest-kind.ts';
+import { diskUsedBy, memoryUsedBy } from '../../../model/cluster/lookup.ts';
+import { guestIssues, restoreTarget } from '../../../decide/target/container-issues.ts';
+import { targetIssues } from '../../../decide/target/node-issues.ts';
+import { requiredDiskBytes } from '../../../decide/target/disk-space.ts';
+import type { ResourceNeeds, RestoreIssue } from '../../../decide/target/issue.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { usableTargets } from './places.ts';
+import { listed } from '../../../util/text.ts';
+
+export function checkRestores(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) =>
+    cluster.containers
+      // Templates have a finding of their own.
+      .filter((guest) => guest.isProtected && guest.at !== null && guest.detail?.template !== true)
+      .flatMap((guest) => {
+        const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
+        return [...checkGuestIssues(cluster, guest, about), ...checkTargetIssues(cluster, guest, about)];
+      }),
+  );
+}
+
+/** The config in the backup that would be used, and the present one, which the next backup will have. */
+function configsOf({ choice, backups, detail }: GuestContext): ArchivedConfig[] {
+  const backup = (choice?.chosen ?? backups[0])?.archived?.config;
+  return [...(backup === undefined ? [] : [backup]), ...(detail === null ? [] : [detail.config])];
+}
+
+/** Removes repeated issues. */
+function uniqueIssues(issues: readonly RestoreIssue[]): RestoreIssue[] {
+  return [...new Map(issues.map((issue) => [issue.what, issue])).values()];
+}
+
+/** The entry with the vmid of today's copy, since the messages are about that copy. */
+function withCurrentVmid({ guest, at }: GuestContext): GuestContext['guest'] & Pick<GuestRef, 'type'> {
+  return { ...guest, ...storedKind(at ?? {}), vmid: at?.vmid ?? guest.vmid };
+}
+
+function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about: Subject): DoctorFinding[] {
+  if (view === null) return [];
+  const issues = configsOf(context).flatMap((config) => guestIssues(withCurrentVmid(context), config, view));
+  return uniqueIssues(issues).map((issue) =>
+    issueFinding(issue, issue.what, issue.severity === 'blocks', about),
+  );
+}
+
+/** Issues of single nodes. If some nodes can take the container, those that can't are only a warning. */
+function checkTargetIssues(cluster: ClusterContext, context: GuestContext, about: Subject): DoctorFinding[] {
+  const { view } = cluster;
+  const places = usableTargets(context, cluster).filter(
+    ({ node }) => view?.nodes.find((n) => n.name === node)?.online === true,
+  );
+  if (view === null || places.length === 0) return [];
+  const [config = null] = configsOf(context);
+  const content = {
+    rootUsed: context.at === null ? null : diskUsedBy(view, context.at),
+    backup: context.choice?.chosen ?? null,
+  };
+  const needs: ResourceNeeds = {
+    memory: config?.memory ?? context.detail?.memMax ?? null,
+    memoryUsed: context.at === null ? null : memoryUsedBy(view, context.at),
+    disk: (storage) => requiredDiskBytes(storage, context.guest.failover, config, content),
+  };
+  const byIssue = new Map<string, { issue: RestoreIssue; nodes: string[] }>();
+  let free = places.length;
+  for (const { node } of places) {
+    const issues = uniqueIssues(
+      targetIssues(withCurrentVmid(context), config, restoreTarget(view, node), needs),
+    );
+    if (issues.some((issue) => issue.severity === 'blocks')) free -= 1;
+    for (const issue of issues) {
+      const known = byIssue.get(issue.what) ?? { issue, nodes: [] };
+      known.nodes.push(node);
+      byIssue.set(issue.what, known);
+    }
+  }
+  return [...byIssue.values()].map(({ issue, nodes }) =>
+    issueFinding(
+      issue,
+      `on ${listed(nodes)}: ${issue.what}`,
+      issue.severity === 'blocks' && free === 0,
+      about,
+    ),
+  );
+}
+
+/** Makes a finding from an issue. A loss without a remedy is accepted by the inventory, or can't be avoided. */
+function issueFinding(issue: RestoreIssue, text: string, fatal: boolean, about: Subject): DoctorFinding {
+  if (issue.severity === 'tight') return finding('restore-tight', about, text, issue.fix);
+  if (issue.severity === 'loses')
+    return {
+      ...finding('restore-loses', about, text, issue.fix),
+      level: issue.fix === null ? 'note' : 'warn',
+    };
+  return { ...finding('restore-blocked', about, text, issue.fix), level: fatal ? 'fail' : 'warn' };
+}

@@ -1,0 +1,88 @@
+/** Checks root shells on the nodes, if something needs them: a failover with the same vmid, a restore by pct, ending an orphan. Pure. */
+import type { Cluster, ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { configMoveObstacles } from '../../../decide/copies/same-vmid.ts';
+import type { DoctorFinding } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { listed } from '../../../util/text.ts';
+
+/** Settings that need a root shell on some node of the cluster: `failover.identity: same-vmid (web)`; empty: there are none. */
+function shellUses(cluster: Cluster, guests: readonly ProtectedGuest[]): string[] {
+  const ours = guests.filter((c) => c.cluster === cluster.name && c.mode === 'protect');
+  const use = (what: string, users: readonly ProtectedGuest[]): string[] =>
+    users.length === 0 ? [] : [`${what} (${listed(users.map((c) => c.name))})`];
+  return [
+    ...use(
+      'failover.identity: same-vmid',
+      ours.filter((c) => c.failover.identity === 'same-vmid'),
+    ),
+    ...use(
+      'failover.restoreVia: shell',
+      ours.filter((c) => c.failover.restoreVia === 'shell'),
+    ),
+    ...(cluster.lowerVotes === undefined ? [] : ['lowerVotes: after-fence']),
+    ...(cluster.orphans === 'stop' || Object.values(cluster.nodes).some((n) => n.orphans === 'stop')
+      ? ['orphans: stop']
+      : []),
+  ];
+}
+
+export function checkShells(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...checkShellAccess(cluster, context),
+    ...cluster.containers.flatMap((guest) => checkConfigMove(cluster, guest)),
+  ]);
+}
+
+/**
+ * Nodes without a working root shell. Moving a config needs a shell on any node; a restore by pct and lxc-stop need one on that
+ * very node.
+ */
+function checkShellAccess(
+  { name, config, facts }: ClusterContext,
+  { inventory }: DoctorContext,
+): DoctorFinding[] {
+  const shells = facts.shells ?? [];
+  const uses = shellUses(config, Object.values(inventory.guests));
+  const none = shells.every(({ why }) => why !== null);
+  return shells.flatMap(({ node, why, hint }) =>
+    why === null
+      ? []
+      : [
+          {
+            ...finding(
+              'shell-silent',
+              { cluster: name, kind: 'node', name: node },
+              `a root shell can't be had on it (${why}), which is needed for ${listed(uses) || 'what no token may do: unlocking a guest after a cut backup'}`,
+              hint ??
+                'see `shell` in the inventory, and try it: the runner must reach it without being asked anything',
+            ),
+            level: none && uses.length > 0 ? 'fail' : 'warn',
+          },
+        ],
+  );
+}
+
+function checkConfigMove(
+  { name, config, view, facts }: ClusterContext,
+  context: GuestContext,
+): DoctorFinding[] {
+  const { guest, at, detail, backups, isProtected } = context;
+  if (!isProtected || view === null || at === null || guest.failover.identity !== 'same-vmid') return [];
+  const archived = backups[0]?.archived?.config ?? null;
+  const obstacles = configMoveObstacles({
+    guest,
+    current: at,
+    view,
+    cluster: config,
+    config: detail?.config ?? archived,
+    isReplicated: facts.replicated?.includes(at.vmid),
+  });
+  return obstacles.map(({ what, fix }) =>
+    finding(
+      'same-vmid-blocked',
+      { cluster: name, kind: 'container', name: guest.name },
+      `its config can't be moved aside for a copy with the same vmid: ${what}`,
+      fix,
+    ),
+  );
+}

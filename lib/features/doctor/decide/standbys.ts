@@ -1,0 +1,221 @@
+/**
+ * Checks standbys: may they be made, are they fresh, is one left that only a person may delete, and which containers are worth
+ * one. Pure.
+ */
+import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
+import { standbyVmids } from '../../../model/copies/standby.ts';
+import { DRILL_POOL, leavePoolCommand } from '../../../model/cluster/roles.ts';
+import { listed } from '../../../util/text.ts';
+import { formatAgo } from '../../../util/units.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { destroyStandbyCommand } from '../../../decide/standby/kept.ts';
+import { blockerFromObservation, standbyOverview } from '../../../decide/standby/overview.ts';
+import { tagObstacle } from '../../standby/decide/tags.ts';
+import { formatRoughDuration, createEstimator } from '../../../decide/times/expected.ts';
+import { exclusionsForJob } from './copies-saved.ts';
+import { mayCreateTestCopies } from './drills.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { heldAt } from '../../../model/cluster/privileges.ts';
+import { grantPrivilegesCommand } from './rights.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+
+/** By then a new backup has been restored. */
+const FRESH_MS = 3 * 3_600_000;
+/** A restore that takes longer than this is worth a standby; a shorter one isn't. */
+const SLOW_RESTORE_MS = 120_000;
+const SHORT_MS = 15_000;
+
+export function checkStandbys(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => [
+    ...checkStandbyPrivileges(cluster),
+    ...checkFreshness(cluster, context),
+    ...checkPoolMembership(cluster),
+    ...checkNeedlessBackups(cluster),
+    ...suggestStandbys(cluster, context),
+  ]);
+}
+
+/** The token can't list the pool, but a member shows by the privileges that the token has on it. */
+function checkPoolMembership({
+  name: cluster,
+  containers,
+  facts: { privileges },
+}: ClusterContext): DoctorFinding[] {
+  if (privileges === null) return [];
+  const usual = heldAt(privileges, '/vms');
+  const extra = [...heldAt(privileges, `/pool/${DRILL_POOL}`)].filter(
+    (one) => one.startsWith('VM.') && !usual.has(one),
+  );
+  return containers.flatMap(({ guest: { name, vmid }, at }) => {
+    if (at === null || extra.length === 0 || !standbyVmids(vmid).includes(at.vmid)) return [];
+    const granted = heldAt(privileges, `/vms/${at.vmid}`);
+    if (!extra.every((one) => granted.has(one))) return [];
+    return [
+      finding(
+        'standby-in-pool',
+        { cluster, kind: 'container', name },
+        `${guestLabel(at)} is the live guest, and is still in the test pool, where the token has ${listed(extra)}`,
+        'take it out, as root on a node:',
+        [leavePoolCommand(at.vmid)],
+      ),
+    ];
+  });
+}
+
+function guestsWithStandby({ containers }: ClusterContext): readonly GuestContext[] {
+  return containers.filter(({ guest }) => guest.standby !== undefined);
+}
+
+function checkStandbyPrivileges(cluster: ClusterContext): DoctorFinding[] {
+  const wanted = guestsWithStandby(cluster);
+  const who = cluster.facts.tokenId;
+  const about: Subject = { cluster: cluster.name, kind: 'credential', name: who ?? 'token' };
+  const { tags } = cluster.facts;
+  const obstacle = tags == null ? null : tagObstacle(tags);
+  if (wanted.length > 0 && obstacle !== null)
+    return [
+      finding(
+        'standby-right',
+        about,
+        `no standby can be taken over, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first: ${obstacle.why}`,
+        'let ProxWarden set its own, as root on a node:',
+        obstacle.commands,
+      ),
+    ];
+  if (wanted.length === 0 || mayCreateTestCopies(cluster)) return [];
+  return [
+    finding(
+      'standby-right',
+      about,
+      `it may not make standbys, so ${listed(wanted.map(({ guest }) => guest.name))} would have to be restored first`,
+      'this gives it a pool for them, with the password of root:',
+      [grantPrivilegesCommand(cluster)],
+    ),
+  ];
+}
+
+function checkFreshness(
+  { name: cluster, containers, view }: ClusterContext,
+  { inventory, facts }: DoctorContext,
+): DoctorFinding[] {
+  const { standbys, at: now } = facts;
+  if (standbys === undefined) return [];
+  const barred = blockerFromObservation(facts.observation.clusters, { saved: false });
+  const rows = standbyOverview(inventory.guests, standbys, facts.state.containers, barred);
+  return containers.flatMap(({ guest: { name, standby }, at, choice }) => {
+    const row = rows.find((overview) => overview.container === name);
+    if (row === undefined) return [];
+    const about: Subject = { cluster, kind: 'container', name };
+    const touched = row.others.flatMap((other) => {
+      const there = view?.guests.find(({ vmid }) => vmid === other.vmid);
+      // The last refresh noted this, and the standby may be gone by now.
+      const isGone = view !== null && view.cluster === other.cluster && there === undefined;
+      return other.kept === null || isGone ? [] : [{ ...other, status: there?.status }];
+    });
+    const newest = choice?.chosen ?? null;
+    const isLate =
+      newest !== null && now - newest.at > FRESH_MS && (row.ready?.backupAt ?? -Infinity) < newest.at;
+    const [unusable = null] = row.others.flatMap((other) =>
+      other.kept === null ? (barred(other) ?? []) : [],
+    );
+    const why = standbys.containers[name]?.problem ?? (row.ready === null ? unusable : null);
+    // A failover onto the standby looks like this. A new standby is made when the container has moved on.
+    const runsThere =
+      standby !== undefined && at?.cluster === standby.target.cluster && at.node === standby.target.node;
+    return [
+      ...touched.map(({ vmid, node, kept, status, type }) =>
+        finding(
+          'standby-touched',
+          about,
+          `its standby ${guestLabel({ vmid, type })} on ${node} is left alone: ${kept ?? ''}`,
+          `when nobody needs what is in it, on ${node}:`,
+          [destroyStandbyCommand({ vmid, type, kept }, status)],
+        ),
+      ),
+      ...(standby !== undefined && !runsThere && (isLate || why !== null)
+        ? [
+            finding(
+              'standby-old',
+              about,
+              `${row.ready === null ? 'it has no standby' : `its standby is of the backup of ${formatAgo(row.ready.backupAt, now)}`}, so a failover would restore the newest one${why === null ? '' : `: ${why}`}`,
+              'ProxWarden does that by itself when its service is well, its standby’s node answers, and no failover is near; to do it now:',
+              [`proxwarden standby refresh ${name}`],
+            ),
+          ]
+        : []),
+    ];
+  });
+}
+
+/** A job over all guests takes the time and the room of another backup for each standby. */
+function checkNeedlessBackups(cluster: ClusterContext): DoctorFinding[] {
+  return (cluster.facts.jobs ?? []).flatMap((job) => {
+    const copies = exclusionsForJob(cluster, job);
+    if (!job.enabled || copies === null || copies.standbys.length === 0) return [];
+    return [
+      finding(
+        'standby-saved',
+        { cluster: cluster.name, kind: 'cluster', name: cluster.name },
+        `backup job ${job.id} saves the standbys, too, which takes time and room, and helps nobody`,
+        'leave them out, and the copies that tests make:',
+        [`pvesh set /cluster/backup/${job.id} --exclude ${copies.all.join(',')}`],
+      ),
+    ];
+  });
+}
+
+/** Containers that are worth a standby, by the time that restores have taken here. Before the first restore nobody knows. */
+function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
+  const { journals = [] } = facts;
+  const isMeasured = journals.some(({ steps }) =>
+    steps.some(({ task }) => isTask(task, 'restore') && task.endedAt !== undefined),
+  );
+  if (!isMeasured) return [];
+  const times = createEstimator(journals);
+  const restores = cluster.containers.flatMap(({ guest, at, choice, isProtected }) => {
+    const { name, standby, nodes, failover } = guest;
+    const target = standby?.target ?? nodes[0];
+    if (!isProtected || failover.identity === 'same-vmid' || !choice?.chosen || target === undefined)
+      return [];
+    const { storage } = guestForCluster(guest, cluster.name).backup;
+    const bytes = choice.chosen.size;
+    const ms = times.task({
+      container: name,
+      type: at?.type,
+      verb: 'restore',
+      node: target.node,
+      storage,
+      bytes,
+    });
+    return ms === null ? [] : [{ name, ms, has: standby !== undefined }];
+  });
+  const reported = (those: typeof restores): string =>
+    listed(those.map(({ name, ms }) => `${name} (${formatRoughDuration(ms)})`));
+  const long = restores
+    .filter(({ ms, has }) => !has && ms >= SLOW_RESTORE_MS)
+    .toSorted((a, b) => b.ms - a.ms);
+  const short = restores.filter(({ ms, has }) => has && ms < SHORT_MS);
+  const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
+  return [
+    ...(long.length === 0
+      ? []
+      : [
+          finding(
+            'standby-worth',
+            about,
+            `a standby would save the restore when a node dies: ${reported(long)}`,
+            'write standby: { node: … } to them; each takes the room of two copies',
+          ),
+        ]),
+    ...(short.length === 0
+      ? []
+      : [
+          finding(
+            'standby-small',
+            about,
+            `a standby saves little more than its disk costs where a restore is as short: ${reported(short)}`,
+            'take standby: out of their entries, if you need the room',
+          ),
+        ]),
+  ];
+}

@@ -1,0 +1,69 @@
+/**
+ * Describes how a small machine becomes a cluster's third vote, a QDevice: the commands in their order, and what helps when
+ * they fail. Pure.
+ */
+import { listed } from '../../../util/text.ts';
+import type { ClusterFacts } from './facts.ts';
+import { deviceVotes } from '../../../decide/nodes/quorum-without.ts';
+
+export interface QDeviceRecipe {
+  readonly fix: string;
+  readonly commands: readonly string[];
+  /** Errors that the commands may give, and what helps then. */
+  readonly troubles: readonly string[];
+}
+
+export interface QDeviceInput {
+  readonly nodes: readonly { readonly name: string; readonly ip: string | null }[];
+  /** The machine that runs ProxWarden. */
+  readonly runner: { readonly addresses: readonly string[]; readonly macs: readonly string[] };
+}
+
+export const RESTART_QDEVICE = 'systemctl restart corosync-qdevice';
+
+/** The step that makes an existing QDevice vote again; null: there is none, or it votes. */
+export function qdeviceFix({ qdevice, deaf = [] }: Pick<ClusterFacts, 'qdevice' | 'deaf'>): string | null {
+  if (deaf.length > 0) return `type \`${RESTART_QDEVICE}\` on ${listed(deaf)}`;
+  const isLost = qdevice !== null && qdevice !== 'unread' && !deviceVotes(qdevice.state);
+  return isLost ? 'bring the QDevice back (`proxwarden doctor` shows how)' : null;
+}
+
+/** The beginning of guests' MAC addresses, unless somebody has chosen another one (Proxmox VE 8.1 and later). */
+const GUEST_MAC_PREFIX = 'BC:24:11:';
+
+/** The steps for these nodes. They use the machine that runs ProxWarden, unless that goes down with one of the nodes. */
+export function qdeviceRecipe({ nodes, runner }: QDeviceInput): QDeviceRecipe {
+  const { addresses, macs } = runner;
+  const names = nodes.map(({ name }) => name);
+  const first = names[0] ?? 'one node';
+  const isNode = nodes.some(({ ip }) => ip !== null && addresses.includes(ip));
+  const isGuest = macs.some((mac) => mac.startsWith(GUEST_MAC_PREFIX));
+  const here = isNode || isGuest ? null : nearestAddress(addresses, nodes[0]?.ip ?? '');
+  const there = here === null ? 'that machine' : 'this machine';
+  const steps: readonly (readonly [string, string])[] = [
+    ['apt install corosync-qnetd', `on ${there}`],
+    ['apt install corosync-qdevice', `on ${listed(names)}`],
+    [`pvecm qdevice setup ${here ?? 'ITS-ADDRESS'}`, `on ${first}`],
+  ];
+  const width = Math.max(...steps.map(([command]) => command.length));
+  return {
+    fix: `make ${here === null ? 'a small machine that runs on none of the nodes' : 'this machine'} the third vote (a QDevice): then the cluster stays writable when a node dies. Type as root, while all nodes are online; the last command asks for the root password of ${there}:`,
+    commands: steps.map(([command, where]) => `${command.padEnd(width)}  # ${where}`),
+    troubles: [
+      `“Permission denied”: ${there} lets root in only by key. Append /root/.ssh/id_rsa.pub of ${first} to /root/.ssh/authorized_keys on ${there}, and repeat the last command`,
+      `“Host key verification failed”: ${first} does not know ${there} yet. Type \`ssh root@${here ?? 'ITS-ADDRESS'}\` on ${first}, compare the key and say yes, and repeat the last command`,
+      '“corosync-qdevice-net-certutil: command not found”: a node lacks corosync-qdevice',
+      '“store already initialised”: repeat the last command with --force',
+    ],
+  };
+}
+
+/** Chooses the address that has most in common with a node's, since the nodes reach that network. */
+function nearestAddress(addresses: readonly string[], node: string): string | null {
+  const common = (address: string): number => {
+    let length = 0;
+    while (length < address.length && address[length] === node[length]) length += 1;
+    return length;
+  };
+  return addresses.toSorted((a, b) => common(b) - common(a))[0] ?? null;
+}

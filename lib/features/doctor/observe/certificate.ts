@@ -1,0 +1,20 @@
+/** Reads the certificate that an endpoint shows, whoever signed it. Nothing is sent over that connection. */
+import type { CertificateFacts } from '../decide/facts.ts';
+import { FailedError } from '../../../util/errors.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+
+/** Null when there is no certificate to see. Rejects only when `signal` aborts. */
+export async function tryReadCertificate(
+  endpoint: string,
+  runtime: Pick<Runtime, 'certificate'>,
+  signal?: AbortSignal,
+): Promise<CertificateFacts | null> {
+  try {
+    const { sha256, validTo } = await runtime.certificate(endpoint, { signal });
+    const expires = Date.parse(validTo);
+    return Number.isNaN(expires) ? null : { fingerprint: sha256, expires };
+  } catch (error) {
+    if (error instanceof FailedError) return null;
+    throw error;
+  }
+}

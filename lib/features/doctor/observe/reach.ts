@@ -1,0 +1,32 @@
+/**
+ * Tries whether nodes really reach the storages of backups. The cluster's list goes on saying `available` for minutes after a
+ * node has lost one; a listing through that node fails as a restore there would.
+ */
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { CallOptions } from '../../../pve/http/transport.ts';
+
+/** Marks storages in the view as not active if they can't be listed. `vmid`: only its backups are listed, to keep answers small. */
+export async function verifyStorageAccess(
+  view: ClusterView,
+  wanted: ReadonlyMap<string, number>,
+  api: Pick<PveApi, 'backups'>,
+  options: CallOptions,
+): Promise<void> {
+  const responding = new Set(view.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
+  await Promise.all(
+    view.storages
+      .filter((s) => s.active && s.content.includes('backup') && responding.has(s.node))
+      .map(async (storage) => {
+        const vmid = wanted.get(storage.storage);
+        if (vmid === undefined) return;
+        try {
+          await api.backups(storage.node, storage.storage, { ...options, vmid });
+        } catch (error) {
+          rethrowUnlessRequestFailed(error, options.signal);
+          storage.active = false;
+        }
+      }),
+  );
+}

@@ -1,0 +1,94 @@
+/** Compares two audits, before and after a change of the inventory. Pure. */
+import { plainText } from '../../../../util/text.ts';
+import { OUTCOME_RANK, type AuditedGuest, type NodeAudit } from './model.ts';
+
+export interface AuditChange {
+  readonly container: string;
+  readonly cluster: string;
+  readonly node: string;
+  readonly kind: 'worse' | 'better' | 'new';
+  /** The change in one sentence. */
+  readonly text: string;
+}
+
+type Outcome = AuditedGuest['outcome'];
+
+const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
+  'stays-down': 'would stay down',
+  'by-hand': 'would wait for you',
+  automatic: 'would come back by itself',
+};
+
+interface Placed extends AuditedGuest {
+  readonly cluster: string;
+  readonly node: string;
+}
+
+/** The changes, the worst first. `after`: the audit with the change. */
+export function auditChanges(before: readonly NodeAudit[], after: readonly NodeAudit[]): AuditChange[] {
+  const [old, now] = [placed(before), placed(after)];
+  const changes = [...now.values()].flatMap((one): AuditChange[] => {
+    const { container, outcome, cluster, node } = one;
+    const was = old.get(container);
+    if (was?.outcome === outcome) return [];
+    const isWorse = was !== undefined && OUTCOME_RANK[outcome] < OUTCOME_RANK[was.outcome];
+    const outcomeText =
+      isWorse && outcome === 'stays-down' ? 'would no longer come back' : OUTCOME_TEXT[outcome];
+    return [
+      {
+        container,
+        cluster,
+        node,
+        kind: was === undefined ? 'new' : isWorse ? 'worse' : 'better',
+        text: `with this change ${container} ${outcomeText} when ${node} dies${reasonOf(one)}`,
+      },
+    ];
+  });
+  const gone = [...old.values()]
+    .filter(({ container, outcome }) => !now.has(container) && outcome !== 'stays-down')
+    .map(({ container, cluster, node }): AuditChange => ({
+      container,
+      cluster,
+      node,
+      kind: 'worse',
+      text: `with this change ${container} would no longer come back when ${node} dies: nothing protects it any more`,
+    }));
+  const order: readonly AuditChange['kind'][] = ['worse', 'new', 'better'];
+  return [...gone, ...changes].toSorted((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
+}
+
+function placed(audit: readonly NodeAudit[]): ReadonlyMap<string, Placed> {
+  return new Map(
+    audit.flatMap(({ cluster, node, containers }) =>
+      containers.map((guest) => [guest.container, { ...guest, cluster, node }] as const),
+    ),
+  );
+}
+
+function reasonOf({ why, remedy }: AuditedGuest): string {
+  return `${why === null ? '' : `: ${why}`}${remedy === null ? '' : ` → ${remedy}`}`;
+}
+
+const NO_CHANGE_TEXT = 'This changes nothing in what comes back when a node dies.';
+/** A comment on GitHub has a limited length. */
+const MAX_CHANGES = 100;
+
+/** A line for each change. */
+export function auditChangesText(changes: readonly AuditChange[]): string[] {
+  return changes.length === 0 ? [NO_CHANGE_TEXT] : changes.map(({ text }) => text);
+}
+
+/** The changes for a pull request. No text of the inventory can become markup, a link or a mention. */
+export function auditChangesMarkdown(changes: readonly AuditChange[]): string {
+  const icon = { worse: '🔴', new: '🔵', better: '🟢' } as const;
+  const more = changes.length - MAX_CHANGES;
+  return [
+    '### If a node dies',
+    '',
+    ...(changes.length === 0 ? [NO_CHANGE_TEXT] : []),
+    ...changes
+      .slice(0, MAX_CHANGES)
+      .map(({ kind, text }) => `- ${icon[kind]} \`${plainText(text, 500).replaceAll('`', "'")}\``),
+    ...(more > 0 ? [`- and ${more} more: \`proxwarden audit --with\` has them all`] : []),
+  ].join('\n');
+}

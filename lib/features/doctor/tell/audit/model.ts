@@ -1,0 +1,175 @@
+/** Prepares “If this node dies now”: the findings of `doctor` by node, with the worst first. Pure. */
+import type { RecoveryTime } from '../../decide/back.ts';
+import { BOOT_RISKS } from '../../decide/boot-hold.ts';
+import type { Consequence } from '../../decide/consequences.ts';
+import type { DoctorFinding } from '../../decide/facts.ts';
+import { isGuestStoppedManually } from '../../../../decide/health/stopped-by-hand.ts';
+import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { roleInView } from '../../../../model/copies/role.ts';
+import type { Observation } from '../../../../model/cluster/observation.ts';
+import { blockReason, remedy } from '../consequences.ts';
+import { groupBy } from '../../../../util/lists.ts';
+
+export interface AuditedGuest {
+  readonly container: string;
+  /** Absent: a container. */
+  readonly type?: 'qemu';
+  /** `by-hand`: the container comes back once a person has typed `commands`. */
+  readonly outcome: 'automatic' | 'by-hand' | 'stays-down';
+  /** The node on which it comes back; null: it doesn't. */
+  readonly to: string | null;
+  /** When it is back; null: it doesn't come back, or no restore has been measured yet. */
+  readonly back: RecoveryTime | null;
+  /** Age of the backup that would be used, in milliseconds: everything since then is lost. Null: the container does not come back. */
+  readonly lostMs: number | null;
+  /**
+   * The same if the node dies right before the next scheduled backup; null: the container does not come back, or no backup is
+   * scheduled.
+   */
+  readonly worstLossMs: number | null;
+  /** Why the container does not come back by itself; null: it does. */
+  readonly why: string | null;
+  readonly commands: readonly string[];
+  /** The smallest change that would help; null: none is needed, or none is known. */
+  readonly remedy: string | null;
+}
+
+export interface NodeAudit {
+  readonly cluster: string;
+  readonly node: string;
+  /** The node is down already. */
+  readonly isDown: boolean;
+  /** Containers that stay down come first, then those that wait for a person, then the rest, the longest outage first. */
+  readonly containers: readonly AuditedGuest[];
+  /** Containers that somebody has stopped: they are left alone, also when the node dies. */
+  readonly off: readonly { readonly container: string; readonly why: string }[];
+  /** How many other guests run there, without protection. */
+  readonly others: number;
+  /** Why some of the containers would wait for long, or be down again at once; null: none would. */
+  readonly slowed: Pick<DoctorFinding, 'text' | 'fix'> | null;
+}
+
+export interface AuditInput {
+  readonly observation: Pick<Observation, 'clusters'>;
+  readonly consequences: readonly Consequence[];
+  readonly findings: readonly DoctorFinding[];
+  /** Only nodes with one of these containers; undefined: all nodes. */
+  readonly only?: ReadonlySet<string> | undefined;
+  readonly now: number;
+}
+
+/** The order of outcomes, the worst first. */
+export const OUTCOME_RANK = { 'stays-down': 0, 'by-hand': 1, automatic: 2 } as const;
+
+/** Every node that is online. Those on which something stays down come first. */
+export function auditOf({ observation, consequences, findings, only, now }: AuditInput): NodeAudit[] {
+  const found = groupBy(consequences, ({ cluster, node }) => `${cluster}/${node}`);
+  // If a death leaves no quorum, its decisions know neither where copies are nor their kind.
+  const vms = new Set(
+    consequences.flatMap(({ container, decision }) => (decision.current?.type === 'qemu' ? [container] : [])),
+  );
+  const nodes = Object.values(observation.clusters).flatMap((view) =>
+    view.nodes.flatMap(({ name, online }): NodeAudit[] => {
+      const all = found.get(`${view.cluster}/${name}`) ?? [];
+      const nodeFailures = all.filter(({ event }) => event === 'node-dies');
+      const own = nodeFailures.filter(({ decision }) => !isGuestStoppedManually(decision.verdict));
+      if (nodeFailures.length === 0 && (!online || only !== undefined)) return [];
+      // Uses all events: if a death leaves no quorum, its decisions do not know copies that have moved.
+      const here = new Set(all.map(({ decision }) => decision.current?.vmid));
+      const others = view.guests.filter(
+        (g) =>
+          g.node === name &&
+          g.status === 'running' &&
+          !here.has(g.vmid) &&
+          ['copy', 'other'].includes(roleInView(view, g)),
+      );
+      return [
+        {
+          cluster: view.cluster,
+          node: name,
+          isDown: !online,
+          containers: own
+            .map((consequence) => ({
+              ...audited(consequence, now),
+              ...(vms.has(consequence.container) ? { type: 'qemu' as const } : {}),
+            }))
+            .toSorted(worstFirst),
+          off: nodeFailures.flatMap(({ container, decision: { verdict } }) =>
+            isGuestStoppedManually(verdict) ? [{ container, why: verdict.reason }] : [],
+          ),
+          // With `only`, the rest of the inventory would count as others, too.
+          others: only === undefined ? others.length : 0,
+          slowed:
+            own.length === 0
+              ? null
+              : (findings.find(
+                  (f) => f.id === 'limits-low' && f.cluster === view.cluster && f.name === name,
+                ) ?? watchdogResetWarning(findings, view.cluster, name)),
+        },
+      ];
+    }),
+  );
+  const worst = ({ containers }: NodeAudit): number => OUTCOME_RANK[containers[0]?.outcome ?? 'automatic'];
+  return nodes.toSorted((a, b) => worst(a) - worst(b));
+}
+
+/** A warning if the node that is left when `node` dies has its watchdog armed, and so is reset. */
+function watchdogResetWarning(
+  findings: readonly DoctorFinding[],
+  cluster: string,
+  node: string,
+): NodeAudit['slowed'] {
+  const armed = findings.find(
+    (f) => f.id === 'watchdog-armed' && f.cluster === cluster && f.name !== node,
+  )?.name;
+  if (armed === undefined) return null;
+  return {
+    text: `${armed} would reset itself 70 s later with all that runs there, since its HA watchdog is armed`,
+    fix: `wait ten minutes, or on ${armed}, while all nodes are up: \`systemctl restart pve-ha-lrm\``,
+  };
+}
+
+function audited(consequence: Consequence, now: number): AuditedGuest {
+  const { container, outcome, action, back = null, commands } = consequence;
+  const isBack = outcome === 'automatic' || outcome === 'by-hand';
+  return {
+    container,
+    outcome: isBack ? outcome : 'stays-down',
+    to: action === null ? null : targetLabel(action.target, action.from.cluster),
+    back,
+    lostMs: action?.backupAt == null ? null : Math.max(now - action.backupAt, 0),
+    worstLossMs: consequence.worstLossMs ?? null,
+    why: outcome === 'automatic' ? null : blockReason(consequence),
+    commands,
+    remedy: isBack ? null : remedy(consequence),
+  };
+}
+
+export type Advice = Pick<DoctorFinding, 'text' | 'fix' | 'commands'>;
+
+/** The ways in which an original can still start beside its copy after a boot. */
+export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
+  return findings.flatMap(({ id, text, fix, commands }) =>
+    BOOT_RISKS.includes(id) ? [{ text, fix, commands }] : [],
+  );
+}
+
+/** The advice to lose less data: for each backup job that could run more often, its command. */
+export function rpoAdvice(findings: readonly DoctorFinding[]): Advice[] {
+  return findings.flatMap(({ id, text, fix, commands }) =>
+    id === 'backup-more-often' ? [{ text, fix, commands }] : [],
+  );
+}
+
+function worstFirst(a: AuditedGuest, b: AuditedGuest): number {
+  return (
+    OUTCOME_RANK[a.outcome] - OUTCOME_RANK[b.outcome] ||
+    (b.back?.ms ?? 0) - (a.back?.ms ?? 0) ||
+    (b.lostMs ?? 0) - (a.lostMs ?? 0)
+  );
+}
+
+/** The containers of all nodes that would stay down. */
+export function staysDown(audit: readonly NodeAudit[]): AuditedGuest[] {
+  return audit.flatMap(({ containers }) => containers.filter(({ outcome }) => outcome === 'stays-down'));
+}

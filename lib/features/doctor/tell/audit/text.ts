@@ -1,0 +1,133 @@
+/** Writes the output of `audit`. Pure. */
+import { table } from '../../../../tell/formats/tables.ts';
+import { wrapText, wrapHanging } from '../../../../tell/formats/wrap.ts';
+import { capitalize } from '../../../../util/text.ts';
+import { code, list, escapeMarkdown, table as markdownTable } from '../../../../tell/formats/markdown.ts';
+import type { Advice, NodeAudit } from './model.ts';
+import {
+  columnsOf,
+  emptyText,
+  outcomeSummary,
+  nodeName,
+  offTexts,
+  othersText,
+  rowsOf,
+  timesText,
+  auditProblems,
+  auditSummary,
+  withGuests,
+  worstText,
+} from './words.ts';
+
+const INDENT = '  ';
+
+type Steps = readonly Advice[];
+
+function titled(steps: Steps, risks: Steps): (readonly [string, Steps])[] {
+  return [
+    ['To lose less', steps],
+    ['Risk', risks],
+  ];
+}
+
+/** `columns`: Infinity means that no line is broken. */
+export function auditText(
+  audit: readonly NodeAudit[],
+  columns: number,
+  steps: Steps = [],
+  risks: Steps = [],
+): string {
+  const blocks = withGuests(audit).map((node) => {
+    const rows = rowsOf(node, audit);
+    const others = othersText(node);
+    return [
+      ...wrapHanging(`${nodeFailureHeading(node, audit)}: ${headOf(node, rows)}`, columns, ''),
+      ...auditProblems(node).flatMap(({ text, remedy, commands }) => [
+        ...wrapHanging(text, columns, INDENT),
+        ...(remedy === null ? [] : wrapHanging(`→ ${remedy}`, columns, `${INDENT}${INDENT}`)),
+        ...commands.map((command) => `${INDENT}${INDENT}$ ${command}`),
+      ]),
+      ...(rows.length === 0
+        ? []
+        : table(columnsOf(node), rows, columns - INDENT.length)
+            .split('\n')
+            .map((line) => `${INDENT}${line}`)),
+      ...(others === null ? [] : [`${INDENT}${others}`]),
+    ].join('\n');
+  });
+  const end = [emptyText(audit) ?? [], offTexts(audit), auditSummary(audit), timesText(audit) ?? []].flat();
+  const advice = titled(steps, risks).flatMap(([title, all]) =>
+    all.map(({ text, fix, commands }) =>
+      [
+        ...wrapHanging(`${title}: ${text}`, columns, ''),
+        ...(fix === null ? [] : wrapHanging(`→ ${fix}`, columns, INDENT)),
+        ...commands.map((command) => `${INDENT}$ ${command}`),
+      ].join('\n'),
+    ),
+  );
+  return [...blocks, ...advice, end.flatMap((line) => wrapText(line, columns, '')).join('\n')].join('\n\n');
+}
+
+/** The heading, `pve1 dies`; for a node that is down already, the present fate of its containers. */
+function nodeFailureHeading(node: NodeAudit, audit: readonly NodeAudit[]): string {
+  return `${nodeName(node, audit)} ${node.isDown ? 'is down' : 'dies'}`;
+}
+
+/** The audit for a wiki, an issue, or the summary of a CI job. */
+export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], risks: Steps = []): string {
+  const [times, empty] = [timesText(audit), emptyText(audit)];
+  return [
+    `**${escapeMarkdown(auditSummary(audit))}**`,
+    ...(times === null ? [] : [times]),
+    ...(empty === null ? [] : [escapeMarkdown(empty)]),
+    ...offTexts(audit).map(escapeMarkdown),
+    ...withGuests(audit).flatMap((node) => {
+      const rows = rowsOf(node, audit);
+      const others = othersText(node);
+      const items = [
+        ...auditProblems(node).map(({ text, remedy, commands }) =>
+          [
+            escapeMarkdown(text),
+            ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
+            ...commands.map(code),
+          ].join(' '),
+        ),
+        ...(others === null ? [] : [others]),
+      ];
+      return [
+        `### ${escapeMarkdown(nodeFailureHeading(node, audit))}: ${escapeMarkdown(headOf(node, rows))}`,
+        ...(items.length === 0 ? [] : [list(items)]),
+        ...(rows.length === 0
+          ? []
+          : [
+              markdownTable(
+                columnsOf(node).map(capitalize),
+                rows.map((row) => row.map(escapeMarkdown)),
+              ),
+            ]),
+      ];
+    }),
+    ...titled(steps, risks).flatMap(([title, all]) =>
+      all.length === 0
+        ? []
+        : [
+            `### ${title}`,
+            list(
+              all.map(({ text, fix, commands }) =>
+                [
+                  escapeMarkdown(text),
+                  ...(fix === null ? [] : [`→ ${escapeMarkdown(fix)}`]),
+                  ...commands.map(code),
+                ].join(' '),
+              ),
+            ),
+          ],
+    ),
+  ].join('\n\n');
+}
+
+/** The heading. If the rows are left out, it names the worst of them. */
+function headOf(node: NodeAudit, rows: readonly unknown[]): string {
+  const worst = worstText(node);
+  return rows.length > 0 || worst === '' ? outcomeSummary(node) : `${outcomeSummary(node)}; ${worst}`;
+}

@@ -1,0 +1,294 @@
+/** Shows `doctor`'s predictions in a table for people. Pure. */
+import type { Consequence } from '../decide/consequences.ts';
+import type { FailoverAction } from '../../../model/decision.ts';
+import { isGuestStoppedManually } from '../../../decide/health/stopped-by-hand.ts';
+import { targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';
+import { recoveryEstimateText } from '../../../decide/times/expected.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { listed } from '../../../util/text.ts';
+import { formatAgo, formatDuration, formatSpan } from '../../../util/units.ts';
+import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
+import { parseNodeKey } from '../../../model/cluster/node.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import { stoppingGate } from '../../../decide/gate.ts';
+
+export interface PredictionRow {
+  readonly event: string;
+  readonly containers: readonly string[];
+  /** Absent: all of them are containers. */
+  readonly type?: 'qemu';
+  /** The outcome in a sentence. */
+  readonly text: string;
+  /** The commands for a person, in this order. */
+  readonly commands: readonly string[];
+  /** The change that is needed first if no command helps. */
+  readonly remedy: string | null;
+  /** When the last of the containers is back; null: none comes back, or nobody knows. */
+  readonly back: string | null;
+  /** How much data is lost, now and at worst; null: none, or nobody knows. */
+  readonly loss: string | null;
+}
+
+/** The rows of one cluster's table: by event, and containers with the same fate together. `now`: epoch ms. */
+export function predictionRows(consequences: readonly Consequence[], now: number): PredictionRow[] {
+  const all = [...new Set(consequences.map((consequence) => consequence.container))];
+  const isCut = ({ event }: Consequence): boolean => event === 'node-cut-off';
+  const remedyOf = (consequence: Consequence): string | null =>
+    isCut(consequence) || consequence.outcome !== 'blocked' ? null : remedy(consequence);
+  const groups = groupBy(consequences, (consequence) =>
+    JSON.stringify([
+      consequence.event,
+      // The text about a dead node has its name, so each node keeps a row of its own.
+      consequence.event === 'node-dies' ? consequence.node : '',
+      isCut(consequence)
+        ? partitionText(consequence, consequences)
+        : outcomeText([withoutDetails(consequence)], 0),
+      isCut(consequence)
+        ? []
+        : consequence.commands.filter((command) => command !== failoverCommand(consequence.container)),
+      remedyOf(consequence),
+    ]),
+  );
+  const nodes = new Set(consequences.map((consequence) => consequence.node)).size;
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const guests = [...new Set(group.map((consequence) => consequence.container))];
+    return {
+      text: isCut(first) ? partitionText(first, consequences) : outcomeText(group, now),
+      // The commands are the same as for a dead node, and are shown there.
+      commands: isCut(first)
+        ? []
+        : first.event === 'service-dies'
+          ? singleGuestCommands(group)
+          : commandsOf(group),
+      remedy: remedyOf(first),
+      event: eventText(group, nodes),
+      back: recoveryTimeText(group),
+      loss: lossText(group, now),
+      containers: guests.length === all.length && all.length > 3 ? ['all'] : guests,
+      ...(guestNoun(group.flatMap(({ decision }) => decision.current ?? [])) === 'guest'
+        ? { type: 'qemu' }
+        : {}),
+    };
+  });
+}
+
+/** The consequence without details that may differ within a row: the node that takes the container, and the age of its backup. */
+function withoutDetails(consequence: Consequence): Consequence {
+  const { action } = consequence;
+  if (action === null) return consequence;
+  const backupAt = action.backupAt === null ? null : 0;
+  return { ...consequence, action: { ...action, backupAt, target: { ...action.target, node: '' } } };
+}
+
+function failoverCommand(guest: string): string {
+  return `proxwarden failover ${guest}`;
+}
+
+/** The commands for all containers, each one once: one command can move several containers. */
+export function commandsOf(
+  group: readonly { readonly container: string; readonly commands: readonly string[] }[],
+): string[] {
+  const moved = group.flatMap(({ container, commands }) =>
+    commands.includes(failoverCommand(container)) ? [container] : [],
+  );
+  const others = group.flatMap(({ container, commands }) =>
+    commands.filter((command) => command !== failoverCommand(container)),
+  );
+  return [
+    ...new Set(others),
+    ...(moved.length === 0 ? [] : [failoverCommand([...new Set(moved)].join(' '))]),
+  ];
+}
+
+/** The commands if only one of the containers has failed. The others run, and must not be moved with it. */
+function singleGuestCommands(group: readonly Consequence[]): string[] {
+  const all = [...new Set(group.flatMap(({ commands }) => commands))];
+  const others = all.filter(
+    (command) => !group.some(({ container }) => command === failoverCommand(container)),
+  );
+  return all.length - others.length > 1 ? [...others, failoverCommand('NAME')] : all;
+}
+
+/** The time of the last container: `back in about 4 min`. */
+function recoveryTimeText(group: readonly Consequence[]): string | null {
+  const known = group.flatMap(({ back }) => back ?? []).toSorted((a, b) => b.ms - a.ms);
+  const [last] = known;
+  if (last === undefined || known.length < group.length) return null;
+  const after = group[0]?.outcome === 'by-hand' ? ' after that' : '';
+  return `${group.length > 1 ? 'all ' : ''}${recoveryEstimateText(last.ms, last)}${after}`;
+}
+
+/** The largest loss: `data lost: 4 h, at worst 1 d`. */
+function lossText(group: readonly Consequence[], now: number): string | null {
+  const worst = Math.max(...group.map(({ worstLossMs }) => worstLossMs ?? 0));
+  const lost = Math.max(...group.map(({ action }) => now - (action?.backupAt ?? now)));
+  // With only one container, the sentence already says how old the backup is.
+  if (worst === 0 && (group.length === 1 || lost === 0)) return null;
+  return `data lost: ${formatSpan(lost)}${worst > lost ? `, at worst ${formatDuration(worst)}` : ''}`;
+}
+
+export const UNMEASURED = 'How long a restore takes here is not known: `proxwarden drill NAME` measures it.';
+
+/** A note about containers whose restore time nobody has measured, neither theirs nor another's; null: all times are known. */
+export function unmeasured(consequences: readonly Consequence[]): string | null {
+  const returning = consequences.filter(({ event, action }) => event === 'node-dies' && action !== null);
+  return returning.length === 0 || returning.some(({ back }) => back !== undefined) ? null : UNMEASURED;
+}
+
+function eventText(group: readonly Consequence[], all: number): string {
+  const nodes = [...new Set(group.map((consequence) => consequence.node))];
+  const node = nodes.length > 1 && nodes.length === all ? 'a node' : nodes.join(' or ');
+  switch (group[0]?.event) {
+    case undefined:
+      return '';
+    case 'node-dies':
+      return group[0].isDown ? `${node} is down` : `${node} dies`;
+    case 'service-dies':
+      return 'a service dies';
+    case 'node-cut-off':
+      return `${node} is cut off`;
+    case 'runner-cut-off':
+      return 'this machine is cut off';
+  }
+}
+
+/** The sentence for containers that differ only in the details that `alike` leaves out. */
+function outcomeText(group: readonly Consequence[], now: number): string {
+  const [consequence] = group;
+  if (consequence === undefined) return '';
+  const actions = group.flatMap(({ action }) => action ?? []);
+  const first = consequence.restarts ? 'restarted in place once; then ' : '';
+  switch (consequence.outcome) {
+    case 'automatic':
+      return `${first}automatic: ${actionText(actions, now)}`;
+    case 'by-hand':
+      return `${first}waits for you, because ${blockReason(consequence)}: ${consequence.needsConfirmation ? 'confirm it' : 'type this'}, and ${actionText(actions, now)}`;
+    case 'blocked':
+      return `${first}blocked: ${blockReason(consequence)}`;
+    case 'nothing':
+      if (isGuestStoppedManually(consequence.decision.verdict))
+        return `it stays off: ${consequence.decision.verdict.reason}`;
+      // The failed checks differ between guests, and the doubt is the same for all.
+      return `nothing is done: ${doubtOf(consequence) ?? consequence.decision.why}`;
+  }
+}
+
+function doubtOf({ decision }: Consequence): string | undefined {
+  return stoppingGate(decision) === undefined ? decision.verdict[INTERNAL]?.doubt : undefined;
+}
+
+/** The evidence of the gate that blocks. The text of a proof is long, so only the copy at its beginning is named. */
+export function blockReason(consequence: Consequence): string {
+  const { stuck, node } = consequence;
+  if (stuck === null) return 'nothing can be done';
+  // The last node gets quorum once somebody has dealt with the dead one.
+  if (losesQuorum(consequence) && consequence.outcome === 'by-hand') return `nothing proves ${node} off`;
+  if (losesQuorum(consequence))
+    return `without ${node} the rest has no quorum, and without quorum nothing can be restored`;
+  if (stuck.gate !== 'proof') return stuck.evidence;
+  return isBlockedByOlderCopy(consequence)
+    ? (stuck[INTERNAL]?.unproven?.summary ?? stuck.evidence)
+    : `nothing proves that ${node} is off`;
+}
+
+/** Whether an older copy on a healthy node blocks. */
+function isBlockedByOlderCopy({ stuck, cluster, node }: Consequence): boolean {
+  const copy = stuck?.[INTERNAL]?.unproven?.copy;
+  return stuck?.gate === 'proof' && (copy?.cluster !== cluster || copy.node !== node);
+}
+
+/** Whether the others have no quorum without the dead node, so that nobody can act. */
+function losesQuorum({ stuck, event }: Consequence): boolean {
+  return event === 'node-dies' && stuck?.gate === 'quorum';
+}
+
+export function remedy(consequence: Consequence): string | null {
+  // `fence confirm` only works if the inventory lists `manual` as a fence.
+  if (consequence.stuck?.gate === 'proof' && !isBlockedByOlderCopy(consequence))
+    return `give ${consequence.node} a fence in the inventory: a smart plug, or \`manual\`, your word`;
+  if (!losesQuorum(consequence)) return consequence.stuck?.flip ?? null;
+  if (consequence.offline.length > 0)
+    return `bring ${listed(consequence.offline)} back now: with it the rest keeps the quorum`;
+  if (consequence.voteAgain !== null)
+    return `${consequence.voteAgain}: with the third vote the rest keeps the quorum`;
+  return `bring ${consequence.node} back; a QDevice, set up before, keeps the quorum`;
+}
+
+function actionText(actions: readonly FailoverAction[], now: number): string {
+  const [action] = actions;
+  if (action === undefined) return 'nothing';
+  const { fence, sourceAlive, retire, standby } = action;
+  const targets = [
+    ...new Set(actions.map(({ target, from }) => targetLabel(target, from.cluster))),
+  ].toSorted();
+  const to = [targets.slice(0, -1).join(', '), targets.at(-1)].filter(Boolean).join(' or ');
+  const nodes = fence.map((key) => parseNodeKey(key).node);
+  const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} is powered off, `;
+  if (sourceAlive) return `it is stopped, backed up, and moved to ${to}`;
+  const ages = new Set(
+    actions.map((one) => (one.backupAt === null ? '' : `of ${formatAgo(one.backupAt, now)}`)),
+  );
+  const age = ages.size > 1 ? null : [...ages].join('');
+  const risk = retire === 'risk-accepted' ? '; the original may start when its node returns' : '';
+  if (standby !== undefined)
+    return `${off}the standby ${actions.length > 1 ? 'of each ' : ''}on ${to} is started, with the data ${age ?? 'of its newest backup'}${risk}`;
+  const what = age === null ? 'the newest backup of each' : `the backup ${age}`.trimEnd();
+  return `${off}${what} is restored on ${to}${risk}`;
+}
+
+/** Describes a node that is cut off, and goes on running. The outcome depends on whether its services still answer this machine. */
+function partitionText(consequence: Consequence, all: readonly Consequence[]): string {
+  const nodeFailure = all.find((c) => c.event === 'node-dies' && c.container === consequence.container);
+  const first =
+    consequence.outcome === 'nothing' && consequence.decision.verdict.kind === 'healthy'
+      ? `nothing while its ${consequence.askedByApi ? 'API answers' : 'services answer this machine'}; after that `
+      : `${outcomeText([consequence], 0)}; when its services are silent, `;
+  if (nodeFailure === undefined) return `${first}nobody knows`;
+  const same = `${first}the same as if it had died`;
+  if (nodeFailure.twoCopies)
+    return `${same}, while it runs on: two copies until the link is mended (proof: offline-accepted takes that risk)`;
+  if (nodeFailure.outcome === 'automatic') return `${same}: it is really powered off before the copy starts`;
+  if (nodeFailure.needsConfirmation) return `${same}, but it runs on: power it off before you confirm`;
+  return same;
+}
+
+/** `columns`: Infinity means that no line is broken. */
+export function predictionTable(rows: readonly PredictionRow[], columns: number): string {
+  const header = ['WHEN', guestNoun(rows).toUpperCase(), 'THEN'] as const;
+  const width = (cells: readonly string[], most: number): number =>
+    Math.min(Math.max(...cells.map((c) => c.length)), most);
+  const first = width([header[0], ...rows.map((r) => r.event)], columns < 100 ? 14 : 24);
+  const second = width([header[1], ...rows.map((r) => r.containers.join(', '))], columns < 100 ? 14 : 28);
+  const rest = Math.max(columns - first - second - 4, 30);
+  const lines = [line([header[0]], [header[1]], [header[2]], first, second)];
+  let before = '';
+  for (const row of rows) {
+    const event = row.event === before ? [''] : wrapText(row.event, first, '');
+    before = row.event;
+    const then = [
+      ...wrapText(row.text, rest, ''),
+      ...(row.back === null ? [] : [row.back]),
+      ...(row.loss === null ? [] : [row.loss]),
+      ...row.commands.map((command) => `$ ${command}`),
+      ...(row.remedy === null ? [] : wrapHanging(`→ ${row.remedy}`, rest, '')),
+    ];
+    lines.push(line(event, wrapText(row.containers.join(', '), second, ''), then, first, second));
+  }
+  return lines.join('\n');
+}
+
+function line(
+  one: readonly string[],
+  two: readonly string[],
+  three: readonly string[],
+  first: number,
+  second: number,
+): string {
+  const height = Math.max(one.length, two.length, three.length);
+  return Array.from({ length: height }, (_, i) =>
+    `${(one[i] ?? '').padEnd(first)}  ${(two[i] ?? '').padEnd(second)}  ${three[i] ?? ''}`.trimEnd(),
+  ).join('\n');
+}

@@ -1,0 +1,223 @@
+/** Writes the output of `doctor`: findings first, then a line for every checked subject, then the predictions. Pure. */
+import type { Diagnosis, SubjectLine } from '../decide/diagnose.ts';
+import type { DoctorFinding, FindingLevel, Subject, SubjectKind } from '../decide/facts.ts';
+import { predictionRows, predictionTable, unmeasured } from './consequences.ts';
+import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { listed } from '../../../util/text.ts';
+
+const LABEL: Readonly<Record<SubjectLine['level'], string>> = {
+  fail: 'FAIL',
+  warn: 'WARN',
+  note: 'note',
+  ok: 'ok',
+  unknown: '?',
+};
+const INDENT = ' '.repeat(6);
+/** If there are more names than this, they are only counted. */
+const MAX_NAMED = 6;
+/** If no other place names them, this many are named. */
+const MAX_LISTED = 20;
+
+/** `columns`: Infinity means that no line is broken. `now`: epoch ms. */
+export function doctorReport(diagnosis: Diagnosis, columns: number, now: number): string {
+  const blocks: string[] = [];
+  for (const group of groupedFindings(diagnosis.findings)) blocks.push(findingBlock(group, columns));
+  const clusters = [...new Set(diagnosis.lines.map((line) => line.cluster))];
+  for (const cluster of clusters)
+    blocks.push(
+      subjectBlock(
+        cluster,
+        diagnosis.lines.filter((line) => line.cluster === cluster),
+        columns,
+      ),
+    );
+  for (const cluster of clusters) {
+    const those = diagnosis.consequences.filter((c) => c.cluster === cluster);
+    const rows = predictionRows(those, now);
+    if (cluster === null || rows.length === 0) continue;
+    blocks.push(`What would happen in ${cluster}\n\n${predictionTable(rows, columns)}`);
+    const unknown = unmeasured(those);
+    if (unknown !== null) blocks.push(wrapText(unknown, columns, '').join('\n'));
+  }
+  blocks.push(summaryLine(diagnosis));
+  return blocks.join('\n\n');
+}
+
+function summaryLine({ findings, blind }: Diagnosis): string {
+  const count = (level: FindingLevel): number => findings.filter((f) => f.level === level).length;
+  const [fails, warns, notes] = [count('fail'), count('warn'), count('note')];
+  const some = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
+  if (blind) return 'No cluster could be seen: nothing can be said of a failover.';
+  return fails + warns === 0
+    ? `Nothing to mend (${some(notes, 'note')}).`
+    : `${some(fails, 'failure')}, ${some(warns, 'warning')}, ${some(notes, 'note')}.`;
+}
+
+/** Groups findings of the same kind about several subjects. */
+export function groupedFindings(findings: readonly DoctorFinding[]): DoctorFinding[][] {
+  return [
+    ...groupBy(
+      findings,
+      ({ level, id, cluster, kind }) => `${level} ${id} ${cluster ?? ''} ${kind}`,
+    ).values(),
+  ];
+}
+
+/** The word for subjects of the same kind. */
+export function kindText(ones: readonly Subject[]): string {
+  const [first] = ones;
+  if (first?.kind !== 'container') return first?.kind ?? '';
+  return ones.every(({ type }) => type === 'qemu') ? 'VM' : guestNoun(ones);
+}
+
+/** The text about one kind of finding, with its fix. */
+export function findingBlock(group: readonly DoctorFinding[], columns: number): string {
+  const [first] = group;
+  if (first === undefined) return '';
+  const where = first.cluster === null || first.kind === 'cluster' ? '' : ` in ${first.cluster}`;
+  const same = new Set(group.map((finding) => finding.fix)).size === 1;
+  const names = [...new Set(group.map((finding) => finding.name))];
+  const many = names.length > 1;
+  const kind = `${kindText(group)}${many ? 's' : ''}`;
+  // Each one has a line of its own below.
+  const said = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
+  const about = names[0] === first.kind ? first.kind : said.join(' ');
+  const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${about}${where}`];
+  // If several findings have the same text, it is shown once.
+  for (const alike of groupBy(group, ({ text, fix }) => JSON.stringify([text, same ? '' : fix])).values()) {
+    const [finding = first] = alike;
+    const who =
+      alike.length === group.length && names.length <= MAX_NAMED
+        ? 'each'
+        : listed(alike.map(({ name }) => name));
+    lines.push(...wrapText(many ? `${who}: ${finding.text}` : finding.text, columns, INDENT));
+    if (!same) lines.push(...advice(finding.fix, commandsFor(alike), columns));
+  }
+  if (same) lines.push(...advice(first.fix, commandsFor(group), columns));
+  for (const trouble of first.troubles ?? []) lines.push(...wrapHanging(trouble, columns, INDENT));
+  return lines.join('\n');
+}
+
+/** Each command once. If many differ only in a name, a pattern is shown. */
+function commandsFor(group: readonly DoctorFinding[]): string[] {
+  const all = [...new Set(group.flatMap(({ commands }) => commands))];
+  const shapes = new Set(
+    group.flatMap(({ name, commands }) =>
+      commands.map((command) =>
+        command.endsWith(` ${name}`) ? `${command.slice(0, -name.length)}NAME` : command,
+      ),
+    ),
+  );
+  return all.length > MAX_NAMED && shapes.size === 1 ? [...shapes] : all;
+}
+
+function advice(fix: string | null, commands: readonly string[], columns: number): string[] {
+  return [
+    ...(fix === null ? [] : wrapHanging(`→ ${fix}`, columns, INDENT)),
+    ...commands.map((command) => `${INDENT}  $ ${command}`),
+  ];
+}
+
+const ORDER: readonly SubjectKind[] = [
+  'runner',
+  'cluster',
+  'credential',
+  'endpoint',
+  'canaries',
+  'node',
+  'storage',
+  'container',
+];
+
+function subjectBlock(cluster: string | null, all: readonly SubjectLine[], columns: number): string {
+  const lines = folded(all);
+  const sorted = lines.toSorted((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind));
+  const names = Math.min(Math.max(...sorted.map((line) => line.name.length)), 32);
+  const rows = sorted.flatMap((line) => {
+    const head = `  ${LABEL[line.level].padEnd(5)} ${line.label.padEnd(10)}  ${line.name.padEnd(names)}  `;
+    const [text = '', ...more] = wrapText(subjectText(line), Math.max(columns - head.length, 24), '');
+    return [`${head}${text}`, ...more.map((one) => `${' '.repeat(head.length)}${one}`)].map((row) =>
+      row.trimEnd(),
+    );
+  });
+  return [cluster ?? 'here', ...rows].join('\n');
+}
+
+/** Puts many containers with the same summary on one line. */
+function folded(lines: readonly SubjectLine[]): (SubjectLine & { readonly label: string })[] {
+  const groups = groupBy(lines, (line) =>
+    line.kind === 'container' ? `${line.level} ${idsOf(line)}` : `${line.kind} ${line.name}`,
+  );
+  return [...groups.values()].flatMap((ones) => {
+    const [first] = ones;
+    if (first === undefined || ones.length <= MAX_NAMED)
+      return ones.map((line) => ({ ...line, label: kindText([line]) }));
+    const names = listed(
+      ones.map(({ name }) => name),
+      MAX_LISTED,
+    );
+    return {
+      ...first,
+      label: kindText(ones),
+      name: `${ones.length} of them`,
+      summary: `${names}; \`proxwarden doctor NAME\` says more`,
+    };
+  });
+}
+
+/** The ids of the subject's findings, which are explained above, and its summary. */
+function subjectText({ summary, findings }: SubjectLine): string {
+  const ids = idsOf({ findings });
+  return ids === '' ? summary : summary === '' ? ids : `${ids} (${summary})`;
+}
+
+function idsOf({ findings }: Pick<SubjectLine, 'findings'>): string {
+  return [...new Set(findings.filter((f) => f.level !== 'note').map((f) => f.id))].join(', ');
+}
+
+/** The result for programs. */
+export function doctorJson(diagnosis: Diagnosis, now: number): unknown {
+  return {
+    at: now,
+    counts: Object.fromEntries(
+      (['fail', 'warn', 'note'] as const).map((level) => [
+        level,
+        diagnosis.findings.filter((f) => f.level === level).length,
+      ]),
+    ),
+    findings: diagnosis.findings,
+    subjects: diagnosis.lines.map(({ cluster, kind, name, level, summary }) => ({
+      cluster,
+      kind,
+      name,
+      level,
+      summary,
+    })),
+    consequences: diagnosis.consequences.map((consequence) => ({
+      cluster: consequence.cluster,
+      event: consequence.event,
+      node: consequence.node,
+      container: consequence.container,
+      outcome: consequence.outcome,
+      restartedFirst: consequence.restarts,
+      twoCopies: consequence.twoCopies,
+      commands: consequence.commands,
+      blockedBy: consequence.stuck,
+      action: consequence.action,
+      backMs: consequence.back?.ms ?? null,
+      worstLossMs: consequence.worstLossMs ?? null,
+      text:
+        predictionRows(
+          [
+            consequence,
+            ...diagnosis.consequences.filter(
+              (c) => c.event === 'node-dies' && c.container === consequence.container && c !== consequence,
+            ),
+          ],
+          now,
+        )[0]?.text ?? '',
+    })),
+  };
+}

@@ -1,0 +1,223 @@
+/**
+ * Tests whether a container would come back: restores the backup that a failover would use, on the node where it would go, cut
+ * off from the network, starts the copy, and deletes it again. If a failover would start a standby, the test starts that, and
+ * lets it wait again. The original is not touched, and no test copy counts as one that may serve.
+ */
+import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  ProxwardenError,
+  PveError,
+  isResumable,
+} from '../../../util/errors.ts';
+import { testCopyText, type DrillResult } from '../../../model/copies/drill.ts';
+import type { Operation, StepRecord } from '../../../model/operation.ts';
+import { formatAgo } from '../../../util/units.ts';
+import { DamagedBackupError, restoreWithRetry } from '../../../act/backup/try-twice.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { withCleanupSignal } from '../../../act/operation/clear-up.ts';
+import { beginManualOperation } from '../../../act/operation/interrupted.ts';
+import { CancelledError } from '../../../act/operation/outcome.ts';
+import { progressOf } from '../../../act/operation/progress.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { waitForDrillChecks, DrillFailedError, type DrillCheckResult } from './answer.ts';
+import { MIN_UPTIME_MS } from '../../../act/copy/verify.ts';
+import { yieldingToFailover } from './give-way.ts';
+import { cleanUpDrill, endDrill } from './clear.ts';
+import { restoreTestCopy, startTestCopy } from './copy.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
+import { keepForInspection, INSPECTION_STEP } from './keep.ts';
+import type { DrillPlan } from './plan.ts';
+
+const POLL_INTERVAL_MS = 1_000;
+
+/**
+ * Tests one container, and in any case deletes the copy, or stops the standby. Throws when the test has no result: BlockedError
+ * when a failover has begun meanwhile, FailedError after an interruption, LockedError when the container is being tested
+ * already. `keepMs`: for how long people may look into the copy first.
+ */
+export async function runDrill(
+  context: ActContext,
+  plan: DrillPlan,
+  { keepMs }: { readonly keepMs: number },
+): Promise<DrillResult> {
+  const { guest, copy } = plan;
+  const { runtime, signal } = context;
+  const yieldIfNeeded = (): void => yieldToFailover(context);
+  let answer: DrillCheckResult | null = null;
+  const checkStep: Step = {
+    name: 'first answer',
+    run: async (c, r) => (answer = await waitForDrillChecks(c, r, plan, yieldIfNeeded)).note,
+  };
+  const what = testCopyText(guest.name, keepMs > 0 ? runtime.clock.now() + keepMs : null);
+  const restore = (c: OperationContext, r: StepRecord): Promise<string> =>
+    yieldingToFailover(
+      c,
+      r,
+      copy.cluster,
+      () => failoverUnderWay(context),
+      () => restoreTestCopy(c, r, plan, what),
+    );
+  const steps: Step[] = [
+    ...(plan.standby === undefined
+      ? [
+          {
+            name: 'restore',
+            run: (c: OperationContext, r: StepRecord) =>
+              restoreWithRetry(c, r, { ...copy, volid: plan.volid }, () => restore(c, r)),
+          },
+        ]
+      : []),
+    { name: 'start', run: (c, r) => startTestCopy(c, r, plan) },
+    ...(copy.type !== 'qemu' && context.inventory.clusters[copy.cluster]?.shell == null ? [] : [checkStep]),
+    { name: 'stays up', run: (c, r) => verifyStaysUp(c, r, plan, yieldIfNeeded) },
+  ];
+  const own = begin(context, plan, [...steps, ...(keepMs > 0 ? [INSPECTION_STEP] : [])]);
+  const { op, operations } = own;
+  let stopped: unknown = null;
+  try {
+    for (const step of steps) {
+      yieldIfNeeded();
+      await runStep(own, step);
+    }
+    op.data.drill = resultOf(op, plan, { answer, failure: null }, runtime.clock.now());
+  } catch (error) {
+    if (isResumable(error, { signal: undefined })) throw error;
+    if (isGuestFailure(error, op))
+      op.data.drill = resultOf(op, plan, { answer, failure: messageOf(error) }, runtime.clock.now());
+    else stopped = error;
+  }
+  operations.save(op);
+  const isUp = op.steps.some(({ name, status }) => name === 'start' && status === 'done');
+  if (keepMs > 0 && isUp && signal?.aborted !== true)
+    await keepForInspection(own, copy, keepMs, () => failoverUnderWay(context) !== null);
+  const left = await withCleanupSignal(own, cleanUpDrill);
+  const why = signal?.aborted === true ? 'interrupted' : messageOf(stopped);
+  const rest =
+    left ??
+    op.data.remains ??
+    (plan.standby === undefined
+      ? 'nothing is left of it'
+      : (op.steps.find(({ name }) => name === 'stop')?.note ?? 'nothing was changed'));
+  if (left === null) endDrill(own, `${why}; ${rest}`);
+  if (op.data.drill !== undefined) {
+    if (left !== null)
+      own.reporter.report({ kind: 'note', level: 'warn', container: op.container, text: left });
+    return op.data.drill;
+  }
+  const hint = stopped instanceof ProxwardenError ? stopped.hint : undefined;
+  const text = `the test of ${guest.name} has shown nothing: ${why}; ${rest}`;
+  throw stopped instanceof CancelledError
+    ? new BlockedError(text, { hint: 'test it again when that is over' })
+    : new FailedError(text, { hint, cause: stopped });
+}
+
+function begin(
+  context: ActContext,
+  plan: DrillPlan,
+  steps: readonly { readonly name: string }[],
+): OperationContext {
+  const { guest, backup, copy, standby } = plan;
+  const { cluster, node, vmid } = copy;
+  const from = formatAgo(backup.at, context.runtime.clock.now());
+  return beginManualOperation(
+    { ...context, operations: drillJournals(context) },
+    guest,
+    {
+      kind: 'drill',
+      reason: 'a test of its way back',
+      action: null,
+      data: {
+        target: { cluster, node },
+        vmid,
+        ...storedKind(copy),
+        volid: backup.volid,
+        backupAt: backup.at,
+        backupSize: backup.size,
+        ...(standby === undefined ? {} : { standbyOf: standby.operation }),
+      },
+    },
+    {
+      what:
+        standby === undefined
+          ? `restore the backup of ${from} on ${node} as ${guestLabel(copy)}, without a network, and delete it again`
+          : `start the standby ${guestLabel(copy)} on ${node}, which holds the backup of ${from}, without a network, and stop it again`,
+      steps: [...steps.map(({ name }) => name), 'stop', ...(standby === undefined ? ['delete'] : [])],
+    },
+  );
+}
+
+/** Ends the test when a real failover needs its time, its room and its storage. Throws Cancelled. */
+function yieldToFailover(context: ActContext): void {
+  const real = failoverUnderWay(context);
+  if (real !== null) throw new CancelledError(real);
+}
+
+/** Whether the error says something about the container: its restore or its start was begun and has failed, or it did not stay up. */
+function isGuestFailure(error: unknown, { steps }: Operation): boolean {
+  const task = steps.findLast(({ status }) => status === 'failed')?.task ?? null;
+  return (
+    error instanceof DrillFailedError ||
+    error instanceof DamagedBackupError ||
+    (error instanceof PveError && error.outcome === 'refused' && task !== null && task.upid !== null)
+  );
+}
+
+function resultOf(
+  op: Operation,
+  plan: DrillPlan,
+  { answer, failure }: { readonly answer: DrillCheckResult | null; readonly failure: string | null },
+  now: number,
+): DrillResult {
+  const took = (name: string): number | null => {
+    const step = op.steps.find((candidate) => candidate.name === name && candidate.status === 'done');
+    return step?.endedAt == null ? null : step.endedAt - step.startedAt;
+  };
+  return {
+    operation: op.id,
+    at: now,
+    failure,
+    level: answer?.answers === true ? 'answers' : 'starts',
+    cluster: plan.copy.cluster,
+    node: plan.copy.node,
+    volid: plan.backup.volid,
+    backupAt: plan.backup.at,
+    ...(plan.standby === undefined ? {} : { standby: true as const }),
+    restoreMs: took('restore'),
+    startMs: took('start'),
+    answerMs: answer?.answers === true ? took('first answer') : null,
+    without: [...plan.without],
+    unasked: answer?.answers === true ? [...answer.unasked] : [],
+  };
+}
+
+/** Checks that the copy stays up. A container whose first process ends stops by itself within seconds. */
+async function verifyStaysUp(
+  context: OperationContext,
+  { name: step }: StepRecord,
+  { copy }: DrillPlan,
+  yieldIfNeeded: () => void,
+): Promise<string> {
+  const { op, runtime, apis, signal, reporter } = context;
+  const { clock } = runtime;
+  const begun = clock.now();
+  for (;;) {
+    yieldIfNeeded();
+    const there = await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
+    const elapsedMs = clock.now() - begun;
+    if (there?.status !== 'running')
+      throw new DrillFailedError(`it started, and stopped by itself within ${Math.ceil(elapsedMs / 1000)} s`);
+    if (elapsedMs >= MIN_UPTIME_MS) return `${guestLabel(copy)} has stayed up`;
+    reporter.report({
+      kind: 'step-progress',
+      operation: op.id,
+      container: op.container,
+      step,
+      ...progressOf({ elapsedMs, expectedMs: MIN_UPTIME_MS }),
+    });
+    await clock.sleep(POLL_INTERVAL_MS, signal);
+  }
+}

@@ -1,0 +1,44 @@
+/** Ends a restore that nobody needs yet as soon as a failover begins, since that needs the node, the storage and the time. */
+import { ProxwardenError } from '../../../util/errors.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { CancelledError } from '../../../act/operation/outcome.ts';
+import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+
+const POLL_INTERVAL_MS = 2_000;
+
+/**
+ * Runs `work`, which waits for the task of `record`, and stops that task when `failover` names a failover. Throws the error of
+ * `work`, or Cancelled if the task was stopped.
+ */
+export async function yieldingToFailover<T>(
+  context: OperationContext,
+  record: StepRecord,
+  cluster: string,
+  failover: () => string | null,
+  work: () => Promise<T>,
+): Promise<T> {
+  const { clock } = context.runtime;
+  const over = new AbortController();
+  let real: string | null = null;
+  const watch = async (): Promise<void> => {
+    while (!over.signal.aborted) {
+      const upid = record.task?.upid ?? null;
+      real = failover();
+      if (real !== null && upid !== null)
+        return (await quorateApi(context, cluster)).stopTask(upid, { signal: over.signal });
+      await clock.sleep(POLL_INTERVAL_MS, over.signal);
+    }
+  };
+  const watching = watch().catch((error: unknown) => {
+    // A task that can't be stopped ends by itself.
+    if (!over.signal.aborted && !(error instanceof ProxwardenError)) throw error;
+  });
+  try {
+    return await work();
+  } catch (error) {
+    throw real === null ? error : new CancelledError(real);
+  } finally {
+    over.abort();
+    await watching;
+  }
+}

@@ -1,0 +1,101 @@
+/** Plans a test, from a fresh look: the backup that a failover would use now, on the node where it would go. */
+import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import { knownMacs } from '../../../decide/backups/identity.ts';
+import { parseTarget, volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { capacityProblem, testCopyOf } from '../decide/test-copy.ts';
+import { usableStandbys } from '../../../decide/standby/choose.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/target/container-issues.ts';
+import { drillVmid } from '../../../model/copies/drill.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/mappings.ts';
+import { withLinksDown } from '../../../model/cluster/nets.ts';
+import type { ObservedStandby } from '../../../model/copies/standby.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import {
+  observeSideCopySource,
+  placeSideCopy,
+  type SideCopySource,
+  type SideCopyPlacement,
+} from './beside.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+
+export interface DrillOptions {
+  /** `NODE` or `CLUSTER/NODE`; undefined: where a failover would go. */
+  readonly on?: string | undefined;
+  /** A volid; undefined: the one that a failover would use. */
+  readonly backup?: string | undefined;
+  /** A node that must not be used. */
+  readonly not?: Target | undefined;
+  /** For how long people may look into the copy; undefined: it is not kept. */
+  readonly keepMs?: number | undefined;
+}
+
+/** The plan of a test. All network cards of the copy are cut off. */
+export interface DrillPlan extends SideCopyPlacement {
+  /** The container's entry, as it applies to the copy: see TestCopy. */
+  readonly guest: ProtectedGuest;
+  readonly backup: BackupView;
+  readonly without: readonly string[];
+  /** The existing standby that is tested; undefined: a copy is restored. */
+  readonly standby: ObservedStandby | undefined;
+}
+
+/** Throws InputError, LockedError, FailedError or BlockedError with the obstacle. */
+export async function planDrill(
+  context: ActContext,
+  wanted: ProtectedGuest,
+  options: DrillOptions,
+): Promise<DrillPlan> {
+  const { name, vmid } = wanted;
+  const only = options.on === undefined ? undefined : parseTarget(wanted, options.on);
+  const original = await observeSideCopySource(context, wanted, options.backup);
+  const { observation, current, backup, config } = original;
+  const { guest, bars, without } = testCopyOf(
+    wanted,
+    config,
+    observation.clusters[current.cluster] ?? UNKNOWN_PRIVILEGES,
+  );
+  const standby = standbyFor(context, wanted, original, options);
+  if (standby !== undefined) {
+    const { source, nets } = standby;
+    const copy = {
+      cluster: standby.cluster,
+      node: standby.node,
+      vmid: standby.vmid,
+      ...storedKind(standby),
+      epoch: 0,
+    };
+    return { copy, volid: source, nets, guest, backup, without, standby };
+  }
+  const place = await placeSideCopy(context, original, {
+    refusal: `${name} can't be tested`,
+    guest,
+    bars,
+    vmidOf: (taken) => drillVmid(vmid, taken),
+    roomProblem: capacityProblem,
+    only,
+    not: options.not,
+  });
+  return { ...place, guest, backup, nets: withLinksDown(place.nets), without, standby };
+}
+
+/**
+ * The standby that a failover would start now, if the person has no other wish. A container that needs other machines may write
+ * down that they are missing, so it is tested on a copy of its own.
+ */
+function standbyFor(
+  { state }: ActContext,
+  guest: ProtectedGuest,
+  { observation, current, backup, config }: SideCopySource,
+  { on, backup: named, keepMs = 0 }: DrillOptions,
+): ObservedStandby | undefined {
+  if (on !== undefined || named !== undefined || keepMs > 0 || guest.needsNetwork === true) return undefined;
+  // A second Zigbee coordinator would disturb the original's network, and a standby has its stick.
+  if (config.devices.some((device) => isUsbKey(device) && !isHostUsbDevice(device))) return undefined;
+  // A standby waits under other MACs. cloud-init would take it for a new instance, and replace its SSH host keys.
+  if (config.vm !== undefined && config.vm.cloudInit !== false) return undefined;
+  const macs = knownMacs(guest, current, observation, state.read().containers[guest.name]);
+  return usableStandbys(guest, observation, macs).ready.find(
+    ({ cluster, source }) => source === volidInCluster(guest, cluster, backup.volid),
+  );
+}

@@ -1,0 +1,106 @@
+/** Runs several tests, one after the other, so that there is room for the restores that people need. */
+import {
+  BlockedError,
+  FailedError,
+  rethrowUnlessExpected,
+  type ProxwardenError,
+} from '../../../util/errors.ts';
+import type { DrillResult } from '../../../model/copies/drill.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { archiveOf } from '../../../model/cluster/volid.ts';
+import { recordUntested } from '../../../state/drilled.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { runDrill } from './drill.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
+import { planDrill, type DrillPlan, type DrillOptions } from './plan.ts';
+
+export interface DrillSeriesOptions extends DrillOptions {
+  /** No test begins after this time (epoch ms); null: all tests run. */
+  readonly until: number | null;
+  /** How long each copy stays for people to look into it. */
+  readonly keepMs: number;
+}
+
+export interface DrillSeriesResult {
+  readonly tested: readonly { readonly container: string; readonly result: DrillResult }[];
+  readonly problems: readonly { readonly container: string; readonly error: ProxwardenError }[];
+  /** Containers that were not tested, since time was short, or a failover has begun. */
+  readonly left: readonly string[];
+}
+
+/**
+ * Tests the containers one after the other. If one can't be tested, the others still are. Throws errors that say nothing about
+ * the world, and when the signal aborts.
+ */
+export async function drillSeries(
+  context: ActContext,
+  guests: readonly ProtectedGuest[],
+  options: DrillSeriesOptions,
+): Promise<DrillSeriesResult> {
+  const { runtime, signal } = context;
+  const { clock } = runtime;
+  const tested: { container: string; result: DrillResult }[] = [];
+  const problems: { container: string; error: ProxwardenError }[] = [];
+  for (const [index, guest] of guests.entries()) {
+    const { name: container } = guest;
+    if (
+      index > 0 &&
+      ((options.until !== null && clock.now() >= options.until) || failoverUnderWay(context) !== null)
+    )
+      return { tested, problems, left: guests.slice(index).map(({ name }) => name) };
+    try {
+      const plan = await planOrRecordFailure(context, guest, options);
+      tested.push({ container, result: await tryOnTwoNodes(context, guest, plan, options) });
+    } catch (error) {
+      rethrowUnlessExpected(error, signal);
+      problems.push({ container, error });
+    }
+  }
+  return { tested, problems, left: [] };
+}
+
+/**
+ * If the restore of a test breaks off inside its backup, the test is repeated on another node, or on the same one if no other
+ * can take it, since the node itself may be broken. The second result counts.
+ */
+async function tryOnTwoNodes(
+  context: ActContext,
+  guest: ProtectedGuest,
+  plan: DrillPlan,
+  options: DrillSeriesOptions,
+): Promise<DrillResult> {
+  const result = await runDrill(context, plan, options);
+  const { unreadable } =
+    drillJournals(context)
+      .list()
+      .operations.find(({ id }) => id === result.operation)?.data ?? {};
+  const marked = context.state.read().damagedBackups[archiveOf(plan.volid)] !== undefined;
+  if (result.failure === null || unreadable === undefined || marked) return result;
+  let again = plan;
+  try {
+    if (options.on === undefined)
+      again = await planDrill(context, guest, { ...options, backup: plan.backup.volid, not: plan.copy });
+  } catch (error) {
+    rethrowUnlessExpected(error, context.signal);
+  }
+  const text = `${again.copy.node} tries the same backup ${again === plan ? 'once more' : `now: ${plan.copy.node} may have read it wrongly`}`;
+  context.reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
+  return runDrill(context, again, options);
+}
+
+/** If a container can't be tested, the reason is noted, so that it is not tried again and again. */
+async function planOrRecordFailure(
+  context: ActContext,
+  guest: ProtectedGuest,
+  options: DrillOptions,
+): Promise<DrillPlan> {
+  const { runtime, state, signal } = context;
+  try {
+    return await planDrill(context, guest, options);
+  } catch (error) {
+    if ((error instanceof BlockedError || error instanceof FailedError) && signal?.aborted !== true)
+      recordUntested(state.dir, runtime.clock, guest.name, error.message);
+    throw error;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * Tests a standby itself: it is started as it waits, cut off from the network, and then waits again. Its notes name the start
+ * that was a test; any other start means that somebody may have worked in it.
+ */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { withTestStart } from '../../../model/copies/standby.ts';
+import { startedSinceRestore } from '../../../pve/replies/guest.ts';
+import { readCopy, type AttemptCopy } from '../../../act/copy/copy.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+import { adoptTask, runTask } from '../../../act/operation/task.ts';
+
+/**
+ * Databases need time to close their files. A standby that does not shut down by then is stopped, since it holds nothing that
+ * anybody needs.
+ */
+const SHUTDOWN_SECONDS = 30;
+
+/** Notes that this start (a UPID) was a test. */
+export async function recordTestStart(
+  context: OperationContext,
+  copy: AttemptCopy,
+  upid: string,
+): Promise<void> {
+  const api = await quorateApi(context, copy.cluster);
+  const there = await readCopy(context, api, copy);
+  const standby = there?.standby;
+  if (there === null || standby === undefined || standby.operation !== context.op.data.standbyOf) return;
+  if (standby.tested !== upid)
+    await setConfig(context, api, there, { description: withTestStart(there.description, standby, upid) });
+}
+
+/** Stops the standby, unless somebody has worked on it since its test was cut off. */
+export async function stopTestedStandby(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+): Promise<string> {
+  const { op, signal } = context;
+  const { cluster, vmid } = copy;
+  const start = op.steps.find(({ name }) => name === 'start');
+  const test = start === undefined ? null : await adoptTask(context, start, { cluster, endsWithNode: true });
+  if (test === null) return `${guestLabel(copy)} was not started`;
+  await recordTestStart(context, copy, test.upid);
+  const api = await quorateApi(context, cluster);
+  const there = await readCopy(context, api, copy);
+  if (there === null || there.standby?.operation !== op.data.standbyOf)
+    return `${guestLabel(copy)} is no standby any more`;
+  if (there.status !== 'running') return `${guestLabel(copy)} waits again`;
+  const tasks = await api.tasks(there.node, { vmid, since: 0 }, { signal });
+  const started = startedSinceRestore(tasks, test.upid);
+  if (started !== undefined) return `${guestLabel(copy)} runs on: ${started.user} has started it`;
+  await runTask(context, record, {
+    ...copy,
+    node: there.node,
+    verb: 'shutdown',
+    endsWithNode: true,
+    issue: (to) => to.shutdown(there.node, vmid, SHUTDOWN_SECONDS, { signal, force: true }),
+  });
+  return `${guestLabel(copy)} waits again`;
+}

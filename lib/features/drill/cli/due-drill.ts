@@ -1,0 +1,37 @@
+/** Begins the tests that check-and-failover makes automatically. Each gets a process of its own, so no check waits for it. */
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { allRunningOperations } from '../../../act/operation/journals.ts';
+import { dueForDrill } from '../decide/due.ts';
+import { messageOf } from '../../../util/errors.ts';
+import { recordUntested, readDrillResults, readUntested } from '../../../state/drilled.ts';
+import { directoryFlags } from '../../../cli/folders.ts';
+import type { Session } from '../../../cli/session.ts';
+
+/** Begins the test that is due, if nothing matters more now. Returns why one could not be begun. */
+export async function startDueDrill(session: Session, result: RunResult): Promise<string[]> {
+  const { inventory, state, runtime, args, invocation } = session;
+  // If no container is tested automatically, nothing is read.
+  if (Object.values(inventory.guests).every(({ drill }) => drill == null)) return [];
+  const now = runtime.clock.now();
+  const localTime = new Date(now);
+  const guest = dueForDrill({
+    inventory,
+    state: result.state,
+    observation: result.observation,
+    decisions: result.decisions,
+    running: allRunningOperations(session),
+    drilled: readDrillResults(state.dir),
+    untested: readUntested(state.dir),
+    now,
+    minute: localTime.getHours() * 60 + localTime.getMinutes(),
+  });
+  if (guest === null) return [];
+  const { name } = guest;
+  recordUntested(state.dir, runtime.clock, name, 'its test has begun, and has not ended yet');
+  try {
+    await runtime.detach(['drill', name, ...directoryFlags(args, invocation)], {});
+    return [];
+  } catch (error) {
+    return [`the test of ${name} that is due could not be begun: ${messageOf(error)}`];
+  }
+}

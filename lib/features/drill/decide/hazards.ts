@@ -1,0 +1,48 @@
+/** Finds parts that a second copy of a running container must not have, since it would reach real data or hardware. Pure. */
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
+
+/** Devices that several guests may use at once, and that store nothing: tunnels, FUSE, random numbers, graphics. */
+const SHAREABLE_DEVICES = /^\/dev\/(net\/tun|fuse|hwrng|kfd|dri\/\w+|nvidia[\w-]*)$/;
+
+/** The setting with which the node would run something as root for each copy; null: there is none. */
+export function rootHookSetting({
+  hookscript,
+  vm,
+}: Pick<ArchivedConfig, 'hookscript' | 'vm'>): string | null {
+  if (hookscript !== null) return `hookscript ${hookscript}`;
+  return vm?.args == null ? null : `args ${vm.args}`;
+}
+
+/** `it`: the name of the copy, `a test copy`. It is restored with a token, whatever a failover uses. */
+export function hazardsOf(
+  config: Pick<ArchivedConfig, 'devices' | 'hookscript' | 'privileged' | 'vm'>,
+  rights: RestorePrivileges,
+  it: string,
+): RestoreIssue[] {
+  const { devices, privileged } = config;
+  const asRoot = rootHookSetting(config);
+  return [
+    ...(asRoot === null
+      ? []
+      : [
+          blockingIssue(
+            `its ${asRoot} would run as root on the node for ${it}, too, and nothing but root can take it out`,
+            null,
+          ),
+        ]),
+    ...devices
+      .filter(({ path }) => !SHAREABLE_DEVICES.test(path))
+      .map(({ key, path }) =>
+        blockingIssue(`${key} would give ${it} the node's ${path}, which its original may be using`, null),
+      ),
+    ...(privileged && rights.maySysModify === false
+      ? [
+          blockingIssue(
+            'it is a privileged container, which a token restores only with Sys.Modify on /',
+            null,
+          ),
+        ]
+      : []),
+  ];
+}

@@ -1,0 +1,104 @@
+/**
+ * Decides how far a container can be tested while its original runs: which parts the copy must not have, since it would reach
+ * real data or hardware, and which it does without. Pure.
+ */
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
+import { isUsbKey } from '../../../model/cluster/mappings.ts';
+import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
+import { listed } from '../../../util/text.ts';
+import { formatSize } from '../../../util/units.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { guestIssues } from '../../../decide/target/container-issues.ts';
+import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
+import { hazardsOf } from './hazards.ts';
+import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
+import { storageForDisk } from '../../../decide/target/mounts.ts';
+import type { PlacementInput } from '../../../decide/target/placement.ts';
+import { restoreContentOf, resourceDemandOf } from '../../../decide/target/takes.ts';
+import { diskKey } from '../../../decide/target/reservations.ts';
+
+export interface TestCopy {
+  /**
+   * The container's entry for the copy: it is restored by the API, whatever a failover uses, and without things that only its
+   * node has.
+   */
+  readonly guest: ProtectedGuest;
+  /** Why the container is not tested; empty: it can be. */
+  readonly bars: readonly Pick<RestoreIssue, 'what' | 'fix'>[];
+  /** Parts that the copy lacks, or has empty. */
+  readonly without: readonly string[];
+}
+
+export function testCopyOf(
+  guest: ProtectedGuest,
+  config: ArchivedConfig,
+  rights: RestorePrivileges,
+): TestCopy {
+  const { devices, mounts, raw } = config;
+  const given = [...mounts, ...devices].map(({ key }) => key);
+  const acceptLoss = [...given, 'lxc.mount.entry'];
+  const tested: ProtectedGuest = {
+    ...guest,
+    failover: { ...guest.failover, restoreVia: 'api', acceptLoss },
+  };
+  const bars = [
+    ...hazardsOf(
+      { ...config, devices: devices.filter((device) => !isUsbKey(device)) },
+      rights,
+      'a test copy',
+    ),
+    ...guestIssues(tested, config, { maySysModify: null, mayNameDisks: null }).filter(
+      ({ severity }) => severity === 'blocks',
+    ),
+  ];
+  const lines = [...new Set(raw.map(({ key }) => key))];
+  return {
+    guest: tested,
+    bars,
+    without: [
+      ...mounts
+        .filter(({ kind, backup }) => kind !== 'volume' || !backup)
+        .map(({ key, path, kind }) => `${kind === 'volume' ? 'the data of ' : ''}${key} (${path})`),
+      ...devices.filter(isUsbKey).map(({ key }) => key),
+      ...(lines.length === 0 ? [] : [`its raw lines ${lines.join(', ')}`]),
+    ],
+  };
+}
+
+/**
+ * Why a node has no room for a copy that nobody needs yet, or null. A failover may hope that disks never fill up, but a test or
+ * a standby must not fill a storage that others need. `copies`: how many there will be at the same time.
+ */
+export function capacityProblem(input: PlacementInput, target: Target, copies = 1): string | null {
+  const { guest, config, observation, reserved } = input;
+  const { cluster, node } = target;
+  const { failover } = guestForCluster(guest, cluster);
+  const unsized = (config?.mounts ?? []).filter(
+    ({ kind, backup, bytes }) => kind === 'volume' && backup && !bytes,
+  );
+  for (const [name, sized] of Object.entries(resourceDemandOf(input, target).disks)) {
+    const storage = observation.clusters[cluster]?.storages.find(
+      (s) => s.node === node && s.storage === name,
+    );
+    if (storage === undefined || storage.total === null || storage.used === null)
+      return `how much room ${name} has is not known`;
+    const here = unsized.filter(({ key }) => storageForDisk(failover, key) === name);
+    const data = unsizedVolumeBytes(here, restoreContentOf(input));
+    if (data === null)
+      return `${listed(here.map(({ key }) => key))} has no size limit, and its use is not known (\`pct resize\` sets a limit)`;
+    const free = storage.total - storage.used - (reserved.get(diskKey(cluster, storage)) ?? 0);
+    const most = copies * (sized + data) + (here.length > 0 ? freeSpaceReserve(storage) : 0);
+    if (free < most)
+      return `${name} has ${formatSize(Math.max(free, 0))} free, and ${copies === 1 ? "the copy's disks" : `the disks of ${copies} copies in turn`} may take ${formatSize(most)}`;
+  }
+  return null;
+}
+
+/** The data on volumes without a size, which takes the place of that size; null: unknown. A compressed archive doesn't tell. */
+function unsizedVolumeBytes(volumes: readonly Mount[], { backup, rootUsed }: RestoreContent): number | null {
+  if (volumes.length === 0) return 0;
+  if (backup !== null && isPbsSnapshot(backup.volid)) return backup.size;
+  const isMeasured = rootUsed !== null && volumes.every(({ key }) => key === 'rootfs');
+  return isMeasured ? Math.max(rootUsed, backup?.size ?? 0) : null;
+}

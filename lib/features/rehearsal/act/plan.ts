@@ -1,0 +1,124 @@
+/** Plans a rehearsal, from a fresh look at everything. */
+import { assess, decide } from '../../../decide/decide.ts';
+import { rehearsalObstacle } from '../decide/obstacle.ts';
+import { unverifiedFences } from '../../../decide/nodes/takes-down.ts';
+import { BlockedError, FailedError } from '../../../util/errors.ts';
+import { drillVmid } from '../../../model/copies/drill.ts';
+import { canPowerOn, switchesPower } from '../../../model/inventory/fence.ts';
+import type { FenceConfig } from '../../../model/inventory/fence.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
+import { observe } from '../../../observe/observe.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import type { DrillPlan } from '../../drill/act/plan.ts';
+import type { NodeRef } from '../../../act/fence/word.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { runningAmong } from './guests.ts';
+import { allRunningOperations } from '../../../act/operation/journals.ts';
+import type { RehearsalVmPlan } from './machine.ts';
+import { guestsOn } from './put-back.ts';
+import { planRehearsalGuest, smallestGuests } from './source.ts';
+import { fencesOf } from '../../../model/cluster/node.ts';
+
+/** The vmids for the rehearsal's own container and its copies: the first one, one for each node that is tried, and one to spare. */
+const VMID_COUNT = 4;
+const FIRST_VMID = 990_000;
+
+export interface RehearsalPlan {
+  readonly place: NodeRef;
+  /** How the rehearsal's own guest is made. */
+  readonly make: DrillPlan | RehearsalVmPlan;
+  readonly vmids: readonly number[];
+  /** The fence that is tried. */
+  readonly fence: FenceConfig;
+  /** The fence can also switch the power on again. */
+  readonly givesPower: boolean;
+  /** All guests that run in the cluster. */
+  readonly guests: readonly RunningGuest[];
+  /** Containers of the inventory on the node. */
+  readonly held: readonly string[];
+}
+
+/** Throws BlockedError or FailedError with the obstacle. */
+export async function planRehearsal(context: ActContext, place: NodeRef): Promise<RehearsalPlan> {
+  const { inventory, state, apis, runtime, signal, silences } = context;
+  const { cluster, node } = place;
+  const api = apis.get(cluster);
+  if (api === undefined) throw new FailedError(`cluster ${cluster} is not in the inventory any more`);
+  const known = state.read();
+  const small = await smallestGuests(context, api, place);
+  const observation = await observe({
+    inventory,
+    state: known,
+    apis,
+    runtime,
+    signal,
+    silences,
+    focus: new Set(small.map(({ name }) => name)),
+  });
+  const now = runtime.clock.now();
+  const decisions = decide({ inventory, observation, state: known, now, busy: new Map(), pendingCopies: [] });
+  const running = allRunningOperations(context);
+  const obstacle = rehearsalObstacle({ inventory, state: known, observation, decisions, running }, place);
+  if (obstacle !== null)
+    throw new BlockedError(`${node} keeps its power: ${obstacle.why}`, { hint: obstacle.fix });
+  const view = observation.clusters[cluster];
+  if (view === undefined) throw new FailedError(`cluster ${cluster} can't be seen`);
+  const all = view.guests.filter(({ template }) => !template);
+  const guests = [
+    ...(await runningAmong(context, api, guestsOn(all, [node]))),
+    ...all.filter((guest) => guest.node !== node && guest.status === 'running'),
+  ];
+  await assertHostNotOnNode(context, api, view, node);
+  const at = new Map(assess(inventory, observation, known).map((a) => [a.guest.name, a.copies.current]));
+  const held = [...at].flatMap(([name, current]) =>
+    current?.cluster === cluster && current.node === node ? [name] : [],
+  );
+  const protectedAt = (vmid: number): string | null =>
+    [...at].find(
+      ([name, one]) =>
+        one?.cluster === cluster && one.vmid === vmid && inventory.guests[name]?.mode === 'protect',
+    )?.[0] ?? null;
+  const vmids = Array.from({ length: VMID_COUNT }).reduce<number[]>((taken) => {
+    const next = drillVmid(FIRST_VMID, [...view.guests.map(({ vmid }) => vmid), ...taken]);
+    return next === null ? taken : [...taken, next];
+  }, []);
+  const fences = fencesOf(inventory, place).filter(switchesPower);
+  const fence = unverifiedFences(known, `${cluster}/${node}`, fences)[0] ?? fences[0];
+  if (fence === undefined) throw new FailedError(`${node} has no fence`);
+  return {
+    place,
+    make: await planRehearsalGuest(context, { api, place, small, observation, vmids }),
+    vmids,
+    fence,
+    givesPower: canPowerOn([fence]),
+    guests: guests.map(({ type, vmid, node: on, name }) => ({
+      type,
+      vmid,
+      node: on,
+      name,
+      container: protectedAt(vmid),
+    })),
+    held,
+  };
+}
+
+/** Throws BlockedError when this machine would lose its power, too, since it could not watch the rest. */
+async function assertHostNotOnNode(
+  { runtime, signal }: ActContext,
+  api: PveApi,
+  { nodes, guests }: ClusterView,
+  node: string,
+): Promise<void> {
+  const machine = await runtime.machine?.();
+  if (machine === undefined) return;
+  const ip = nodes.find(({ name }) => name === node)?.ip;
+  const here = guests.filter((guest) => guest.node === node && guest.status === 'running');
+  const macs = await Promise.all(here.map((guest) => api.inspect.macsOf(guest, { signal })));
+  const own = here.find((_, index) => macs[index]?.some((mac) => machine.macs.includes(mac)));
+  if (own === undefined && (ip == null || !machine.addresses.includes(ip))) return;
+  throw new BlockedError(
+    `${node} keeps its power: this machine is ${own === undefined ? 'that node' : `${labelWithName(own)} on it`}`,
+    { hint: 'rehearse from a machine that stays on' },
+  );
+}

@@ -1,0 +1,193 @@
+/**
+ * Rehearses a node's death: its guests are shut down, its fence cuts its power, and a small guest that was made for this
+ * has to come back on another node. In any case, all guests that ran before run again in the end (put-back.ts).
+ */
+import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
+import { fenceName } from '../../../model/inventory/fence.ts';
+import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { formatDuration } from '../../../util/units.ts';
+import { createBackup } from '../../../act/backup/vzdump.ts';
+import { restoreTestCopy } from '../../drill/act/copy.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { withCleanupSignal } from '../../../act/operation/clear-up.ts';
+import { withHeartbeat } from '../../../act/operation/heartbeat.ts';
+import { beginManualOperation, endManualOperation } from '../../../act/operation/interrupted.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { shutDownGuests } from './guests.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { rehearsalJournals } from '../../../act/operation/journals.ts';
+import { pollRehearsalGuest, isolatedContext, syncVerifiedFences, pollUntilFailedOver } from './own.ts';
+import { createRehearsalVm } from './machine.ts';
+import type { RehearsalPlan } from './plan.ts';
+import { guestsOn, slowShutdownText, tearDownRehearsal } from './put-back.ts';
+import * as steps from './steps.ts';
+
+/** When a person ends the rehearsal, guests that are shutting down get this long. After that the next runs take care of them. */
+const SLOW_SHUTDOWN_MS = 60_000;
+/** How long the starts of all guests may take once their node is back. */
+const TEARDOWN_TIMEOUT_MS = 30 * 60_000;
+
+export interface RehearsalResult {
+  readonly operation: string;
+  readonly cluster: string;
+  readonly node: string;
+  /** The node on which the container came back. */
+  readonly to: string;
+  /** The times from the power cut until the container ran there, and until the node had started its guests, ms. */
+  readonly backMs: number;
+  readonly nodeMs: number;
+  readonly text: string;
+  /** Everything that is not as it was before. */
+  readonly problems: readonly string[];
+}
+
+export interface RehearsalCallbacks {
+  readonly operator: steps.Operator;
+  /** Why this container would not come back by itself if its node died now; null: it would. */
+  readonly predict: (own: ActContext, guest: ProtectedGuest) => Promise<string | null>;
+}
+
+/** Throws the rehearsal's error when everything has been put back as far as possible. */
+export async function rehearse(
+  context: ActContext,
+  plan: RehearsalPlan,
+  callbacks: RehearsalCallbacks,
+): Promise<RehearsalResult> {
+  const { make, place, vmids, guests, held } = plan;
+  const { cluster, node } = place;
+  const until = context.runtime.clock.now() + steps.MAX_POWER_OFF_MS;
+  const own = beginManualOperation(
+    { ...context, operations: rehearsalJournals(context) },
+    { ...make.guest, name: node },
+    {
+      kind: 'rehearsal',
+      reason: `${callbacks.operator.name} wants to see it`,
+      action: null,
+      data: {
+        ...storedKind(make.copy),
+        rehearsal: {
+          cluster,
+          node,
+          cutAt: null,
+          until,
+          guests: [...guests],
+          down: [],
+          held: [...held],
+          vmids: [...vmids],
+        },
+      },
+    },
+    { what: `the death of ${node} is rehearsed`, steps: [] },
+  );
+  try {
+    return await runRehearsalSteps(context, own, plan, callbacks);
+  } catch (error) {
+    if (!(error instanceof ProxwardenError) && own.signal?.aborted !== true) throw error;
+    throw await abortRehearsal(own, plan, callbacks, error);
+  }
+}
+
+async function runRehearsalSteps(
+  context: ActContext,
+  own: OperationContext,
+  plan: RehearsalPlan,
+  callbacks: RehearsalCallbacks,
+): Promise<RehearsalResult> {
+  const { op, runtime } = own;
+  const { make, place } = plan;
+  const { guest, copy } = make;
+  const { cluster, node } = place;
+  const alone = isolatedContext(context, guest);
+  const step = (name: string, run: Step['run']): Promise<void> => runStep(own, { name, run });
+  const sinceCut = (): number => runtime.clock.now() - (rehearsalDataOf(op).cutAt ?? 0);
+
+  const what = `made to rehearse the death of ${node}`;
+  await (make.volid === null
+    ? step('make a virtual machine', (c, r) => createRehearsalVm(c, r, make, what))
+    : step('make a container', (c, r) => restoreTestCopy(c, r, make, what)));
+  await step('start it', (c, r) => steps.startRehearsalGuest(c, r, plan));
+  await step('back it up', async (c, r) => {
+    const made = await createBackup({ ...c, guest }, r, { ...copy, purpose: 'of a new copy' });
+    return made.volid;
+  });
+  await step('look ahead', () => steps.assertWouldRecover(alone, guest, callbacks.predict));
+
+  await steps.beginRehearsalMaintenance(own, callbacks.operator);
+  await shutDownGuests(own, guestsOn(plan.guests, [node]));
+  await step('last look', (c) => steps.assertReadyForPowerCut(c, copy.vmid));
+  await step('cut the power', (c) => steps.cutPower(c, plan));
+
+  await syncVerifiedFences(alone, context);
+  let to = '';
+  await step('come back', async () => {
+    to = await pollUntilFailedOver(alone, guest);
+    return `its small guest runs on ${to}, ${formatDuration(sinceCut())} after the power went`;
+  });
+  const backMs = sinceCut();
+  await step('power again', (c) => steps.waitForNodeRecovery(c, plan, callbacks.operator));
+  const nodeMs = sinceCut();
+  await step('stay down', async (c) => {
+    await pollRehearsalGuest(alone);
+    const api = await quorateApi(c, cluster);
+    const { status, onboot } = await api.guestDetail(node, copy.vmid, { signal: c.signal });
+    if (status !== 'stopped' || onboot)
+      throw new FailedError(`the original is ${status ?? 'silent'}, and has onboot=${onboot ? 1 : 0}`);
+    return `the original has not started with ${node}`;
+  });
+  const { problems } = await tearDownRehearsal(own);
+  const text = `its small guest was back on ${to} ${formatDuration(backMs)} after the power went, and ${node} after ${formatDuration(nodeMs)}; the ${fenceName(plan.fence)} fence takes ${node} down`;
+  endManualOperation(own, 'done', [text, ...problems].join('; '));
+  return { operation: op.id, cluster, node, to, backMs, nodeMs, text, problems };
+}
+
+/** Puts everything back, or leaves that to the next runs; returns the error to throw. */
+async function abortRehearsal(
+  own: OperationContext,
+  plan: RehearsalPlan,
+  { operator }: RehearsalCallbacks,
+  error: unknown,
+): Promise<ProxwardenError> {
+  const { op, signal } = own;
+  const { node, cutAt, down, until } = rehearsalDataOf(op);
+  const ended = signal?.aborted === true || error instanceof steps.OperatorAbortError;
+  const why = ended ? 'interrupted' : messageOf(error);
+  const guests = guestsOn(rehearsalDataOf(op).guests, down).length;
+  const rest = 'the next `proxwarden check-and-failover` starts what ran there, and clears up';
+  const later = `when ${node} is back, ${rest}`;
+  if (ended && cutAt !== null)
+    return new FailedError(`${why}: ${node} may be without power; once it has that again, ${rest}`, {
+      hint: `\`proxwarden fence on ${node} --yes ${node}\`, or its button`,
+    });
+  if (error instanceof steps.NodeNotRecoveredError)
+    return new FailedError(`${why}; ${later}`, { cause: error });
+  if (ended)
+    operator.hears('It ends: all is put back as it was. Ctrl-C once more leaves that to the next run.');
+  try {
+    const { problems, late } = await withCleanupSignal(
+      own,
+      async (patient) => {
+        if (down.length > 0)
+          await withHeartbeat(patient, () => steps.waitForNodeRecovery(patient, plan, operator));
+        return tearDownRehearsal(patient, { patienceMs: ended ? SLOW_SHUTDOWN_MS : 0 });
+      },
+      steps.MAX_POWER_OFF_MS + TEARDOWN_TIMEOUT_MS,
+    );
+    const runs =
+      late.length > 0
+        ? slowShutdownText(late, until, own.runtime.clock.now())
+        : guests === 0
+          ? 'nothing was shut down'
+          : 'all that ran before runs again';
+    const text = [why, runs, ...problems].join('; ');
+    if (late.length === 0) endManualOperation(own, 'failed', text);
+    const options = { hint: error instanceof ProxwardenError ? error.hint : undefined, cause: error };
+    const message = `the death of ${node} was not rehearsed to its end: ${text}`;
+    return error instanceof BlockedError
+      ? new BlockedError(message, options)
+      : new FailedError(message, options);
+  } catch (trouble) {
+    if (!(trouble instanceof ProxwardenError)) throw trouble;
+    return new FailedError(`${why}; ${messageOf(trouble)}; ${later}`, { cause: trouble });
+  }
+}

@@ -1,0 +1,267 @@
+/** The steps that only rehearsals have. */
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  ProxwardenError,
+  rethrowUnlessExpected,
+} from '../../../util/errors.ts';
+import { powerSwitches, readPower } from '../../../fence/driver.ts';
+import { fenceName } from '../../../model/inventory/fence.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { labelWithName } from '../../../model/rehearsal.ts';
+import { listed } from '../../../util/text.ts';
+import { formatDuration, formatUntil } from '../../../util/units.ts';
+import { startTestCopy } from '../../drill/act/copy.ts';
+import { powerOffManually, powerOnManually } from '../../../act/fence/by-hand.ts';
+import { armedNodes, disarmWatchdog } from '../../../act/fence/stand-down.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import { quorateApi, runStep, type OperationContext } from '../../../act/operation/steps.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { pollRehearsalGuest } from './own.ts';
+import type { RehearsalPlan } from './plan.ts';
+import { endRehearsalMaintenance, whyTeardownWaits } from './put-back.ts';
+
+/** How long the node may be without power. After that its containers are failed over like those of any dead node. */
+export const MAX_POWER_OFF_MS = 30 * 60_000;
+/** An LRM closes its watchdog ten minutes after its last HA entry is gone, and the manager takes some time, too. */
+const ARMED_MS = 15 * 60_000;
+/** The cluster's lists of running guests are some ten seconds old. */
+const LISTED_WITHIN_MS = 30_000;
+const POLL_INTERVAL_MS = 2_000;
+
+/** The person at the terminal. */
+export interface Operator {
+  readonly name: string;
+  /** Resolves to true when the person agrees, and to false when they end the rehearsal. Rejects when the signal aborts. */
+  readonly confirm: (question: string, signal: AbortSignal) => Promise<boolean>;
+  readonly hears: (text: string) => void;
+}
+
+/** The person has pressed Ctrl-C at a question. */
+export class OperatorAbortError extends FailedError {}
+
+/** The node has not come back in time. */
+export class NodeNotRecoveredError extends FailedError {}
+
+/** Starts the container. Its original starts with its node, if nothing keeps it down, as for the containers that matter. */
+export async function startRehearsalGuest(
+  context: OperationContext,
+  record: StepRecord,
+  { make }: RehearsalPlan,
+): Promise<string> {
+  const { copy, guest } = make;
+  if (guest.failover.autostart !== 'proxwarden')
+    await setConfig(context, await quorateApi(context, copy.cluster), copy, { onboot: true });
+  return startTestCopy(context, record, make);
+}
+
+/** Throws BlockedError when the container would not come back. Then no guest has to be shut down to find that out. */
+export async function assertWouldRecover(
+  own: ActContext,
+  guest: ProtectedGuest,
+  foresee: (own: ActContext, guest: ProtectedGuest) => Promise<string | null>,
+): Promise<string> {
+  const { verdict } = await pollRehearsalGuest(own);
+  if (verdict.kind !== 'healthy') throw new FailedError(`its small guest does not run: ${verdict.reason}`);
+  const why = await foresee(own, guest);
+  if (why !== null)
+    throw new BlockedError(`nothing would come back by itself: ${why}`, {
+      hint: '`proxwarden doctor` says what is missing',
+    });
+  return 'its small guest would come back by itself';
+}
+
+/**
+ * Puts the guests in maintenance: from now on they may be down, and no run takes that for a failure. Before that, a node that
+ * would be left alone has to close its watchdog, which would reset it in the middle of the rehearsal. Throws BlockedError when
+ * it does not.
+ */
+export async function beginRehearsalMaintenance(
+  context: OperationContext,
+  operator: Operator,
+): Promise<void> {
+  const { op, operations, state, runtime } = context;
+  const { name: by } = operator;
+  const data = rehearsalDataOf(op);
+  const { cluster, node, held } = data;
+  const armed = (await armedNodes(context, cluster)).filter((one) => one !== node);
+  if (armed.length > 0) {
+    operator.hears(
+      `The HA watchdog of ${listed(armed)} is armed, and would reset it without ${node}: that has to end first, which may take ten minutes.`,
+    );
+    await runStep(context, {
+      name: 'wait for the watchdog',
+      run: (c) => waitUntilDisarmed(c, cluster, armed),
+    });
+  }
+  const since = runtime.clock.now();
+  data.until = since + MAX_POWER_OFF_MS;
+  data.down = [node];
+  operations.save(op);
+  const reason = `the death of ${node} is rehearsed`;
+  await state.update((s) => {
+    for (const name of held) s.maintenance[name] ??= { since, until: data.until, by, reason };
+  });
+}
+
+/** Closes the watchdogs of these nodes, or waits until they have closed by themselves. Throws BlockedError when one does not. */
+async function waitUntilDisarmed(
+  context: ActContext,
+  cluster: string,
+  nodes: readonly string[],
+): Promise<string> {
+  const { clock } = context.runtime;
+  const reasons = new Map<string, string>();
+  for (const node of nodes) {
+    const why = await disarmWatchdog(context, { cluster, node });
+    if (why !== null) reasons.set(node, why);
+  }
+  const until = clock.now() + ARMED_MS;
+  for (;;) {
+    const armed = (await armedNodes(context, cluster)).filter((node) => nodes.includes(node));
+    if (armed.length === 0) return `the HA watchdog of ${listed(nodes)} has stood down`;
+    if (clock.now() >= until)
+      throw new BlockedError(
+        `the HA watchdog of ${listed(armed)} is still armed after ${formatDuration(ARMED_MS)}, and would reset it (${listed([...reasons.values()])})`,
+        { hint: '`ha-manager status` on a node says for which guest; `proxwarden doctor` says what to do' },
+      );
+    await clock.sleep(POLL_INTERVAL_MS, context.signal);
+  }
+}
+
+/** Looks once more before the power is cut. Throws BlockedError. */
+export async function assertReadyForPowerCut(context: OperationContext, own: number): Promise<string> {
+  const { op, runtime, signal } = context;
+  const { clock } = runtime;
+  const { cluster, node } = rehearsalDataOf(op);
+  const until = clock.now() + LISTED_WITHIN_MS;
+  for (;;) {
+    const api = await quorateApi(context, cluster);
+    const [{ guests }, live] = await Promise.all([api.resources({ signal }), api.netstat(node, { signal })]);
+    const others = guests.filter(
+      (guest) =>
+        guest.node === node &&
+        guest.vmid !== own &&
+        // A guest that is being restored or backed up would stay locked when its node loses its power.
+        (guest.status === 'running' || guest.lock !== null || live.includes(guest.vmid)),
+    );
+    if (others.length === 0) return `only its own small guest runs on ${node}`;
+    if (clock.now() >= until)
+      throw new BlockedError(
+        `${node} keeps its power: ${listed(others.map((guest) => `${labelWithName(guest)} ${guest.lock === null ? 'still runs' : `is locked (${guest.lock})`}`))}`,
+      );
+    await clock.sleep(POLL_INTERVAL_MS, signal);
+  }
+}
+
+/** Cuts the power. Throws FailedError when the node goes on living; then the fence has switched its device on again. */
+export async function cutPower(context: OperationContext, plan: RehearsalPlan): Promise<string> {
+  const { op, operations, runtime, signal } = context;
+  const { place, fence } = plan;
+  const data = rehearsalDataOf(op);
+  data.cutAt = runtime.clock.now();
+  operations.save(op);
+  try {
+    return await powerOffManually(context, {
+      place,
+      yes: place.node,
+      driver: fenceName(fence),
+      dryRun: false,
+    });
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    // If another node has lost its power instead, that has guests, too.
+    const online = await readOnlineNodes(context);
+    data.down = [...new Set(data.guests.map(({ node }) => node))].filter(
+      (node) => node === place.node || !online.includes(node),
+    );
+    operations.save(op);
+    const others = data.down.filter((node) => node !== place.node);
+    const instead = others.length === 0 ? '' : `; ${listed(others)} has lost its power instead`;
+    throw new FailedError(`${messageOf(error)}${instead}${await restorePower(context, plan)}`, {
+      hint: error.hint,
+      cause: error,
+    });
+  }
+}
+
+/** The nodes that are online, as all endpoints that answer see them. */
+async function readOnlineNodes({ apis, op, signal }: OperationContext): Promise<readonly string[]> {
+  const api = apis.get(rehearsalDataOf(op).cluster);
+  if (api === undefined) return [];
+  const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+  return views.flatMap((view) => (view.ok ? view.online : []));
+}
+
+/** Switches the fence's device on again, whichever machine has lost its power. Returns a message for people. */
+async function restorePower(context: OperationContext, plan: RehearsalPlan): Promise<string> {
+  const { runtime, signal } = context;
+  const [power] = powerSwitches([plan.fence], runtime);
+  if (power === undefined || (await readPower(power, runtime.clock, signal)).power !== 'off') return '';
+  if (!plan.givesPower) return '; switch its fence on again by hand';
+  try {
+    await switchOn(context, plan);
+    return '; its fence is on again';
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    return `; switch its fence on again by hand: ${messageOf(error)}`;
+  }
+}
+
+function switchOn(context: OperationContext, { place, fence }: RehearsalPlan): Promise<string> {
+  return powerOnManually(context, { place, yes: place.node, driver: fenceName(fence), dryRun: false });
+}
+
+/**
+ * Waits until the node, and any other that went down, has started its guests. Throws Ended, and NodeNotRecoveredError when the node does
+ * not come back in time: then its containers are failed over like those of any dead node.
+ */
+export async function waitForNodeRecovery(
+  context: OperationContext,
+  plan: RehearsalPlan,
+  operator: Operator,
+): Promise<string> {
+  const { op, apis, runtime, signal } = context;
+  const { clock } = runtime;
+  const { cluster, node, until } = rehearsalDataOf(op);
+  const over = new AbortController();
+  let ended = false;
+  async function ask(): Promise<void> {
+    const rest = `You have ${formatUntil(until, clock.now())}`;
+    if (!plan.givesPower)
+      return operator.hears(
+        `Now give ${node} its power again: switch its plug on, and press its button if it has to be. ${rest}.`,
+      );
+    ended = !(await operator.confirm(`${rest}. Press Enter to give ${node} its power again.`, over.signal));
+    if (ended) return;
+    try {
+      operator.hears(await switchOn(context, plan));
+    } catch (error) {
+      // Also after an interruption, the operator must learn that the node still has no power.
+      if (!(error instanceof ProxwardenError)) throw error;
+      operator.hears(`${messageOf(error)}: switch it on by hand.`);
+    }
+  }
+  const dead = (await apis.get(cluster)?.nodeAnswers(node, { signal })) !== true;
+  const asked = dead ? ask() : Promise.resolve();
+  // Nobody has to answer once the node is back by itself.
+  asked.catch(() => undefined);
+  try {
+    for (;;) {
+      if ((await whyTeardownWaits(context)) === null) return `${node} is back`;
+      if (ended) throw new OperatorAbortError('interrupted');
+      if (clock.now() >= until) {
+        await endRehearsalMaintenance(context);
+        throw new NodeNotRecoveredError(
+          `${node} has not come back within ${formatDuration(MAX_POWER_OFF_MS)}: it counts as dead now, and what ran there is failed over from its backups`,
+        );
+      }
+      await clock.sleep(POLL_INTERVAL_MS, signal);
+    }
+  } finally {
+    over.abort();
+  }
+}

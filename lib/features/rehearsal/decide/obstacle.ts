@@ -1,0 +1,79 @@
+/** Says why a node's death can't be rehearsed now. Pure. */
+import { haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
+import { switchesPower } from '../../../model/inventory/fence.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { labelWithName } from '../../../model/rehearsal.ts';
+import { maintenanceGate } from '../../../decide/brakes.ts';
+import {
+  whyBackgroundWorkWaits,
+  whyNodeCannotRestore,
+  type BackgroundWorkInput,
+} from '../../drill/decide/calm.ts';
+import { findGuard } from '../../../decide/nodes/ha-guard.ts';
+import { fencesOf } from '../../../model/cluster/node.ts';
+
+export interface RehearsalObstacle {
+  readonly why: string;
+  readonly fix: string;
+}
+
+interface NodeRef {
+  readonly cluster: string;
+  readonly node: string;
+}
+
+/** The reason why the node's power may not be cut; null: none is visible beforehand. */
+export function rehearsalObstacle(
+  input: BackgroundWorkInput & { readonly inventory: Inventory },
+  place: NodeRef,
+): RehearsalObstacle | null {
+  const { cluster, node } = place;
+  const { inventory, observation } = input;
+  const fences = fencesOf(inventory, { cluster, node });
+  if (!fences.some(switchesPower))
+    return {
+      why: `${node} has no fence that cuts its power`,
+      fix: `give it a smart plug under nodes.${node}.fence (.github/SETUP.md, step 3)`,
+    };
+  const view = observation.clusters[cluster];
+  if (view?.standalone === true)
+    return {
+      why: `${node} is alone, and nobody else can say that it is off`,
+      fix: `\`proxwarden fence off ${node} --yes ${node}\` tries its fence`,
+    };
+  const trouble = whyBackgroundWorkWaits(input) ?? unreadyNodeProblem(input, place);
+  if (trouble !== null) return { why: trouble, fix: 'rehearse when that is over: `proxwarden status`' };
+  const held = input.decisions.flatMap(({ container, current }) => {
+    const isHere = current?.cluster === cluster && current.node === node;
+    return isHere ? (maintenanceGate({ ...input, container, current, now: observation.at }) ?? []) : [];
+  });
+  if (held[0] !== undefined) return { why: held[0].evidence, fix: held[0].flip ?? '' };
+  const here = view?.guests.filter((guest) => guest.node === node && !guest.template) ?? [];
+  const locked = here.find(({ lock }) => lock !== null);
+  if (locked !== undefined)
+    return {
+      why: `${labelWithName(locked)} is locked (${locked.lock ?? ''})`,
+      fix: 'wait until its backup, or whatever is at work on it, has ended',
+    };
+  const managed = here.find(({ vmid }) => {
+    const entry = view?.ha.find(({ sid }) => isHaSidOf(sid, vmid));
+    return (
+      entry !== undefined &&
+      entry.state !== 'ignored' &&
+      (view === undefined || findGuard(view, { node, vmid }) === null)
+    );
+  });
+  return managed === undefined
+    ? null
+    : {
+        why: `Proxmox VE's own HA manager looks after ${labelWithName(managed)}, and would start it elsewhere`,
+        fix: `for as long as that takes: \`ha-manager set ${haSid(managed)} --state ignored\``,
+      };
+}
+
+/** Why one of the cluster's nodes is not ready. While this node is off, all others are needed. */
+function unreadyNodeProblem(input: BackgroundWorkInput, place: NodeRef): string | null {
+  const others = (input.observation.clusters[place.cluster]?.nodes ?? []).map(({ name }) => name);
+  const problems = [place.node, ...others].map((node) => whyNodeCannotRestore(input, { ...place, node }));
+  return problems.find((problem) => problem !== null) ?? null;
+}

@@ -1,0 +1,59 @@
+/** Finds the backup that a failover of each container would use now. Pure. */
+import { backupListProblem } from '../../../decide/backups/fresh.ts';
+import { buildDoctorContext } from '../../doctor/decide/look.ts';
+import type { DoctorFacts } from '../../doctor/decide/facts.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { formatDuration } from '../../../util/units.ts';
+
+/** From this share of the RPO on, a backup counts as late. */
+const LATE = 0.8;
+
+/** The backup that a failover would use. */
+export interface Backup {
+  /** `unknown`: nobody has looked. */
+  readonly kind: 'fresh' | 'late' | 'old' | 'none' | 'unknown';
+  /** Epoch ms; null: there is none, or it is not known. */
+  readonly at: number | null;
+  readonly rpoMs: number;
+  readonly text: string;
+}
+
+/** The backups, chosen as a failover would. For containers in clusters that can't be seen, nothing is known. */
+export function backupsOf(inventory: Inventory, facts: DoctorFacts): Map<string, Backup> {
+  const found = new Map<string, Backup>();
+  for (const { view, containers } of buildDoctorContext(inventory, facts).clusters)
+    for (const { guest, choice, at } of containers) {
+      if (choice === null || at === null || view === null) continue;
+      const backup = choice.chosen ?? choice.tooOld;
+      const rpoMs = guest.backup.maxAgeMs;
+      const rpo = `at most ${formatDuration(rpoMs)} accepted`;
+      const unread = backupListProblem(facts.observation, guest, at);
+      if (backup === null && unread !== null) {
+        found.set(guest.name, {
+          kind: 'unknown',
+          at: null,
+          rpoMs,
+          text: `its backups can't be read: ${unread}`,
+        });
+        continue;
+      }
+      if (backup === null) {
+        const why = choice.rejected[0]?.why;
+        found.set(guest.name, {
+          kind: 'none',
+          at: null,
+          rpoMs,
+          text: `no usable backup${why === undefined ? '' : `: ${why}`}, ${rpo}`,
+        });
+        continue;
+      }
+      const ageMs = Math.max(facts.at - backup.at, 0);
+      found.set(guest.name, {
+        kind: choice.chosen === null ? 'old' : ageMs > LATE * rpoMs ? 'late' : 'fresh',
+        at: backup.at,
+        rpoMs,
+        text: `${formatDuration(ageMs)} old, ${rpo}`,
+      });
+    }
+  return found;
+}

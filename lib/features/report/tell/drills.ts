@@ -1,0 +1,125 @@
+/** The page of test restores, as a proof that backups work: each container, when it was last proven, and how. Pure. */
+import type { DrillHistory, DrillResult } from '../../../model/copies/drill.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
+import { list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
+
+export interface DrillsInput {
+  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly drilled: Readonly<Record<string, DrillHistory>>;
+  /** Why containers could not be tested at the last try. */
+  readonly untested: Readonly<Record<string, { readonly at: number; readonly why: string }>>;
+  readonly only?: ReadonlySet<string> | undefined;
+  readonly now: number;
+}
+
+export interface DrillLine {
+  readonly container: string;
+  /** `proven`: the service answered. `starts`: the copy started and stayed up. `failed`: it did not come back in the last test. */
+  readonly result: 'proven' | 'starts' | 'failed' | 'never tested';
+  readonly last: DrillResult | null;
+  /** The last test that the container has passed. */
+  readonly passed: DrillResult | null;
+  /** Why the container could not be tested since; null: it could, or nobody has tried. */
+  readonly untested: { readonly at: number; readonly why: string } | null;
+}
+
+const RANK: Readonly<Record<DrillLine['result'], number>> = {
+  failed: 0,
+  'never tested': 1,
+  starts: 2,
+  proven: 3,
+};
+
+/** Every protected container. Those without a proof come first, then the oldest proof. */
+export function drillLines({ inventory, drilled, untested, only }: DrillsInput): DrillLine[] {
+  return Object.values(inventory.guests)
+    .filter(({ name, mode }) => mode === 'protect' && (only?.has(name) ?? true))
+    .map(({ name }: ProtectedGuest): DrillLine => {
+      const { last = null, passed = null } = drilled[name] ?? {};
+      const result =
+        last === null
+          ? 'never tested'
+          : last.failure !== null
+            ? 'failed'
+            : last.level === 'answers'
+              ? 'proven'
+              : 'starts';
+      return { container: name, result, last, passed, untested: untested[name] ?? null };
+    })
+    .toSorted((a, b) => RANK[a.result] - RANK[b.result] || (a.last?.at ?? 0) - (b.last?.at ?? 0));
+}
+
+export function drillsMarkdown(input: DrillsInput): string {
+  const { now } = input;
+  const lines = drillLines(input);
+  const of = (result: DrillLine['result']): DrillLine[] => lines.filter((line) => line.result === result);
+  const tested = lines.flatMap(({ container, last }) => (last === null ? [] : [{ container, last }]));
+  const cell = (ms: number | null): string => (ms === null ? '–' : formatDuration(ms));
+  return [
+    '# Test restores',
+    `As of ${formatStamp(now)} ${zoneOf(now)}. Each test restores the backup that a failover would use, without a network, starts it, and deletes it again. Where a standby holds that backup, it is started and stopped.`,
+    list([
+      `service answered: **${of('proven').length}** of ${lines.length} that are protected`,
+      `started and stayed up, its service was not asked: **${of('starts').length}**`,
+      `did not come back in the last test: **${of('failed').length}**`,
+      `never tested: **${of('never tested').length}**`,
+    ]),
+    ...(of('failed').length === 0
+      ? []
+      : [
+          '## Did not come back',
+          list(
+            of('failed').map(
+              ({ container, last, passed }) =>
+                `**${escapeMarkdown(container)}**: ${escapeMarkdown(last?.failure ?? '')} (${formatStamp(last?.at ?? 0)}). Before that: ${passed === null ? 'never passed' : `passed ${formatStamp(passed.at)}`}`,
+            ),
+          ),
+        ]),
+    ...(of('never tested').length === 0
+      ? []
+      : [
+          '## Never tested',
+          list(
+            of('never tested').map(
+              ({ container, untested }) =>
+                `**${escapeMarkdown(container)}**${untested === null ? '' : `: ${escapeMarkdown(untested.why)} (${formatStamp(untested.at)})`}`,
+            ),
+          ),
+        ]),
+    ...(tested.length === 0
+      ? []
+      : [
+          '## The last test of each',
+          table(
+            [
+              'Name',
+              `Tested (${zoneOf(now)})`,
+              'Result',
+              'Restore',
+              'Start',
+              'First answer',
+              'Backup',
+              'Node',
+              'Tested without',
+              'Journal',
+            ],
+            tested.map(({ container, last }) => [
+              escapeMarkdown(container),
+              formatStamp(last.at),
+              last.failure !== null ? '**failed**' : last.level === 'answers' ? 'answers' : 'starts',
+              last.standby === true ? 'standby' : cell(last.restoreMs),
+              cell(last.startMs),
+              cell(last.answerMs),
+              `${escapeMarkdown(last.volid)} (${formatStamp(last.backupAt)})`,
+              escapeMarkdown(last.node),
+              escapeMarkdown(
+                [...last.without, ...last.unasked.map((label) => `${label} (not asked)`)].join(', ') || '–',
+              ),
+              last.operation,
+            ]),
+          ),
+          '`proxwarden history --operation JOURNAL` shows each step of a test.',
+        ]),
+  ].join('\n\n');
+}

@@ -1,0 +1,171 @@
+/** Writes the report as Markdown: for an issue, a wiki, the summary of a CI job. Pure. */
+import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+import { standbyText } from '../../../decide/standby/overview.ts';
+import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
+import { guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { capitalize } from '../../../util/text.ts';
+import { groupedFindings } from '../../doctor/tell/doctor.ts';
+import { auditCells, offTexts } from '../../doctor/tell/audit/words.ts';
+import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
+import { nodeCells } from '../../../tell/views/node-table.ts';
+import { latencyText, percentText } from './figures.ts';
+import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
+import { outageRows } from './outages.ts';
+import { findingTexts, headline, tiles } from './summary.ts';
+
+/** How many outages are shown, the newest first. */
+const OUTAGES = 20;
+
+export function reportMarkdown(report: Report): string {
+  const { nodes, containers, audit, consequences, findings, operations, notices, looked, at } = report;
+  const outages = outageRows(containers, at).slice(0, OUTAGES);
+  const lost = auditCells(audit);
+  const off = offTexts(audit);
+  const name = capitalize(guestNoun(containers));
+  return [
+    `# ProxWarden: ${escapeMarkdown(headline(report))}`,
+    `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the state alone: nothing was looked at'}.`,
+    list(
+      tiles(report).map(
+        ({ what, figure, note }) =>
+          `${what}: **${escapeMarkdown(figure)}**${note === null ? '' : `, ${escapeMarkdown(note)}`}`,
+      ),
+    ),
+    ...(notices.length === 0 ? [] : [list(notices.map((text) => `⚠ ${escapeMarkdown(text)}`))]),
+    '## Nodes',
+    table(
+      ['Node', 'State', 'Power', 'Last answer', 'Detail'],
+      nodeCells(nodes, at).map((cells) => cells.map(escapeMarkdown)),
+    ),
+    `## ${name}s`,
+    table(
+      [
+        name,
+        'State',
+        'Where',
+        'Latency 50 / 95 %',
+        'Available 7 / 30 d',
+        'Last backup',
+        'Node dies',
+        'Service dies',
+      ],
+      containers.map((guest) => guestRow(guest, at)),
+    ),
+    '## Outages',
+    outages.length === 0
+      ? 'None.'
+      : table(
+          [`Since (${zoneOf(at)})`, name, 'Lasted', 'Cause', 'What ProxWarden did'],
+          outages.map(({ since, container, lasted, cause, done }) => [
+            formatStamp(since),
+            escapeMarkdown(container),
+            lasted,
+            escapeMarkdown(cause ?? 'not known here'),
+            escapeMarkdown(done.join('; ') || 'nothing'),
+          ]),
+        ),
+    ...(lost.length + off.length === 0 ? [] : ['## If a node dies now']),
+    ...(lost.length === 0
+      ? []
+      : [
+          table(
+            ['Node', 'Then', 'Why not'],
+            lost.map(({ node, what, troubles }) => [
+              escapeMarkdown(node),
+              escapeMarkdown(what),
+              troubles
+                .flatMap(({ text, remedy, commands }) => [
+                  escapeMarkdown(text),
+                  ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
+                  ...commands.map(code),
+                ])
+                .join('<br>') || '–',
+            ]),
+          ),
+        ]),
+    ...(off.length === 0 ? [] : [list(off.map(escapeMarkdown))]),
+    ...consequences.flatMap(({ cluster, rows }) => [
+      `## What would happen in ${escapeMarkdown(cluster)}`,
+      table(
+        ['If', `${name}s`, 'Then'],
+        rows.map(({ event, containers: names, text, commands, remedy, back }) => [
+          escapeMarkdown(event),
+          escapeMarkdown(names.join(', ')),
+          [
+            escapeMarkdown(text),
+            ...(back === null ? [] : [back]),
+            ...(remedy === null ? [] : [`→ ${escapeMarkdown(remedy)}`]),
+            ...commands.map(code),
+          ].join('<br>'),
+        ]),
+      ),
+    ]),
+    ...(looked
+      ? ['## To mend', findings.length === 0 ? 'Nothing.' : list(groupedFindings(findings).map(finding))]
+      : []),
+    '## What was done',
+    operations.length === 0
+      ? 'Nothing yet.'
+      : table(
+          [`When (${zoneOf(at)})`, name, 'What', 'Status', 'Took', 'Outage', 'Data lost', 'Moved'],
+          operations.map((op) => [
+            formatStamp(op.startedAt),
+            escapeMarkdown(op.container),
+            op.kind,
+            op.status,
+            op.endedAt === null ? '–' : formatDuration(op.endedAt - op.startedAt),
+            op.outageMs === null ? '–' : formatDuration(op.outageMs),
+            op.lostMs === null ? '–' : formatDuration(op.lostMs),
+            escapeMarkdown(op.move ?? '–'),
+          ]),
+        ),
+  ].join('\n\n');
+}
+
+function guestRow(guest: ReportGuest, at: number): string[] {
+  const { week, month } = guest.averages;
+  return [
+    `**${escapeMarkdown(guest.container)}**${guest.mode === 'protect' ? '' : ` (${guest.mode} only)`}`,
+    `${guest.error === null ? `${guest.verdict}: ` : ''}${escapeMarkdown(guest.detail)}`,
+    escapeMarkdown(guest.where),
+    `${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}`,
+    `${percentText(week.availability)} / ${percentText(month.availability)}`,
+    escapeMarkdown(
+      [
+        guest.backup.text,
+        ...(guest.drilled === null ? [] : [drillHistoryText(guest.drilled, at)]),
+        ...(guest.standby === null ? [] : [standbyText(guest.standby, at)]),
+      ].join('; '),
+    ),
+    fate(guest.nodeDies),
+    fate(guest.serviceDies),
+  ];
+}
+
+const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
+  automatic: 'by itself',
+  'by-hand': 'waits for you',
+  nothing: 'nothing is done',
+  blocked: '**blocked**',
+};
+
+function fate(outcome: PredictedOutcome | null): string {
+  return outcome === null ? '–' : FATES[outcome.outcome];
+}
+
+function finding(group: Report['findings']): string {
+  const [first] = group;
+  if (first === undefined) return '';
+  const names = [...new Set(group.map((doctorFinding) => doctorFinding.name))].join(', ');
+  const once = (words: readonly string[]): string[] => [...new Set(words)];
+  return [
+    `${first.level === 'fail' ? '**failure**' : 'warning'} ${first.id}, ${escapeMarkdown(names)}:`,
+    findingTexts(group).map(escapeMarkdown).join('; '),
+    ...once(
+      group.flatMap((doctorFinding) =>
+        doctorFinding.fix === null ? [] : [`→ ${escapeMarkdown(doctorFinding.fix)}`],
+      ),
+    ),
+    ...once(group.flatMap((doctorFinding) => doctorFinding.commands)).map(code),
+  ].join(' ');
+}

@@ -1,0 +1,301 @@
+/** The content of `report` in any format: one value, made from the observation, the state and the findings. Pure. */
+import { decide } from '../../../decide/decide.ts';
+import type { Consequence } from '../../doctor/decide/consequences.ts';
+import type { Diagnosis } from '../../doctor/decide/diagnose.ts';
+import type { DoctorFacts, DoctorFinding } from '../../doctor/decide/facts.ts';
+import {
+  blockerFromObservation,
+  standbyOverview,
+  type StandbyOverview,
+} from '../../../decide/standby/overview.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { Decision, Copy } from '../../../model/decision.ts';
+import type { DrillHistory } from '../../../model/copies/drill.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import { RETENTION_DAYS, DETAILED_DAYS, type Day, type DaySummary } from '../../../state/availability.ts';
+import type { StandbyRecord } from '../../../state/standbys.ts';
+import type { State } from '../../../model/state/state.ts';
+import type { EventRecord, Operation } from '../../../model/operation.ts';
+import { formatDuration } from '../../../util/units.ts';
+import { auditOf, type NodeAudit } from '../../doctor/tell/audit/model.ts';
+import { pauseLines } from '../../../tell/views/brakes.ts';
+import { predictionRows, type PredictionRow } from '../../doctor/tell/consequences.ts';
+import { historyOf, type HistoryRow } from '../../../tell/views/history.ts';
+import { nodeRows, type NodeRow } from '../../../tell/views/node-table.ts';
+import { leftInventory, statusRows, type StatusRow } from '../../../tell/views/status-table.ts';
+import {
+  availabilityOf,
+  averages,
+  daysOf,
+  lastDays,
+  lastHours,
+  type Averages,
+  type DayFigures,
+  type Hours,
+} from './figures.ts';
+import { backupsOf, type Backup } from './backups.ts';
+import { outagesOf, type Outage } from './outages.ts';
+import { requiredActions, requiredActionTexts } from '../../../tell/views/waiting.ts';
+import { groupBy } from '../../../util/lists.ts';
+
+/** How many operations are shown, the newest first. */
+const OPERATIONS = 20;
+/** After this many intervals without a run, the report says that nobody runs ProxWarden. */
+const STALE_INTERVALS = 3;
+
+export interface ReportInput {
+  readonly inventory: Inventory;
+  readonly state: State;
+  /** The facts of a look just now; null: there was none, and `last` is all there is. */
+  readonly looked: { readonly facts: DoctorFacts; readonly diagnosis: Diagnosis } | null;
+  readonly last: Observation | null;
+  readonly days: readonly Day[];
+  readonly older: readonly DaySummary[];
+  /** The events, oldest first. */
+  readonly events: readonly EventRecord[];
+  /** The results of the containers' last tests. */
+  readonly drilled?: Readonly<Record<string, DrillHistory>> | undefined;
+  /** Stopped copies that a failover can start. */
+  readonly standbys?: StandbyRecord | undefined;
+  readonly operations: readonly Operation[];
+  /** Operations that have not ended, and that no process carries out. */
+  readonly cut: readonly Operation[];
+  readonly problems: readonly string[];
+  readonly only?: ReadonlySet<string> | undefined;
+  readonly now: number;
+}
+
+export interface Report {
+  readonly at: number;
+  readonly lastRunAt: number | null;
+  /** There was no run for three intervals, so nothing is checked and nothing would be done. */
+  readonly stale: boolean;
+  /** false: the report is made from the state alone, without backups and predictions. */
+  readonly looked: boolean;
+  /** There was a look, but no cluster could be seen. */
+  readonly blind: boolean;
+  readonly paused: State['paused'];
+  /** Important notes for the beginning, a sentence each. */
+  readonly notices: readonly string[];
+  readonly nodes: readonly NodeRow[];
+  readonly containers: readonly ReportGuest[];
+  /** By node: the containers that would come back if it died. */
+  readonly audit: readonly NodeAudit[];
+  /** The predictions, by cluster. */
+  readonly consequences: readonly { readonly cluster: string; readonly rows: readonly PredictionRow[] }[];
+  /** The problems that `doctor` finds, the worst first. */
+  readonly findings: readonly DoctorFinding[];
+  /** The operations, newest first. */
+  readonly operations: readonly HistoryRow[];
+}
+
+export interface ReportGuest extends Omit<StatusRow, 'cooldownUntil' | 'failoversWithinDay'> {
+  readonly cluster: string;
+  readonly current: Copy | null;
+  readonly averages: { readonly day: Averages; readonly week: Averages; readonly month: Averages };
+  /** The figures of the last 30 days, oldest first; null: no run has seen the container. */
+  readonly days: readonly { readonly date: string; readonly figures: DayFigures | null }[];
+  /** The availability on each of the last 90 days, oldest first, 0 to 1; null: the container was not watched. */
+  readonly history: readonly (number | null)[];
+  /** The figures of the last 72 hours, the present one included. */
+  readonly hours: Hours;
+  /** The outages, newest first. */
+  readonly outages: readonly Outage[];
+  readonly backup: Backup;
+  /** The container's last tests; null: there was none. */
+  readonly drilled: DrillHistory | null;
+  /** Null: the container should have no standby, and has none. */
+  readonly standby: StandbyOverview | null;
+  readonly nodeDies: PredictedOutcome | null;
+  readonly serviceDies: PredictedOutcome | null;
+}
+
+export interface PredictedOutcome {
+  readonly outcome: 'automatic' | 'by-hand' | 'nothing' | 'blocked';
+  readonly text: string;
+}
+
+export function buildReport(input: ReportInput): Report {
+  const { inventory, state, looked, operations, only, now } = input;
+  const within = (name: string): boolean => only?.has(name) ?? true;
+  const rows = statusOf(input).filter((row) => within(row.container));
+  const backups = looked === null ? new Map<string, Backup>() : backupsOf(inventory, looked.facts);
+  // Grouped first: otherwise each of thousands of containers would search through those of all the others.
+  const fates = groupBy(looked?.diagnosis.consequences ?? [], ({ container }) => container);
+  const done = historyOf(operations.filter((op) => within(op.container)));
+  const past = pastOf(input, done);
+  const guests = rows.flatMap((row) => {
+    const guest = inventory.guests[row.container];
+    if (guest === undefined) return [];
+    const { name } = guest;
+    return [guestOf(row, guest, input, backups.get(name), fates.get(name) ?? [], past(name))];
+  });
+  const intervals = guests.map((c) => inventory.guests[c.container]?.intervalMs ?? 0);
+  const stale =
+    state.lastRunAt === null || now - state.lastRunAt > STALE_INTERVALS * Math.max(60_000, ...intervals);
+  return {
+    at: now,
+    lastRunAt: state.lastRunAt,
+    stale,
+    looked: looked !== null,
+    blind: looked?.diagnosis.blind ?? false,
+    paused: state.paused,
+    notices: noticesOf(input, stale),
+    nodes: nodesOf(input),
+    containers: guests.toSorted(
+      (a, b) => rankOf(a) - rankOf(b) || priorityOf(inventory, a) - priorityOf(inventory, b),
+    ),
+    audit:
+      looked === null
+        ? []
+        : auditOf({
+            ...looked.diagnosis,
+            observation: looked.facts.observation,
+            only,
+            now,
+          }),
+    consequences:
+      looked === null
+        ? []
+        : Object.keys(inventory.clusters).flatMap((cluster) => {
+            const of = looked.diagnosis.consequences.filter((c) => c.cluster === cluster);
+            return of.length === 0 ? [] : [{ cluster, rows: predictionRows(of, now) }];
+          }),
+    findings: looked?.diagnosis.findings.filter((f) => f.level !== 'note') ?? [],
+    operations: done.slice(0, OPERATIONS),
+  };
+}
+
+function nodesOf({ inventory, state, looked, last, only, now }: ReportInput): NodeRow[] {
+  if (looked === null || looked.diagnosis.blind)
+    return nodeRows({ inventory, state, observation: last, only, now });
+  const nodeFailures = looked.diagnosis.consequences.filter(({ event }) => event === 'node-dies');
+  const fates = new Map(nodeFailures.map(({ container, outcome }) => [container, outcome]));
+  return nodeRows({ inventory, state, observation: looked.facts.observation, fates, only, now });
+}
+
+/** The rows of `check` after a look, or of `status` without one. */
+function statusOf({ inventory, state, looked, last, cut, now }: ReportInput): StatusRow[] {
+  if (looked === null || looked.diagnosis.blind) return statusRows(inventory, state, last, cut, now);
+  const { observation } = looked.facts;
+  const shown = structuredClone(state);
+  for (const { container, verdict } of decisionsOf(inventory, state, observation)) {
+    const record = shown.containers[container];
+    if (record !== undefined) record.verdict = verdict;
+  }
+  return statusRows(inventory, shown, observation, cut, now);
+}
+
+function decisionsOf(inventory: Inventory, state: State, observation: Observation): Decision[] {
+  return decide({ inventory, observation, state, now: observation.at, busy: new Map(), pendingCopies: [] });
+}
+
+type Past = Pick<ReportGuest, 'days' | 'history' | 'hours' | 'outages'>;
+
+/** Finds a container's past by its name. */
+function pastOf(
+  { days, older, events, state, now }: ReportInput,
+  done: readonly HistoryRow[],
+): (name: string) => Past {
+  const last = lastDays(days, DETAILED_DAYS, now);
+  const all = lastDays([...older, ...days], RETENTION_DAYS, now);
+  const first = Date.parse(all[0]?.date ?? '');
+  const outages = outagesOf(events, done, state.containers);
+  return (name) => ({
+    days: daysOf(name, last),
+    history: availabilityOf(name, all),
+    hours: lastHours(name, last, now),
+    outages: (outages.get(name) ?? []).filter(
+      (outage) => outage.lasts || (outage.until ?? outage.since) >= first,
+    ),
+  });
+}
+
+function guestOf(
+  { cooldownUntil: _cooldown, failoversWithinDay: _flaps, ...row }: StatusRow,
+  guest: ProtectedGuest,
+  { state, drilled, standbys, looked, last, now }: ReportInput,
+  backup: Backup | undefined,
+  own: readonly Consequence[],
+  past: Past,
+): ReportGuest {
+  const fate = (event: 'node-dies' | 'service-dies'): PredictedOutcome | null => {
+    const consequence = own.find((c) => c.event === event);
+    return consequence === undefined
+      ? null
+      : { outcome: consequence.outcome, text: predictionRows([consequence], now)[0]?.text ?? '' };
+  };
+  const figures = past.days.map((day) => day.figures);
+  return {
+    ...row,
+    cluster: guest.cluster,
+    current: state.containers[guest.name]?.current ?? null,
+    averages: {
+      day: averages(figures.slice(-1)),
+      week: averages(figures.slice(-7)),
+      month: averages(figures),
+    },
+    ...past,
+    backup: backup ?? {
+      kind: 'unknown',
+      at: null,
+      rpoMs: guest.backup.maxAgeMs,
+      text: 'not looked at',
+    },
+    drilled: drilled?.[guest.name] ?? null,
+    standby:
+      standbys === undefined
+        ? null
+        : (standbyOverview(
+            { [guest.name]: guest },
+            standbys,
+            state.containers,
+            blockerFromObservation((looked?.facts.observation ?? last)?.clusters),
+          ).find((overview) => overview.container === guest.name) ?? null),
+    nodeDies: fate('node-dies'),
+    serviceDies: fate('service-dies'),
+  };
+}
+
+function noticesOf(
+  { inventory, state, looked, problems, only, cut, now }: ReportInput,
+  stale: boolean,
+): string[] {
+  const busy = new Set(cut.map(({ container }) => container));
+  return [
+    ...pauseLines(state, now),
+    ...requiredActionTexts(requiredActions(state, busy, only)),
+    ...(stale
+      ? [
+          state.lastRunAt === null
+            ? 'check-and-failover has never run: nothing is checked, and nothing would be done'
+            : `the last run was ${formatDuration(now - state.lastRunAt)} ago: nothing is checked, and nothing would be done; is the timer running?`,
+        ]
+      : []),
+    ...(looked?.diagnosis.blind === true
+      ? ['no cluster could be seen: what is said here is what was known before']
+      : []),
+    ...(only === undefined ? leftInventory(inventory, state).map(({ text }) => text) : []),
+    ...Object.keys(inventory.guests).flatMap((name) => {
+      const text = state.containers[name]?.coverage?.problem ?? null;
+      return text !== null && (only?.has(name) ?? true) ? [text] : [];
+    }),
+    ...problems,
+  ];
+}
+
+const RANKS: Readonly<Record<string, number>> = {
+  unhealthy: 1,
+  unknown: 2,
+  inconclusive: 2,
+  'stopped-by-hand': 3,
+};
+
+/** The rank of a container. Those in trouble come first. */
+function rankOf({ error, verdict }: ReportGuest): number {
+  return error === null ? (RANKS[verdict] ?? 4) : 0;
+}
+
+function priorityOf({ guests }: Inventory, { container }: ReportGuest): number {
+  return guests[container]?.priority ?? 0;
+}

@@ -1,0 +1,106 @@
+/** Lists the outages that people were told of: when, how long, why, and what ProxWarden did. It uses events and journals. Pure. */
+import type { EventRecord } from '../../../model/operation.ts';
+import type { State } from '../../../model/state/state.ts';
+import { formatDuration } from '../../../util/units.ts';
+import type { HistoryRow } from '../../../tell/views/history.ts';
+
+export interface Outage {
+  /** Epoch ms. */
+  readonly since: number;
+  /** null: the outage goes on, or another runner has seen its end. */
+  readonly until: number | null;
+  readonly lasts: boolean;
+  /** null: another runner has seen its beginning. */
+  readonly cause: string | null;
+  /** ProxWarden's actions, in order, a few words each. */
+  readonly done: readonly string[];
+}
+
+/** Operations that serve to end an outage; backups and deletions have other reasons. */
+const REMEDIES: ReadonlySet<HistoryRow['kind']> = new Set(['failover', 'restart', 'start', 'restore']);
+
+/** The outages by container, newest first. `events` are oldest first, `operations` newest first. */
+export function outagesOf(
+  events: readonly EventRecord[],
+  operations: readonly HistoryRow[],
+  guests: State['containers'],
+): Map<string, Outage[]> {
+  const remedies = operations.filter(({ kind }) => REMEDIES.has(kind)).toReversed();
+  return new Map(
+    [...outagesInEvents(events)].map(([guest, recorded]) => {
+      const own = remedies.filter((op) => op.container === guest);
+      const outages = recorded.toReversed().map((outage, index): Outage => {
+        const { since, until } = outage;
+        const lasts = until === null && index === 0 && guests[guest]?.down === true;
+        const end = until ?? (lasts ? Number.POSITIVE_INFINITY : since);
+        const done = own.filter(({ startedAt }) => startedAt >= since && startedAt <= end).map(remedyText);
+        return { ...outage, lasts, done };
+      });
+      return [guest, outages];
+    }),
+  );
+}
+
+type RecordedOutage = Pick<Outage, 'since' | 'until' | 'cause'>;
+
+/**
+ * The outages in the events, oldest first. Events of earlier versions don't say when an outage began or ended, which was some
+ * runs before people were told.
+ */
+function outagesInEvents(events: readonly EventRecord[]): Map<string, RecordedOutage[]> {
+  const found = new Map<string, RecordedOutage[]>();
+  for (const event of events) {
+    const { at, kind, container, since = at, until = at } = event;
+    if (kind !== 'availability' || container === null) continue;
+    const outages = found.get(container) ?? [];
+    const last = outages.at(-1);
+    const cause = outageCause(event);
+    if (cause !== null) outages.push({ since, until: null, cause });
+    else if (last?.until === null) outages.splice(-1, 1, { ...last, until });
+    else outages.push({ since, until, cause: null });
+    found.set(container, outages);
+  }
+  return found;
+}
+
+/** Why the guest went down, by an availability event; null: the event reports the end of an outage. */
+function outageCause({ cause, container, text }: EventRecord): string | null {
+  // Versions without `cause` wrote these words. Never reword them.
+  const legacy = `${container ?? ''} is down: `;
+  return cause ?? (text.startsWith(legacy) ? text.slice(legacy.length) : null);
+}
+
+const ENDS: Readonly<Record<Exclude<HistoryRow['status'], 'done'>, string>> = {
+  running: 'under way',
+  cancelled: 'called off',
+  failed: 'failed',
+  error: 'failed',
+};
+
+function remedyText({ kind, status, move }: HistoryRow): string {
+  const what = move === null ? kind : `${kind} ${move}`;
+  return status === 'done' ? what : `${what}: ${ENDS[status]}`;
+}
+
+export interface OutageRow extends Outage {
+  readonly container: string;
+  /** The length in words. */
+  readonly lasted: string;
+}
+
+/** The outages of all containers together, newest first. */
+export function outageRows(
+  guests: readonly { readonly container: string; readonly outages: readonly Outage[] }[],
+  now: number,
+): OutageRow[] {
+  return guests
+    .flatMap(({ container, outages }) =>
+      outages.map((outage) => ({ container, ...outage, lasted: lastedText(outage, now) })),
+    )
+    .toSorted((a, b) => b.since - a.since);
+}
+
+function lastedText({ since, until, lasts }: Outage, now: number): string {
+  if (lasts) return `${formatDuration(Math.max(now - since, 0))} so far`;
+  return until === null ? 'not known here' : formatDuration(until - since);
+}

@@ -1,0 +1,34 @@
+/** The page's table of containers that would come back if a node died. Pure. */
+import { auditCells, offTexts } from '../../doctor/tell/audit/words.ts';
+import { html, type Html } from './html.ts';
+import type { Report } from './model.ts';
+import { cards, prose } from './parts.ts';
+
+export function auditTable({ audit }: Pick<Report, 'audit'>): Html {
+  const cells = auditCells(audit);
+  const off = offTexts(audit);
+  if (cells.length + off.length === 0)
+    return html`<p class="soft">Nothing is protected, or nothing could be seen.</p>`;
+  return html`${cells.length === 0 ? null : table(cells)}${off.map((text) => html`<p>${prose(text)}</p>`)}`;
+}
+
+function table(cells: ReturnType<typeof auditCells>): Html {
+  return cards(
+    {
+      caption: 'What would come back if a node died now, the worst first',
+      unseen: true,
+      columns: { 'If this dies': '', Then: '', 'Why not all by itself': '' },
+    },
+    cells.map(({ node, what, troubles }) => [
+      node,
+      what,
+      troubles.length === 0
+        ? '–'
+        : troubles.map(
+            ({ text, remedy, commands }) =>
+              html`<p>${prose(text)}</p>
+                ${remedy === null ? null : html`<span class="sub">→ ${prose(remedy)}</span>`}${commands.map((command) => html`<code>${command}</code>`)}`,
+          ),
+    ]),
+  );
+}

@@ -1,0 +1,68 @@
+/** The page's timeline of operations. Pure. */
+import { formatDuration } from '../../../util/units.ts';
+import type { HistoryRow } from '../../../tell/views/history.ts';
+import { html, type Html } from './html.ts';
+import { badge, time, type Severity } from './parts.ts';
+
+const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
+  running: 'warn',
+  done: 'ok',
+  cancelled: 'warn',
+  failed: 'bad',
+  error: 'bad',
+};
+
+/** The operations, newest first; their steps are folded. */
+export function timeline(operations: readonly HistoryRow[]): Html {
+  if (operations.length === 0) return html`<p class="soft">Nothing has been done yet.</p>`;
+  return html`<ol class="timeline">
+    ${operations.map(
+      (row) =>
+        html` <li class="${ENDS[row.status]}">
+          ${time(row.startedAt)}
+          <h3>${row.kind} of ${row.container} ${badge(ENDS[row.status], row.status)}</h3>
+          <p class="small">${factsOf(row).join(' · ')}</p>
+          <details>
+            <summary>
+              ${String(row.steps.length)} step${row.steps.length === 1 ? '' : 's'}<span class="hidden">
+                of ${row.operation}</span
+              >
+            </summary>
+            <p class="soft small">${row.reason}</p>
+            <table>
+              <caption class="hidden">
+                Steps of ${row.operation}
+              </caption>
+              <thead>
+                <tr>
+                  <th scope="col">Step</th>
+                  <th scope="col">Took</th>
+                  <th scope="col">Result</th>
+                </tr>
+              </thead>
+              <tbody>
+                ${row.steps.map(
+                  (step) =>
+                    html`<tr>
+                      <th scope="row">${step.step}</th>
+                      <td>${step.tookMs === null ? '–' : formatDuration(step.tookMs)}</td>
+                      <td>${step.status === 'done' ? '' : `${step.status}: `}${step.note}</td>
+                    </tr>`,
+                )}
+              </tbody>
+            </table>
+          </details>
+        </li>`,
+    )}
+  </ol>`;
+}
+
+function factsOf({ move, startedAt, endedAt, outageMs, lostMs, operation }: HistoryRow): string[] {
+  return [
+    ...(move === null ? [] : [move]),
+    endedAt === null ? 'not ended' : `took ${formatDuration(endedAt - startedAt)}`,
+    ...(outageMs === null ? [] : [`outage ${formatDuration(outageMs)}`]),
+    ...(lostMs === null ? [] : [`data lost ${formatDuration(lostMs)}`]),
+    operation,
+  ];
+}

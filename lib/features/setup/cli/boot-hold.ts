@@ -1,0 +1,55 @@
+/** Installs and removes the boot hold: through the root shell where there is one, else as a command to paste. */
+import { PveError } from '../../../util/errors.ts';
+import { installHoldCommand, removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
+import type { Cluster } from '../../../model/inventory/inventory.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import { listed, plainText } from '../../../util/text.ts';
+import { hostIn } from '../../../util/url.ts';
+import type { Invocation } from '../../../cli/command.ts';
+
+export interface BootHoldResult {
+  /** Nodes on which the root shell has made the change. */
+  readonly done: readonly string[];
+  /** Nodes on which an operator has to run `command`. `why` null: the inventory names no root shell. */
+  readonly left: readonly { readonly node: string; readonly why: string | null }[];
+  readonly command: string;
+}
+
+/** Changes every node of the cluster. A stand-alone node needs no hold, and gets none. Throws PveError. */
+export async function changeBootHold(
+  kind: 'install-hold' | 'remove-hold',
+  { name, shell }: Cluster,
+  api: Pick<PveReads, 'endpoints' | 'endpointView'>,
+  { runtime, signal }: Invocation,
+): Promise<BootHoldResult> {
+  const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+  const view = views.find(({ ok }) => ok);
+  if (view === undefined)
+    throw new PveError(`the nodes of ${name} are not known, since none of them responds`, {
+      outcome: 'not-sent',
+      hint: 'proxwarden doctor',
+    });
+  const results = await Promise.all(
+    (view.standalone ? [] : view.nodes).map(async ({ name: node, ip }) => {
+      if (shell === null) return { node, isDone: false, why: null };
+      const host = ip ?? hostIn(view.endpoint);
+      const result = await runtime.shell({ shell, node, host, order: { kind }, signal });
+      const isDone = result.kind === 'ended' && result.exitCode === 0;
+      const why = 'why' in result ? result.why : 'output' in result ? plainText(result.output, 300) : '';
+      return { node, isDone, why };
+    }),
+  );
+  return {
+    done: results.flatMap(({ node, isDone }) => (isDone ? [node] : [])),
+    left: results.flatMap(({ node, isDone, why }) => (isDone ? [] : [{ node, why }])),
+    command: kind === 'install-hold' ? installHoldCommand() : removeHoldCommand(),
+  };
+}
+
+/** Explains the command that is left to an operator. The caller prints the command itself, on one unbroken line. */
+export function manualStepLines({ left }: BootHoldResult, purpose: string): string[] {
+  return [
+    ...left.flatMap(({ node, why }) => (why === null ? [] : [`The root shell on ${node} failed: ${why}`])),
+    `${purpose}, run this as root on ${listed(left.map(({ node }) => node))}:`,
+  ];
+}

@@ -1,0 +1,182 @@
+/** Reads what `init` needs to plan a backup job, and finds the storages on which any job would do harm. */
+import pLimit from 'p-limit';
+import {
+  conflictsOf,
+  conflictText,
+  type BackupDirectory,
+} from '../../../doctor/decide/shared-backup-directory.ts';
+import { macMismatch } from '../../../../decide/backups/identity.ts';
+import {
+  InputError,
+  messageOf,
+  PveError,
+  rethrowUnlessExpected,
+  rethrowUnlessRequestFailed,
+} from '../../../../util/errors.ts';
+import {
+  hasBackupJob,
+  hasNoEnabledJob,
+  isNodeLocalStorage,
+  type BackupJobFacts,
+  type BackupJobGuest,
+} from '../../install/backup-job.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../../../model/inventory/inventory.ts';
+import type { GuestView } from '../../../../model/cluster/observation.ts';
+import type { BackupView } from '../../../../model/cluster/storage.ts';
+import { backupDirectories } from '../../../doctor/observe/backup-directories.ts';
+import type { PveReads } from '../../../../pve/api.ts';
+import type { CallOptions } from '../../../../pve/http/transport.ts';
+import { plainText } from '../../../../util/text.ts';
+import { connectCluster } from '../../../../cli/connect.ts';
+import type { InitContext } from './types.ts';
+
+const MAX_PARALLEL_REQUESTS = 4;
+/** A job of another machine shows in a guest's newest backups, if it runs at least weekly. */
+const [RECENT_BACKUPS, RECENT_MS] = [3, 8 * 86_400_000];
+
+export interface BackupJobRequest {
+  readonly cluster: string;
+  /** The inventory so far; null: there is none. */
+  readonly inventory: Inventory | null;
+  /** The guests that need backups, each under the vmid of its current copy. */
+  readonly guests: readonly {
+    readonly vmid: number;
+    readonly name: string;
+    readonly backup?: BackupJobGuest['wants'];
+  }[];
+  /** Where failovers look for backups. */
+  readonly storage: string;
+}
+
+/** `uncovered`: the names of the guests without a job. `node`: one that has the storage. */
+type JobSurvey = { readonly uncovered: readonly string[] } & (
+  | { readonly obstacle: string }
+  | { readonly facts: BackupJobFacts; readonly node: string }
+);
+
+/** Null: every guest has a job. Throws PveError. */
+export async function surveyForBackupJob(
+  api: PveReads,
+  request: BackupJobRequest,
+  context: InitContext,
+): Promise<JobSurvey | null> {
+  const { signal, runtime } = context.invocation;
+  const options = { signal };
+  const { cluster, storage: id } = request;
+  const [{ guests: all, storages }, jobs, definitions] = await Promise.all([
+    api.resources(options),
+    api.inspect.backupJobs(options),
+    api.inspect.storages(options),
+  ]);
+  const withoutJob = request.guests.filter(
+    ({ vmid }) => all.some((one) => one.vmid === vmid) && !hasBackupJob(vmid, jobs),
+  );
+  if (withoutJob.length === 0) return null;
+  const uncovered = withoutJob.map(({ name }) => name);
+  const refuse = (why: string): JobSurvey => ({ uncovered, obstacle: `No job is created: ${why}` });
+
+  const storage = definitions.find((definition) => definition.storage === id);
+  const node = storages.find((candidate) => candidate.storage === id && candidate.active)?.node;
+  if (storage === undefined || node === undefined)
+    return refuse(
+      'there is no active backup storage. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run `proxwarden init` again.',
+    );
+  if (isNodeLocalStorage(storage))
+    return refuse(
+      `${id} is a disk of the node. Backups would fill it, and be lost with the node. Add a NAS or a Proxmox Backup Server, set backup.storage to it, and run \`proxwarden init\` again.`,
+    );
+
+  const backups = (await api.backups(node, id, options)).toSorted((a, b) => b.at - a.at);
+  const affected = all
+    .filter(({ vmid }) => hasNoEnabledJob(jobs) || withoutJob.some((one) => one.vmid === vmid))
+    .toSorted((a, b) => a.vmid - b.vmid);
+  const own: BackupDirectory = { cluster, storage, guests: affected, jobs: [], backups };
+  const conflicts = conflictsOf(own, await otherDirectories(request, context));
+  if (conflicts.length > 0)
+    return refuse(`${conflictText(own, conflicts)}. \`proxwarden doctor\` shows how to separate them.`);
+
+  const limit = pLimit(MAX_PARALLEL_REQUESTS);
+  const guests = await limit.map(affected, (guest) => readGuest(api, guest, request, backups, options));
+  const since = runtime.clock.now() - RECENT_MS;
+  const foreign = (await limit.map(guests, (guest) => foreignBackup(api, node, guest, since, options))).find(
+    (one) => one !== null,
+  );
+  if (foreign !== undefined)
+    return refuse(
+      `${foreign} belongs to another guest with the same vmid, and a job would prune it. If another node writes there, give each node its own directory or namespace. If that guest was deleted, protect or remove its backups. Then run \`proxwarden init\` again.`,
+    );
+  return { uncovered, node, facts: { guests, jobs, storage, storages } };
+}
+
+type GuestWithMacs = BackupJobGuest & { readonly macs: readonly string[] };
+
+async function readGuest(
+  api: PveReads,
+  guest: GuestView,
+  request: BackupJobRequest,
+  backups: readonly BackupView[],
+  options: CallOptions,
+): Promise<GuestWithMacs> {
+  const entry = request.guests.find(({ vmid }) => vmid === guest.vmid);
+  const known = {
+    ...guest,
+    name: entry?.name ?? guestLabel(guest),
+    wants: entry && (entry.backup ?? ({ maxAgeMs: DEFAULT_MAX_AGE_MS, mode: 'auto' } as const)),
+    backups: backups.filter(
+      ({ vmid, type = 'lxc', unfinished }) =>
+        vmid === guest.vmid && type === guest.type && unfinished === null,
+    ),
+  };
+  try {
+    const { macs, config } = (await api.survey.config(guest.node, guest, options)).facts;
+    return { ...known, macs, mounts: config.mounts, problem: null };
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, options.signal);
+    return { ...known, macs: [], mounts: [], problem: plainText(messageOf(error), 200) };
+  }
+}
+
+/** The volid of a recent backup under the guest's vmid that has other MAC addresses; null: none is known to. */
+async function foreignBackup(
+  api: PveReads,
+  node: string,
+  { macs, backups }: GuestWithMacs,
+  since: number,
+  options: CallOptions,
+): Promise<string | null> {
+  const recent = backups.filter((backup) => backup.at >= since && !backup.protected).slice(0, RECENT_BACKUPS);
+  for (const { volid } of macs.length === 0 ? [] : recent)
+    try {
+      const archivedMacs = (await api.archivedConfig(node, volid, options)).macs;
+      if (archivedMacs.length > 0 && macMismatch(archivedMacs, macs) !== null) return volid;
+    } catch (error) {
+      // A damaged or encrypted archive proves nothing. It is named with the other existing backups.
+      rethrowUnlessRequestFailed(error, options.signal);
+    }
+  return null;
+}
+
+/** The backup directories of the inventory's other clusters. One that does not respond is reported and skipped. */
+async function otherDirectories(
+  { cluster: own, inventory }: BackupJobRequest,
+  { invocation, log }: InitContext,
+): Promise<BackupDirectory[]> {
+  const { signal } = invocation;
+  if (inventory === null) return [];
+  const found: BackupDirectory[] = [];
+  for (const cluster of Object.values(inventory.clusters).filter(({ name }) => name !== own))
+    try {
+      const { api } = await connectCluster(cluster, invocation);
+      try {
+        found.push(...(await backupDirectories(cluster.name, api, inventory, { signal })));
+      } finally {
+        await api.close();
+      }
+    } catch (error) {
+      rethrowUnlessExpected(error, signal);
+      if (!(error instanceof PveError || error instanceof InputError)) throw error;
+      log(`Not verified whether ${cluster.name} uses the same backup directory: ${messageOf(error)}`);
+    }
+  return found;
+}

@@ -1,0 +1,121 @@
+/** Chooses the endpoints of a new inventory: the given ones, and those of the nodes that the cluster names. */
+import { FailedError, messageOf, rethrowUnlessExpected } from '../../../../util/errors.ts';
+import { joinHostPort, parseEndpoint, parseHost } from '../../../../inventory/addresses.ts';
+import type { DraftEndpoint } from '../../inventory/draft/draft.ts';
+import type { Tls } from '../../../../model/inventory/inventory.ts';
+import type { ClusterNames } from '../../../../pve/resources/survey.ts';
+import { checkEndpointTrust, type EndpointTrust } from './trust.ts';
+import type { InitContext } from './types.ts';
+
+const API_PORT = 8006;
+
+export interface ChosenEndpoints {
+  readonly list: readonly DraftEndpoint[];
+  /** The inventory's `tls` for their certificates. */
+  readonly written: Tls;
+  /** The owner of each certificate, by fingerprint. */
+  readonly pinned: ReadonlyMap<string, string>;
+}
+
+/** The facts from the trusted endpoint. */
+export interface TrustedClusterInfo {
+  readonly names: ClusterNames;
+  /** SHA-256 by node. */
+  readonly certificates: ReadonlyMap<string, string>;
+  /** Asks a trusted endpoint which node it is; null: no answer. */
+  nodeBehind(endpoint: string): Promise<string | null>;
+}
+
+/**
+ * Chooses the endpoints. `given`: in the order of the flags, the trusted one first. The trusted node knows the certificates of
+ * its cluster, so a single confirmation is enough for all: an endpoint that shows another certificate is left out.
+ * @throws FailedError when a given endpoint can't be trusted
+ */
+export async function chooseEndpoints(
+  given: readonly string[],
+  cluster: TrustedClusterInfo,
+  trust: EndpointTrust,
+  context: InitContext,
+): Promise<ChosenEndpoints> {
+  const { names } = cluster;
+  const byNode = cluster.certificates;
+  const known = new Set([trust.shown.sha256, ...byNode.values()]);
+  const pins = new Map([[trust.shown.sha256, trust.how]]);
+  const list: DraftEndpoint[] = [];
+  const covered = new Set<string>();
+  for (const [index, url] of given.entries()) {
+    const shown = index === 0 ? trust.shown : await trustedOrThrow(url, trust, known, context);
+    const node = await cluster.nodeBehind(url);
+    if (node !== null) covered.add(node);
+    list.push({ url, note: node ?? '', left: false });
+    addPin(pins, shown.sha256, node);
+  }
+  const others = names.nodes.filter(({ name }) => !covered.has(name));
+  const found = await Promise.all(
+    others.map(({ name, ip }) => discoverEndpoint(name, ip, byNode.get(name), trust, known, context)),
+  );
+  for (const endpoint of found) {
+    if (endpoint === null || list.some(({ url }) => url === endpoint.endpoint.url)) continue;
+    list.push(endpoint.endpoint);
+    if (endpoint.pin !== null && !endpoint.endpoint.left) addPin(pins, endpoint.pin, endpoint.node);
+  }
+  const written: Tls =
+    trust.written.kind === 'fingerprint' ? { kind: 'fingerprint', sha256: [...pins.keys()] } : trust.written;
+  return { list, written, pinned: pins };
+}
+
+function addPin(pins: Map<string, string>, sha256: string, owner: string | null): void {
+  const before = pins.get(sha256);
+  const parts = [...(before === undefined ? [] : [before]), ...(owner === null ? [] : [owner])];
+  pins.set(sha256, [...new Set(parts)].join(', '));
+}
+
+async function trustedOrThrow(
+  url: string,
+  trust: EndpointTrust,
+  known: ReadonlySet<string>,
+  context: InitContext,
+): Promise<EndpointTrust['shown']> {
+  const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);
+  if (doubt === null) return shown;
+  throw new FailedError(`${url} is not used: ${doubt}; nothing was sent to it, nothing was written`, {
+    hint: 'leave it out, or find out who answers there',
+  });
+}
+
+interface DiscoveredEndpoint {
+  readonly node: string;
+  readonly endpoint: DraftEndpoint;
+  readonly pin: string | null;
+}
+
+/** The endpoint of a node that no flag names, by its address in the cluster. */
+async function discoverEndpoint(
+  node: string,
+  ip: string | null,
+  sha256: string | undefined,
+  trust: EndpointTrust,
+  known: ReadonlySet<string>,
+  context: InitContext,
+): Promise<DiscoveredEndpoint | null> {
+  const host = parseHost(ip ?? '');
+  const url =
+    host === undefined ? undefined : parseEndpoint(`https://${joinHostPort({ host, port: API_PORT })}`);
+  if (url === undefined) return null;
+  try {
+    const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);
+    const note = doubt === null ? node : `${node}: ${doubt}`;
+    return { node, pin: shown.sha256, endpoint: { url, note, left: doubt !== null } };
+  } catch (error) {
+    rethrowUnlessExpected(error, context.invocation.signal);
+    if (!(error instanceof FailedError)) throw error;
+    context.log(`${node}: ${messageOf(error)}`);
+    // The endpoint may only be down. It is listed if it can be recognised when it comes back.
+    const left = trust.tls.kind === 'fingerprint' && sha256 === undefined;
+    return {
+      node,
+      pin: sha256 ?? null,
+      endpoint: { url, note: `${node}, which did not answer this machine`, left },
+    };
+  }
+}

@@ -1,0 +1,305 @@
+/**
+ * Turns a live cluster into an inventory file: asks or reads the flags, checks the certificate, looks at the cluster, proposes,
+ * and writes.
+ */
+import { InputError, FailedError, PveError, InterruptedError } from '../../../../util/errors.ts';
+import { parseEndpoint } from '../../../../inventory/addresses.ts';
+import { buildDraft, clusterNameOf, NO_STORAGE } from '../../inventory/draft/build.ts';
+import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
+import type { Draft } from '../../inventory/draft/draft.ts';
+import { isValidName } from '../../inventory/draft/names.ts';
+import type { Inventory, Tls } from '../../../../model/inventory/inventory.ts';
+import { surveyCluster } from '../../observe/survey.ts';
+import type { PveApi } from '../../../../pve/api.ts';
+import { createPveClient } from '../../../../pve/client.ts';
+import type { ClusterNames } from '../../../../pve/resources/survey.ts';
+import { isLoginRefused, isSecondFactor } from '../../../../pve/http/tickets.ts';
+import { plainText } from '../../../../util/text.ts';
+import { INTERRUPTED } from '../../../../cli/terminal/ask.ts';
+import { ROOT_PAM } from '../root-password.ts';
+import { findStandaloneNodes, offerNewNode, type StandaloneNode } from './alone.ts';
+import { offerBackupJob } from './backup-job.ts';
+import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
+import { existingInventory, inventoryFileFor, assertNewEndpoints, writeInventoryFile } from './target.ts';
+import { addNewGuests, findClusterByEndpoint } from './more.ts';
+import { obtainLogin, type InitLogin } from './login.ts';
+import { createDedicatedToken } from './rights.ts';
+import { selectStorage } from './storage.ts';
+import { chooseTokenStorage } from './token.ts';
+import { writeTokenFile, type TokenFile } from './token-file.ts';
+import { establishTrust, type EndpointTrust } from './trust.ts';
+import type { InitContext, InitFlags } from './types.ts';
+
+export interface InitResult {
+  readonly draft: Draft;
+  readonly text: string;
+  readonly reviews: number;
+  /** The inventory file. */
+  readonly file: string;
+  /** The file of the token, when one was written. */
+  readonly tokenFile: string | null;
+  /** The cluster was in no inventory before. */
+  readonly isNew: boolean;
+}
+
+/** Throws InputError with everything that is missing in the flags, when nobody can be asked for it. */
+function requireFlags(flags: InitFlags): void {
+  const missing = [
+    ...(flags.endpoint.length === 0 ? ['--endpoint https://HOST:8006'] : []),
+    ...(flags.token === undefined && flags.passwordFile === undefined
+      ? ["--password-file FILE with root's password, or --token env:NAME or file:PATH"]
+      : []),
+    ...(flags.fingerprint === undefined && flags.ca === undefined && !flags.systemRoots
+      ? ['--fingerprint SHA256, --ca FILE or --system-roots']
+      : []),
+  ];
+  if (missing.length > 0)
+    throw new InputError(
+      `there is no terminal to ask at, and these flags are missing: ${missing.join('; ')}`,
+    );
+}
+
+/** Runs `init`. It writes only at the very end, or nothing. Throws ProxwardenErrors that say what to do. */
+export async function init(context: InitContext): Promise<InitResult> {
+  try {
+    return await runInit(context);
+  } catch (error) {
+    const { signal } = context.invocation;
+    const isExplained = error instanceof InputError || error instanceof InterruptedError;
+    if (signal.aborted && !isExplained) throw new InterruptedError(INTERRUPTED, { cause: error });
+    throw error;
+  }
+}
+
+async function runInit(context: InitContext): Promise<InitResult> {
+  const { flags, dir, asker } = context;
+  if (flags.cluster !== undefined && !isValidName('cluster', flags.cluster))
+    throw new InputError('--cluster must be a name of letters, digits and hyphens, for example home');
+  const existing = existingInventory(context);
+  for (const storage of [flags.backupStorage, flags.restoreStorage])
+    if (storage !== undefined && !isValidName('storage', storage))
+      throw new InputError(`${plainText(storage)} is not the id of a storage`);
+  if (flags.cluster !== undefined) inventoryFileFor(flags.cluster, dir, existing);
+  const given = await resolveEndpoints(context, existing);
+  const known = findClusterByEndpoint(given, existing);
+  if (known !== null && existing !== null) return addNewGuests(known, existing, context);
+  if (asker === null) requireFlags(flags);
+  const trust = await establishTrust(given[0] ?? '', context);
+  const { login, names, endpoints } = await logIn(given, trust, context);
+  const cluster = flags.cluster ?? clusterNameOf(names);
+  const file = inventoryFileFor(cluster, dir, existing);
+  const used = endpoints.list.filter(({ left }) => !left).map(({ url }) => url);
+  assertNewEndpoints(used, existing);
+  const others = names.cluster === null ? await findStandaloneNodes(existing, context) : [];
+  const about = { cluster, used, names, endpoints, existing, login, others };
+  const { draft, tokenFile, madeFile } = await surveyAndDraft(about, trust, context);
+  const text = draftText(draft);
+  const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true };
+  if (flags.dryRun) return { ...result, tokenFile: null };
+  // If a token was made in the cluster, it is only useful together with the file.
+  if (madeFile === null) context.invocation.signal.throwIfAborted();
+  const rollback = tokenFile === null ? null : writeTokenFile(tokenFile);
+  try {
+    writeInventoryFile(file, dir, text);
+  } catch (error) {
+    rollback?.();
+    throw error;
+  }
+  const [node] = draft.nodes;
+  if (existing !== null && node !== undefined)
+    await offerNewNode(others, `${cluster}/${node}`, existing, context);
+  return { ...result, tokenFile: tokenFile?.path ?? madeFile };
+}
+
+async function resolveEndpoints(
+  { flags, asker, log }: InitContext,
+  existing: Inventory | null,
+): Promise<string[]> {
+  // Also accepts the URL that a browser shows: with a path, or without the s.
+  const parse = (text: string): string | undefined =>
+    text.includes('@')
+      ? undefined
+      : parseEndpoint(`https://${text.replace(/^https?:\/\//i, '').replace(/[/?#].*$/, '')}`);
+  const given = flags.endpoint.map((text, index) => {
+    const url = parse(text);
+    // The text is not repeated: it may be root's password, or contain it.
+    if (url === undefined)
+      throw new InputError(`value ${index + 1} of --endpoint is not an API endpoint`, {
+        hint: 'write https://HOST:8006, without a user or a password',
+      });
+    return url;
+  });
+  if (given.length > 0 || asker === null) return [...new Set(given)];
+  const [home, another] = Object.values(existing?.clusters ?? {});
+  const known = another === undefined ? home : undefined;
+  const question =
+    known === undefined
+      ? 'Address of one node, for example 10.0.0.11:'
+      : `Address of one node, or Enter to look for new guests in ${known.name}:`;
+  for (;;) {
+    const answer = await asker.ask(question);
+    if (answer === '' && known !== undefined) return [...known.endpoints];
+    const url = parse(answer);
+    if (url !== undefined) return [url];
+    log('That is not an address: write a host, HOST:PORT or https://HOST:PORT.');
+  }
+}
+
+function createClient(
+  endpoints: readonly string[],
+  tls: Tls,
+  { credentials }: InitLogin,
+  { invocation: { runtime } }: InitContext,
+) {
+  const [first = ''] = endpoints;
+  return createPveClient({
+    cluster: new URL(first).hostname,
+    endpoints,
+    credentials,
+    tls,
+    timeoutMs: 10_000,
+    runtime,
+  });
+}
+
+/** Logs in. If a token or password is refused, the person is asked again. */
+async function logIn(
+  given: readonly string[],
+  trust: EndpointTrust,
+  context: InitContext,
+): Promise<{ login: InitLogin; names: ClusterNames; endpoints: ChosenEndpoints }> {
+  const { flags, asker, log } = context;
+  if (asker !== null && flags.token === undefined && flags.passwordFile === undefined)
+    log(
+      'ProxWarden needs a user of its own there. With the password of root it makes one, now; the password is kept nowhere. If you have made a token yourself, give that.',
+    );
+  for (;;) {
+    const login = await obtainLogin(context);
+    try {
+      return { login, ...(await firstContact(given, trust, login, context)) };
+    } catch (error) {
+      const isRefused = error instanceof PveError && (error.status === 401 || isLoginRefused(error));
+      if (!isRefused || flags.token !== undefined) throw error;
+      const hint = isSecondFactor(error)
+        ? 'type as root on a node what `proxwarden init --print` shows, and give the token that it makes'
+        : error.hint;
+      if (flags.passwordFile !== undefined) throw new FailedError(error.message, { hint, cause: error });
+      const isTypo = login.token === null && !isSecondFactor(error);
+      log(
+        isTypo
+          ? `${given[0] ?? ''} does not take that for the password of ${ROOT_PAM}.`
+          : `${error.message}${hint === undefined ? '' : `; ${hint}`}`,
+      );
+    }
+  }
+}
+
+/** Makes the first requests to the cluster, through the one endpoint that is trusted. */
+async function firstContact(
+  given: readonly string[],
+  trust: EndpointTrust,
+  login: InitLogin,
+  context: InitContext,
+): Promise<{ names: ClusterNames; endpoints: ChosenEndpoints }> {
+  const { signal } = context.invocation;
+  const api = createClient(given.slice(0, 1), trust.tls, login, context);
+  try {
+    const names = await api.survey.names({ signal });
+    if (!names.quorate) context.log('This cluster has no quorum at the moment: what it shows may be old.');
+    const certificates = await api.survey.certificates({ signal });
+    const known = {
+      names,
+      certificates,
+      nodeBehind: (url: string) => nodeBehind(url, trust, login, certificates, context),
+    };
+    return { names, endpoints: await chooseEndpoints(given, known, trust, context) };
+  } finally {
+    await api.close();
+  }
+}
+
+/** Asks which node is behind an endpoint. The cluster knows the endpoint's certificate, so the client pins that one. */
+async function nodeBehind(
+  url: string,
+  trust: EndpointTrust,
+  login: InitLogin,
+  certificates: ReadonlyMap<string, string>,
+  context: InitContext,
+): Promise<string | null> {
+  const tls: Tls =
+    trust.tls.kind === 'fingerprint'
+      ? { kind: 'fingerprint', sha256: [...trust.tls.sha256, ...certificates.values()] }
+      : trust.tls;
+  const api = createClient([url], tls, login, context);
+  try {
+    return (await api.endpointView(url, { signal: context.invocation.signal })).node;
+  } finally {
+    await api.close();
+  }
+}
+
+interface DraftContext {
+  readonly cluster: string;
+  /** The endpoints that `init` uses. */
+  readonly used: readonly string[];
+  readonly names: ClusterNames;
+  readonly endpoints: ChosenEndpoints;
+  readonly existing: Inventory | null;
+  readonly login: InitLogin;
+  readonly others: readonly StandaloneNode[];
+}
+
+interface DraftResult {
+  readonly draft: Draft;
+  /** The file to write for a typed token. */
+  readonly tokenFile: TokenFile | null;
+  /** The file of a token that `init` has made; it exists already. */
+  readonly madeFile: string | null;
+}
+
+async function surveyAndDraft(
+  about: DraftContext,
+  trust: EndpointTrust,
+  context: InitContext,
+): Promise<DraftResult> {
+  const { cluster, endpoints, existing, login, others } = about;
+  const { flags, invocation, log } = context;
+  const { runtime, signal } = invocation;
+  const tls = trust.tls.kind === 'fingerprint' ? endpoints.written : trust.tls;
+  const api = createClient(about.used, tls, login, context);
+  try {
+    const ports = flags.skipPorts ? null : flags.ports;
+    const surveyed = await surveyCluster(about.names, { api, runtime, signal, ports, progress: log });
+    const backupStorage = await selectStorage('backup', surveyed, flags.backupStorage, context);
+    const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
+    for (const problem of surveyed.problems) log(`not read: ${problem}`);
+    const storages = [backupStorage.storage, restoreStorage.storage].filter((one) => one !== NO_STORAGE);
+    const madeFile =
+      login.token === null ? await createDedicatedToken(api, { cluster, storages }, context) : null;
+    const tokenStorage =
+      login.token === null ? null : await chooseTokenStorage(login.token, cluster, context);
+    const draft = buildDraft(surveyed, {
+      cluster,
+      date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
+      endpoints: endpoints.list,
+      token: tokenStorage?.ref ?? `file:${madeFile ?? ''}`,
+      tls: endpoints.written,
+      pinned: endpoints.pinned,
+      backupStorage,
+      restoreStorage,
+      taken: Object.keys(existing?.guests ?? {}),
+      others: others.map((node) => `${node.cluster.name}/${node.node}`),
+    });
+    const asRoot = login.token === null ? (work: (root: PveApi) => Promise<void>) => work(api) : null;
+    const guests = draft.containers.filter(({ mode }) => mode !== 'off');
+    const { storage } = draft.backupStorage;
+    await offerBackupJob(
+      api,
+      { cluster, inventory: existing, guests, storage, asRoot, asksPassword: false },
+      context,
+    );
+    return { draft, tokenFile: tokenStorage?.file ?? null, madeFile };
+  } finally {
+    await api.close();
+  }
+}

@@ -1,0 +1,47 @@
+/** Chooses the login with which `init` talks to the cluster: an existing token, or root, to make one. */
+import { InputError } from '../../../../util/errors.ts';
+import type { PveCredentials } from '../../../../pve/http/login.ts';
+import { registerSecret } from '../../../../util/redact.ts';
+import { readPasswordFile, ROOT_PAM } from '../root-password.ts';
+import { tokenFromReference, parseTokenInput, type TokenInput } from './token.ts';
+import type { InitContext } from './types.ts';
+
+/** `token` null: logs in as root, whose password is kept nowhere. */
+export interface InitLogin {
+  readonly credentials: PveCredentials;
+  readonly token: TokenInput | null;
+}
+
+function rootLogin(password: string, { flags }: InitContext): InitLogin {
+  registerSecret(password);
+  // --endpoint takes every word that follows it. As a host name, the password would be sent to a name server.
+  if (flags.endpoint.includes(password))
+    throw new InputError("root's password is on the command line, after --endpoint", {
+      hint: 'leave it out, and change it if your shell keeps a history',
+    });
+  return { credentials: { kind: 'password', user: ROOT_PAM, password }, token: null };
+}
+
+function tokenLogin(token: TokenInput): InitLogin {
+  return { credentials: { kind: 'token', token: token.value }, token };
+}
+
+/** Reads the login from the flags, or asks. @throws InputError for a secret that can't be read, or is none */
+export async function obtainLogin(context: InitContext): Promise<InitLogin> {
+  const { flags, asker, log } = context;
+  if (flags.token !== undefined) return tokenLogin(tokenFromReference(flags.token, context));
+  if (flags.passwordFile !== undefined)
+    return rootLogin(await readPasswordFile(flags.passwordFile, context.invocation), context);
+  if (asker === null) throw new InputError('--token or --password-file is missing');
+  for (;;) {
+    const given = await asker.secret(`Password of ${ROOT_PAM}, or a token (it is not shown):`);
+    if (given === '') continue;
+    try {
+      const token = await parseTokenInput(given, asker, context);
+      return token === null ? rootLogin(given, context) : tokenLogin(token);
+    } catch (error) {
+      if (!(error instanceof InputError)) throw error;
+      log(`${error.message}${error.hint === undefined ? '' : `; ${error.hint}`}`);
+    }
+  }
+}

@@ -1,0 +1,50 @@
+/** Reports what `init` has done, for people and for programs. Pure. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { counted as count } from '../../../../util/text.ts';
+import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
+import type { InitResult } from './init.ts';
+import { toJson } from '../../../../tell/formats/json.ts';
+
+/** `file`: its name for people; `where`: the flag for its folder, or nothing. `next`: adds the next steps. */
+export function initSummary(result: InitResult, file: string, where: string, next: boolean): string {
+  const { draft, tokenFile } = result;
+  if (!result.isNew && draft.containers.length === 0) return `${file} has all guests already`;
+  const off = draft.containers.filter(({ mode }) => mode === 'off').length;
+  const hasSchema = existsSync(join(dirname(result.file), 'schema.json'));
+  return [
+    `wrote ${file}: ${count(draft.nodes.length, 'node')}, ${count(draft.containers.length, guestNoun(draft.containers))}${off === 0 ? '' : ` (${off} off)`}, ${draft.leftOut.length} left out`,
+    ...(tokenFile === null ? [] : [`wrote ${tokenFile}: the API token, mode 600`]),
+    ...(draft.token.startsWith('env:')
+      ? [`the token is read from ${draft.token.slice('env:'.length)}: keep it set`]
+      : []),
+    ...(hasSchema || !next
+      ? []
+      : [`for your editor: proxwarden validate --schema > ${join(dirname(file), 'schema.json')}`]),
+    ...(next
+      ? [
+          `next: ${result.reviews === 0 ? '' : `look at ${count(result.reviews, 'place')} marked REVIEW in it, then `}type \`proxwarden doctor${where}\``,
+        ]
+      : []),
+  ].join('\n');
+}
+
+export function initJson(result: InitResult, dryRun: boolean): string {
+  const { draft } = result;
+  return toJson({
+    cluster: draft.cluster,
+    file: dryRun ? null : result.file,
+    tokenFile: result.tokenFile,
+    endpoints: draft.endpoints,
+    containers: draft.containers.map(({ name, vmid, node, mode, checks }) => ({
+      name,
+      vmid,
+      node,
+      mode: mode ?? 'protect',
+      checks: checks.map(({ check }) => check),
+    })),
+    leftOut: draft.leftOut,
+    reviews: result.reviews,
+    ...(dryRun ? { text: result.text } : {}),
+  });
+}

@@ -1,0 +1,123 @@
+/** Gets the API token: from a place that the inventory will name, or typed and, if wanted, written to a file of its own. */
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { isAbsolute, resolve } from 'node:path';
+import { InputError } from '../../../../util/errors.ts';
+import { secretRef } from '../../../../inventory/schema/fields.ts';
+import { resolveInside } from '../../../../inventory/programs.ts';
+import { readSecret } from '../../../../inventory/secrets.ts';
+import { isToken } from '../../../../pve/http/login.ts';
+import { registerSecret } from '../../../../util/redact.ts';
+import { askYesNo, type Prompter } from '../../../../cli/terminal/ask.ts';
+import { freeTokenPath, fileContainsToken, resolveTokenPath, type TokenFile } from './token-file.ts';
+import type { InitContext } from './types.ts';
+
+export interface TokenInput {
+  readonly value: string;
+  /** The reference for the inventory; null: the token was typed. */
+  readonly ref: string | null;
+}
+
+/** The value that `pveum user token add` shows. */
+const SECRET = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+/** The name of the token in the set-up page. */
+const DEFAULT_TOKEN_ID = 'proxwarden@pve!cli';
+
+/** Reads a person's input: a token, its secret alone, or a reference to it. null: it is none of these, and may be root's password. */
+export async function parseTokenInput(
+  given: string,
+  asker: Prompter,
+  context: InitContext,
+): Promise<TokenInput | null> {
+  if (/^(file|env):/.test(given)) {
+    if (referenceExists(given, context)) return tokenFromReference(given, context);
+    // A password may start like a reference, so the input is not repeated.
+    if (await askYesNo(asker, "That names no variable or file. Is it root's password?", false)) return null;
+    throw new InputError('the variable or file with the token does not exist');
+  }
+  // The lab, for example, shows where its token is; no password is the path of a file.
+  if (isAbsolute(given) && existsSync(given)) return tokenFromReference(`file:${given}`, context);
+  const value = SECRET.test(given)
+    ? `${await asker.ask('That is the secret of a token. Whose?', DEFAULT_TOKEN_ID)}=${given}`
+    : given;
+  if (!isToken(value)) return null;
+  registerTokenSecret(value);
+  return { ref: null, value };
+}
+
+function registerTokenSecret(value: string): void {
+  registerSecret(value);
+  registerSecret(value.slice(value.indexOf('=') + 1));
+}
+
+/**
+ * Reads the token behind a reference. A relative path is inside the inventory, as in its files; if the file isn't there, it may
+ * be in the person's working directory.
+ * @throws InputError when the text is a token itself, or names one that can't be read
+ */
+export function tokenFromReference(written: string, context: InitContext): TokenInput {
+  const ref = resolveReference(written, context);
+  return { ref, value: readRef(ref, context) };
+}
+
+function resolveReference(written: string, { dir, invocation }: InitContext): string {
+  const path = /^file:(?!\/)(.+)$/.exec(written)?.[1];
+  const here = path === undefined ? '' : resolve(invocation.cwd, path.replace(/^~(?=\/)/, homedir()));
+  const isHere = path !== undefined && !existsSync(resolve(dir, path)) && existsSync(here);
+  return isHere ? `file:${here}` : written;
+}
+
+function referenceExists(written: string, context: InitContext): boolean {
+  const { data: ref } = secretRef.safeParse(resolveReference(written, context));
+  if (ref?.kind === 'env') return context.invocation.runtime.env[ref.name] !== undefined;
+  return ref !== undefined && existsSync(resolve(context.dir, ref.path));
+}
+
+function readRef(written: string, { dir, invocation }: InitContext): string {
+  const parsed = secretRef.safeParse(written);
+  if (!parsed.success) {
+    registerTokenSecret(written);
+    throw new InputError(
+      'the API token is given by reference: env:NAME or file:PATH (absolute, or inside the inventory)',
+      {
+        hint: 'if that was the token itself, it may be in your history of commands now: make a new one',
+      },
+    );
+  }
+  const ref = parsed.data;
+  const value = readSecret(
+    ref.kind === 'file' && !isAbsolute(ref.path)
+      ? { kind: 'file', path: resolveInsideInventory(dir, ref.path) }
+      : ref,
+    invocation.runtime.env,
+  );
+  registerTokenSecret(value);
+  return value;
+}
+
+function resolveInsideInventory(dir: string, path: string): string {
+  const found = resolveInside(dir, path);
+  if ('path' in found) return found.path;
+  throw new InputError(`the token's file ${path} ${found.message}`, { hint: found.fix });
+}
+
+/** The inventory's reference to a typed token, and the file to write for it, if any. */
+export async function chooseTokenStorage(
+  token: TokenInput,
+  cluster: string,
+  context: InitContext,
+): Promise<{ ref: string; file: TokenFile | null }> {
+  if (token.ref !== null) return { ref: token.ref, file: null };
+  const { asker, flags } = context;
+  if (asker === null || flags.dryRun)
+    return { ref: `env:PROXWARDEN_${cluster.toUpperCase().replaceAll('-', '_')}_TOKEN`, file: null };
+  const answer = await asker.ask(
+    'File for the token, mode 600',
+    freeTokenPath(cluster, token.value, context.dir),
+  );
+  const path = resolveTokenPath(answer, context);
+  return {
+    ref: `file:${path}`,
+    file: fileContainsToken(path, token.value) ? null : { path, value: token.value },
+  };
+}

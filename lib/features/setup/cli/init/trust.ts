@@ -1,0 +1,144 @@
+/** Decides whether an endpoint is really the cluster, before a byte of a request is sent. Silence never counts as consent. */
+import { X509Certificate } from 'node:crypto';
+import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
+import { readRegularFile } from '../../../../util/file.ts';
+import { parseFingerprint } from '../../../../inventory/addresses.ts';
+import type { Tls } from '../../../../model/inventory/inventory.ts';
+import type { PeerCertificateInfo } from '../../../../model/runtime.ts';
+import type { InitContext } from './types.ts';
+
+export interface EndpointTrust {
+  /** The check that the client makes; the path of a CA is absolute. */
+  readonly tls: Tls;
+  /** The same as the inventory writes it. */
+  readonly written: Tls;
+  /** PEM text of the CA. */
+  readonly ca: string | undefined;
+  readonly shown: PeerCertificateInfo;
+  /** Why the endpoint is trusted: `confirmed by you`. */
+  readonly how: string;
+}
+
+const COMPARE_HINT =
+  'compare it on the node: `pvenode cert info`, or System → Certificates in its web interface';
+
+/**
+ * Reads the certificate of the first endpoint and decides on it, by the flags or by asking.
+ * @throws FailedError when it is not the right one, or is not confirmed; nothing has been sent then
+ */
+export async function establishTrust(endpoint: string, context: InitContext): Promise<EndpointTrust> {
+  const { flags } = context;
+  if (flags.fingerprint !== undefined) return trustByFingerprint(endpoint, flags.fingerprint, context);
+  if (flags.ca !== undefined) return trustByCa(endpoint, flags.ca, context);
+  const shown = await fetchCertificate(endpoint, undefined, context);
+  const tls: Tls = { kind: 'system' };
+  if (flags.systemRoots) {
+    if (shown.distrusted !== null)
+      throw untrustedError(endpoint, shown, `this system's roots don't vouch for it (${shown.distrusted})`);
+    return { tls, written: tls, ca: undefined, shown, how: 'signed by a public CA' };
+  }
+  return trustByPrompt(endpoint, shown, context);
+}
+
+function fetchCertificate(
+  endpoint: string,
+  ca: string | undefined,
+  { invocation: { runtime, signal } }: InitContext,
+): Promise<PeerCertificateInfo> {
+  return runtime.certificate(endpoint, { ca, signal });
+}
+
+function untrustedError(endpoint: string, shown: PeerCertificateInfo, why: string): FailedError {
+  return new FailedError(
+    `the certificate of ${endpoint} is not trusted: ${why}; nothing was sent to it, nothing was written`,
+    { hint: `its SHA-256 is ${shown.sha256}; ${COMPARE_HINT}` },
+  );
+}
+
+async function trustByFingerprint(
+  endpoint: string,
+  given: string,
+  context: InitContext,
+): Promise<EndpointTrust> {
+  const sha256 = parseFingerprint(given);
+  if (sha256 === undefined)
+    throw new InputError(
+      '--fingerprint is not a SHA-256 fingerprint: 64 hexadecimal digits, with or without colons',
+    );
+  const shown = await fetchCertificate(endpoint, undefined, context);
+  if (shown.sha256 !== sha256)
+    throw untrustedError(endpoint, shown, 'it is not the one that --fingerprint names');
+  const tls: Tls = { kind: 'fingerprint', sha256: [sha256] };
+  return { tls, written: tls, ca: undefined, shown, how: 'given by --fingerprint' };
+}
+
+async function trustByCa(endpoint: string, given: string, context: InitContext): Promise<EndpointTrust> {
+  const path = resolve(context.invocation.cwd, given);
+  const ca = readCa(path);
+  const shown = await fetchCertificate(endpoint, ca, context);
+  if (shown.distrusted !== null)
+    throw untrustedError(endpoint, shown, `${given} doesn't vouch for it (${shown.distrusted})`);
+  const inside = relative(context.dir, path);
+  const isInside = inside !== '' && inside !== '..' && !inside.startsWith(`..${sep}`) && !isAbsolute(inside);
+  const written: Tls = { kind: 'ca', path: isInside ? inside : path };
+  return { tls: { kind: 'ca', path }, written, ca, shown, how: `signed by ${given}` };
+}
+
+function readCa(path: string): string {
+  try {
+    const pem = readRegularFile(path, { most: 1024 ** 2 }).bytes.toString('utf8');
+    void new X509Certificate(pem);
+    return pem;
+  } catch (error) {
+    throw new InputError(`the CA file ${path} cannot be used: ${messageOf(error)}`, {
+      hint: 'it is /etc/pve/pve-root-ca.pem of any node, in PEM form',
+      cause: error,
+    });
+  }
+}
+
+async function trustByPrompt(
+  endpoint: string,
+  shown: PeerCertificateInfo,
+  context: InitContext,
+): Promise<EndpointTrust> {
+  const { asker, log } = context;
+  const unconfirmedError = untrustedError(endpoint, shown, 'nobody has confirmed it');
+  if (asker === null) throw unconfirmedError;
+  log(`${endpoint} shows this certificate; nothing has been sent to it yet:`);
+  // In two halves, so that it fits on a line and can be compared by eye.
+  log(`  SHA-256    ${shown.sha256.slice(0, 48)}`);
+  log(`             ${shown.sha256.slice(48)}`);
+  log(`  subject    ${shown.subject}`);
+  log(`  issuer     ${shown.issuer}${shown.distrusted === null ? ' (this system trusts it)' : ''}`);
+  log(`  valid till ${shown.validTo}`);
+  log(`${COMPARE_HINT[0]?.toUpperCase()}${COMPARE_HINT.slice(1)}.`);
+  if (!(await asker.confirm('Is it the same there?'))) throw unconfirmedError;
+  const tls: Tls =
+    shown.distrusted === null ? { kind: 'system' } : { kind: 'fingerprint', sha256: [shown.sha256] };
+  return { tls, written: tls, ca: undefined, shown, how: 'confirmed by you' };
+}
+
+/**
+ * Why another endpoint of the same cluster may not be used; null: it may. `known`: the fingerprints that the trusted node has
+ * for its cluster. Sends nothing.
+ * @throws FailedError when the certificate can't be read (the node may be down)
+ */
+export async function checkEndpointTrust(
+  endpoint: string,
+  trust: EndpointTrust,
+  known: ReadonlySet<string>,
+  context: InitContext,
+): Promise<{ doubt: string | null; shown: PeerCertificateInfo }> {
+  const shown = await fetchCertificate(endpoint, trust.ca, context);
+  if (trust.tls.kind !== 'fingerprint')
+    return {
+      shown,
+      doubt: shown.distrusted === null ? null : `its certificate is not trusted (${shown.distrusted})`,
+    };
+  return {
+    shown,
+    doubt: known.has(shown.sha256) ? null : 'it shows a certificate that no node of the cluster has',
+  };
+}

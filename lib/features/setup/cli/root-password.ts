@@ -1,0 +1,61 @@
+/** Reads root's password for a cluster, once, from a file or stdin. It is never in a flag, the environment, a log or a file of ours. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { InputError } from '../../../util/errors.ts';
+import { readSecret } from '../../../inventory/secrets.ts';
+import { registerSecret } from '../../../util/redact.ts';
+import type { Prompter } from '../../../cli/terminal/ask.ts';
+import type { Invocation } from '../../../cli/command.ts';
+
+export const ROOT_PAM = 'root@pam';
+const MAX_PASSWORD_LENGTH = 4096;
+
+/** `file`: a file of mode 0600, or `-` for stdin. Throws InputError when it has no readable password. */
+export async function readPasswordFile(file: string, { cwd, signal }: Invocation): Promise<string> {
+  if (file !== '-') {
+    const path = resolve(cwd, file);
+    if (existsSync(path)) return readSecret({ kind: 'file', path }, {});
+    // Somebody may have typed the password itself.
+    registerSecret(file);
+    throw new InputError('--password-file names no file that is there', {
+      hint: 'if that was the password itself, it may be in your history of commands now: change it',
+    });
+  }
+  const stop = (): void => void process.stdin.destroy();
+  signal.addEventListener('abort', stop, { once: true });
+  let text = '';
+  try {
+    for await (const chunk of process.stdin.setEncoding('utf8')) {
+      text += String(chunk);
+      if (text.length > MAX_PASSWORD_LENGTH) break;
+    }
+  } finally {
+    signal.removeEventListener('abort', stop);
+  }
+  const password = text.replace(/[\r\n]{1,8}$/, '');
+  if (text.length > MAX_PASSWORD_LENGTH || password === '' || /\p{Cc}/u.test(password))
+    throw new InputError('stdin does not hold a password: it has to be one line', {
+      hint: 'for example: proxwarden init --password-file - < FILE',
+    });
+  registerSecret(password);
+  return password;
+}
+
+/** Reads the password as the flag says, or asks for it. Throws InputError when there is nobody to ask. */
+export async function obtainRootPassword(
+  file: string | undefined,
+  asker: Prompter | null,
+  invocation: Invocation,
+): Promise<string> {
+  if (file !== undefined) return readPasswordFile(file, invocation);
+  if (asker === null)
+    throw new InputError('there is no terminal to ask for the password of root at', {
+      hint: '--password-file FILE (mode 600), or --password-file - for stdin',
+    });
+  for (;;) {
+    const password = await asker.secret(`Password of ${ROOT_PAM} (it is not shown):`);
+    if (password === '') continue;
+    registerSecret(password);
+    return password;
+  }
+}

@@ -1,0 +1,131 @@
+/** `uninstall --cluster`: removes what `init` has made in a cluster, with root's password. */
+import { existsSync } from 'node:fs';
+import { BlockedError, InputError } from '../../../util/errors.ts';
+import { isCreatedByInit } from '../install/backup-job.ts';
+import {
+  forgetCreatedResources,
+  readCreatedResources,
+  type CreatedResources,
+} from '../install/rights/made.ts';
+import { uninstallBlockers, removeCreatedResources } from '../install/rights/remove.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-places.ts';
+import { getOwn } from '../../../util/lists.ts';
+import { removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
+import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import { openOperations } from '../../../state/operations.ts';
+import { openState } from '../../../state/store.ts';
+import { listed } from '../../../util/text.ts';
+import { changeBootHold, manualStepLines } from './boot-hold.ts';
+import { connectCluster } from '../../../cli/connect.ts';
+import type { InitContext } from './init/types.ts';
+import { withRootClient } from './init/complete.ts';
+
+export interface UninstallContext extends Pick<InitContext, 'asker' | 'invocation' | 'stateDir' | 'log'> {
+  readonly inventory: Inventory;
+  /** Empty: the only cluster. */
+  readonly cluster: string;
+  readonly flags: { readonly passwordFile: string | undefined; readonly yes: boolean };
+}
+
+/** Returns what was removed. Throws InputError, BlockedError with all obstacles, PveError. */
+export async function uninstallFromCluster(context: UninstallContext): Promise<readonly string[]> {
+  const { inventory, invocation, stateDir, flags, asker, log } = context;
+  const { runtime, signal } = invocation;
+  const created = readCreatedResources(stateDir);
+  const [only = '', another] = Object.keys(created);
+  const name = context.cluster === '' && another === undefined ? only : context.cluster;
+  const [createdHere, cluster] = [getOwn(created, name), getOwn(inventory.clusters, name)];
+  // With a token that the owner made, the boot hold is all that `init` can have installed.
+  if (createdHere === undefined && cluster?.shell != null) {
+    await confirmRemoval(context, `This will be removed from ${name}: the boot hold.`);
+    const { api } = await connectCluster(cluster, invocation);
+    try {
+      return await removeBootHold(context, cluster, api);
+    } finally {
+      await api.close();
+    }
+  }
+  if (createdHere === undefined || cluster === undefined)
+    throw new InputError(
+      `it is not noted in ${stateDir} that init has made anything in ${name === '' ? 'a cluster' : name}`,
+      {
+        hint:
+          another === undefined
+            ? `--state names another folder. To remove a boot hold, run \`${removeHoldCommand()}\` on each node`
+            : `--cluster ${Object.keys(created).join(', or --cluster ')}`,
+      },
+    );
+  const installed = (['systemd', 'cron'] as const)
+    .flatMap((kind) => SERVICE_FILES[kind].map((file) => `${SERVICE_DIRS[kind]}/${file}`))
+    .find((path) => existsSync(path));
+  if (installed !== undefined)
+    throw new BlockedError(`it is installed here and uses the token (${installed})`, {
+      hint: 'proxwarden uninstall',
+    });
+  return withRootClient(cluster, { asker, flags, invocation, log }, async (root) => {
+    const localRecords = { ...readLocalRecords(context), cluster: name, now: runtime.clock.now() };
+    const blockers = await uninstallBlockers(root, createdHere, localRecords, signal);
+    if (blockers.length > 0)
+      throw new BlockedError(`${name} still needs the token; nothing was removed: ${blockers.join('; ')}`, {
+        hint: '`proxwarden status` and `proxwarden standby` show what is there',
+      });
+    await confirmRemoval(
+      context,
+      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}. A ProxWarden on another machine that has this token ends with it.`,
+    );
+    const holds = await removeBootHold(context, cluster, root);
+    const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds];
+    forgetCreatedResources(stateDir, runtime.clock, name);
+    // The owner's data depend on the job.
+    for (const { id } of (await root.inspect.backupJobs({ signal })).filter(isCreatedByInit))
+      log(
+        `The backup job ${id} stays, since it saves your guests: \`pvesh delete /cluster/backup/${id}\` on a node ends it.`,
+      );
+    return removed;
+  });
+}
+
+async function confirmRemoval({ asker, flags, log }: UninstallContext, what: string): Promise<void> {
+  log(what);
+  if (!flags.yes && !(await asker?.confirm('Remove it?')))
+    throw new InputError('nothing was removed', asker === null ? { hint: '--yes agrees to it' } : {});
+}
+
+/** Returns what was removed, and prints the command for nodes that no root shell reaches. */
+async function removeBootHold(
+  { invocation, log }: UninstallContext,
+  cluster: Cluster,
+  api: PveReads,
+): Promise<string[]> {
+  const change = await changeBootHold('remove-hold', cluster, api, invocation);
+  if (change.left.length > 0) {
+    for (const line of manualStepLines(change, 'To remove the boot hold, if it is installed')) log(line);
+    invocation.io.err(change.command);
+  }
+  return change.done.length === 0 ? [] : [`boot hold on ${listed(change.done)}`];
+}
+
+function readLocalRecords({ invocation, stateDir }: UninstallContext) {
+  const { clock } = invocation.runtime;
+  const operations = (['operations', 'drills', 'standbys', 'rehearsals'] as const).flatMap(
+    (folder) => openOperations(stateDir, { clock, folder }).list().operations,
+  );
+  return {
+    state: openState(stateDir, { clock }).read(),
+    running: operations.filter(({ status }) => status === 'running').map(({ id }) => id),
+    journals: JSON.stringify(operations),
+  };
+}
+
+function describeCreated({ user, madeUser, tokens, pool, roles }: CreatedResources): string {
+  return listed(
+    [
+      ...(madeUser ? [`the user ${user}`] : []),
+      ...tokens.map((token) => `the token ${user}!${token}`),
+      ...(pool ? ['the pool for test copies'] : []),
+      ...(roles.length === 0 ? [] : [`the roles ${roles.join(', ')}`]),
+    ],
+    10,
+  );
+}

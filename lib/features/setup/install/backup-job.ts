@@ -1,0 +1,223 @@
+/** Plans the backup job that a cluster lacks: more guests for an existing job that suits them, or else a new one. Pure. */
+import { extendJob } from '../../../decide/backups/jobs.ts';
+import { parseBackupNotes } from '../../../decide/backups/notes.ts';
+import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/retention.ts';
+import { longestScheduleGap } from '../../doctor/decide/schedule.ts';
+import type { ProtectedGuest, RetentionPolicy } from '../../../model/inventory/inventory.ts';
+import type {
+  BackupJob,
+  BackupView,
+  JobChange,
+  Retention,
+  StorageDefinition,
+  StorageView,
+} from '../../../model/cluster/storage.ts';
+import { bytesPerRun, type SizedGuest } from './backup-size.ts';
+
+/** Half past midnight: neither an hour that the summer skips, nor one in which tests of restores usually run. */
+const SCHEDULE = '00:30';
+const JOB_NAME = 'proxwarden';
+const EMPTY_POLICY: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
+/** The retentions of a new job, the best first. With fewer than two backups, a bad one replaces the last good one. */
+const POLICIES: readonly RetentionPolicy[] = [
+  ...[4, 2, 0].map((weekly) => ({ ...EMPTY_POLICY, daily: 7, weekly })),
+  ...[5, 3, 2].map((daily) => ({ ...EMPTY_POLICY, daily })),
+];
+/** The share of the free space that a job may take. The rest is for growth, and for the backups of a failover. */
+const MAX_FREE_SPACE_SHARE = 0.8;
+/** A job that never prunes is extended only if this many runs fit. */
+const UNPRUNED_RUNS = 30;
+/** The protected backups that a token may have per guest by default, and those that outages and failovers need of them. */
+const [DEFAULT_MAX_PROTECTED, RESERVED_PROTECTIONS] = [5, 3];
+
+export interface BackupJobGuest extends SizedGuest {
+  readonly name: string;
+  readonly backups: readonly BackupView[];
+  /** Why the guest's config could not be read; null: it was. */
+  readonly problem: string | null;
+  /** What the inventory demands of its backups; undefined: it is not in the inventory. */
+  readonly wants?: Pick<ProtectedGuest['backup'], 'maxAgeMs' | 'mode'> | undefined;
+}
+
+export interface BackupJobFacts {
+  /** The guests that a job may get: those of the inventory that have none, or all if the cluster has no enabled job. */
+  readonly guests: readonly BackupJobGuest[];
+  readonly jobs: readonly BackupJob[];
+  /** The storage on which failovers look for backups. */
+  readonly storage: StorageDefinition;
+  readonly storages: readonly StorageView[];
+}
+
+export interface PlannedBackupJob {
+  readonly change: JobChange;
+  readonly schedule: string;
+  readonly guests: readonly BackupJobGuest[];
+  /** The guests among them that an existing job excludes, which may be somebody's decision. */
+  readonly excluded: readonly BackupJobGuest[];
+  /** Null: the job itself prunes nothing. */
+  readonly keep: RetentionPolicy | null;
+  /** The estimate, in bytes: one run, and the most that the job takes. */
+  readonly perRun: number;
+  readonly total: number;
+  /** Existing backups that the job would prune in time: those to protect first, and those for which no protection is left. */
+  readonly protect: readonly string[];
+  readonly prune: readonly string[];
+}
+
+export interface BackupJobPlan {
+  /** Null: every guest is left out. */
+  readonly job: PlannedBackupJob | null;
+  /** Bytes; null: unknown. */
+  readonly free: number | null;
+  readonly leftOut: readonly {
+    readonly guest: BackupJobGuest;
+    readonly why: 'unread' | 'passed-disk' | 'too-large';
+  }[];
+}
+
+/** A job that somebody has disabled counts, too: that was a decision. */
+export function hasBackupJob(vmid: number, jobs: readonly BackupJob[]): boolean {
+  return jobs.some((job) => job.guests.includes(vmid));
+}
+
+export function hasNoEnabledJob(jobs: readonly BackupJob[]): boolean {
+  return !jobs.some(({ enabled }) => enabled);
+}
+
+/** Whether the storage is a disk of each node. `/var/lib/vz` is the system disk, even if somebody has marked it as shared. */
+export function isNodeLocalStorage({ shared, location }: StorageDefinition): boolean {
+  return !shared || location.path === '/var/lib/vz';
+}
+
+/** Tells by its name whether `init` has created a job. */
+export function isCreatedByInit({ id }: Pick<BackupJob, 'id'>): boolean {
+  return /^proxwarden(?:-\d+)?$/.test(id);
+}
+
+export function planBackupJob(facts: BackupJobFacts): BackupJobPlan {
+  const { storage, storages } = facts;
+  const spaces = storages.flatMap(({ storage: id, total, used }) =>
+    id === storage.storage && total !== null && used !== null ? [total - used] : [],
+  );
+  const free = spaces.length === 0 ? null : Math.min(...spaces);
+  const fits = ({ total }: PlannedBackupJob): boolean =>
+    free === null || total <= free * MAX_FREE_SPACE_SHARE;
+  const isUnread = (guest: BackupJobGuest): boolean => guest.problem !== null;
+  const hasPassedDisk = (guest: BackupJobGuest): boolean => guest.mounts.some(({ dumped }) => dumped);
+  const bySize = facts.guests
+    .filter((guest) => !isUnread(guest) && !hasPassedDisk(guest))
+    .toSorted((a, b) => bytesPerRun([a], storages) - bytesPerRun([b], storages));
+  // Guests of the inventory get the space first, and small ones before large ones.
+  const ranked = [...bySize.filter(({ wants }) => wants), ...bySize.filter(({ wants }) => !wants)];
+  const allFit = (guests: readonly BackupJobGuest[]): boolean => candidateJobs(guests, facts).some(fits);
+  const chosen = allFit(ranked) ? ranked : [];
+  for (const guest of ranked) if (!chosen.includes(guest) && allFit([...chosen, guest])) chosen.push(guest);
+  const guests = facts.guests.filter((guest) => chosen.includes(guest));
+  return {
+    job: guests.some(({ wants }) => wants) ? (candidateJobs(guests, facts).find(fits) ?? null) : null,
+    free,
+    leftOut: facts.guests
+      .filter((guest) => !chosen.includes(guest))
+      .map((guest) => ({
+        guest,
+        why: isUnread(guest) ? 'unread' : hasPassedDisk(guest) ? 'passed-disk' : 'too-large',
+      })),
+  };
+}
+
+/** The jobs that would back up these guests, the best first. */
+function candidateJobs(guests: readonly BackupJobGuest[], facts: BackupJobFacts): PlannedBackupJob[] {
+  const { jobs, storage, storages } = facts;
+  const vmids = guests.map(({ vmid }) => vmid);
+  const isPbs = storage.type === 'pbs';
+  const perRun = bytesPerRun(guests, storages);
+  const excluded = guests.filter(({ vmid }) =>
+    jobs.some((backupJob) => backupJob.excluded?.includes(vmid) === true),
+  );
+  const job = (
+    change: JobChange,
+    schedule: string,
+    keep: RetentionPolicy | null,
+    prunes: boolean,
+  ): PlannedBackupJob => {
+    // A backup server stores only changes. Elsewhere a new backup is written before an old one is removed.
+    const runs = isPbs ? 1 : keep === null ? UNPRUNED_RUNS : maxRetainedCount(keep) + 1;
+    const older = classifyExistingBackups(prunes ? guests : [], storage);
+    return { change, schedule, guests, excluded, keep, perRun, total: perRun * runs, ...older };
+  };
+  const extensions = jobs.flatMap((backupJob) => {
+    const isSuitable =
+      backupJob.storage === storage.storage && guests.every((guest) => jobSuitsGuest(backupJob, guest));
+    const change = isSuitable ? extendJob(backupJob, vmids) : null;
+    // Without any rule, the nodes' /etc/vzdump.conf may prune.
+    const rules: Retention = backupJob.retention ?? storage.retention;
+    return change === null
+      ? []
+      : [job(change, backupJob.schedule ?? '', retentionPolicyOf(rules), rules['keep-all'] !== 1)];
+  });
+  const ofStorage = retentionPolicyOf(storage.retention);
+  const policies = isPbs ? [ofStorage] : [...(ofStorage === null ? [] : [ofStorage]), ...POLICIES];
+  const created = policies.map((keep) => {
+    const retention = keep === null ? 'keep-all=1' : keep === ofStorage ? null : retentionText(keep);
+    return job(newJob(vmids, retention, facts), SCHEDULE, keep, keep !== null);
+  });
+  return [...extensions, ...created];
+}
+
+/** A job of one node loses a guest that moves, a rare one blocks failovers, and another mode may stop the guest for each backup. */
+function jobSuitsGuest({ enabled, node, schedule, mode }: BackupJob, { wants }: BackupJobGuest): boolean {
+  const gapMs = schedule === null ? null : longestScheduleGap(schedule);
+  if (!enabled || node !== undefined || gapMs === null || wants === undefined) return false;
+  return gapMs <= wants.maxAgeMs && mode === (wants.mode === 'auto' ? 'snapshot' : wants.mode);
+}
+
+/** A guest's unprotected backups are protected if that leaves the reserve. Those that ProxWarden has made may be pruned. */
+function classifyExistingBackups(
+  guests: readonly BackupJobGuest[],
+  storage: StorageDefinition,
+): Pick<PlannedBackupJob, 'protect' | 'prune'> {
+  const limit = storage.maxProtected ?? DEFAULT_MAX_PROTECTED;
+  const each = guests.map(({ backups }) => {
+    const older = backups.filter((backup) => !backup.protected && parseBackupNotes(backup.notes) === null);
+    const count = older.length + backups.filter((backup) => backup.protected).length;
+    return {
+      volids: older.map(({ volid }) => volid),
+      canProtect: limit < 0 || count + RESERVED_PROTECTIONS <= limit,
+    };
+  });
+  return {
+    protect: each.flatMap(({ volids, canProtect }) => (canProtect ? volids : [])),
+    prune: each.flatMap(({ volids, canProtect }) => (canProtect ? [] : volids)),
+  };
+}
+
+/** The first job covers all guests, so also later ones and copies. `retention` null: that of the storage applies. */
+function newJob(
+  vmids: readonly number[],
+  retention: string | null,
+  { guests, jobs, storage }: BackupJobFacts,
+): JobChange {
+  const excluded = guests.map(({ vmid }) => vmid).filter((vmid) => !vmids.includes(vmid));
+  return {
+    id: freeName(jobs),
+    isNew: true,
+    params: {
+      ...(hasNoEnabledJob(jobs) ? { all: '1' } : { vmid: vmids.join(',') }),
+      ...(hasNoEnabledJob(jobs) && excluded.length > 0 ? { exclude: excluded.join(',') } : {}),
+      storage: storage.storage,
+      schedule: SCHEDULE,
+      mode: 'snapshot',
+      ...(storage.type === 'pbs' ? { 'pbs-change-detection-mode': 'metadata' } : { compress: 'zstd' }),
+      ...(retention === null ? {} : { 'prune-backups': retention }),
+      'notes-template': '{{guestname}}',
+      comment: 'created by proxwarden init',
+    },
+  };
+}
+
+function freeName(jobs: readonly BackupJob[]): string {
+  for (let n = 1; ; n += 1) {
+    const name = n === 1 ? JOB_NAME : `${JOB_NAME}-${n}`;
+    if (!jobs.some(({ id }) => id === name)) return name;
+  }
+}

@@ -1,0 +1,40 @@
+/** Carries out a plan for rights in a cluster, as root. Each part can be repeated after a cut. */
+import type { PveApi } from '../../../../pve/api.ts';
+import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
+import type { PrivilegePlan, AccessConfig } from './plan.ts';
+
+type RootApi = Pick<PveApi, 'accounts' | 'permissions'>;
+
+/** Reads the present roles, users and rights. Throws PveError. */
+export async function readAccessConfig(
+  { accounts, permissions }: RootApi,
+  signal: AbortSignal,
+): Promise<AccessConfig> {
+  const [roles, users, acl, pools, rootPrivileges] = await Promise.all([
+    accounts.roles({ signal }),
+    accounts.users({ signal }),
+    accounts.acl({ signal }),
+    accounts.pools({ signal }),
+    permissions({ signal }),
+  ]);
+  // Root has all existing privileges.
+  return { roles, users, acl, pools, known: new Set(rootPrivileges['/']) };
+}
+
+/**
+ * Makes the parts of the plan. The token comes last, so that it can do everything at once. Returns its secret; null: no token
+ * was to be made. Throws PveError.
+ */
+export async function applyPrivilegePlan(
+  plan: PrivilegePlan,
+  { accounts }: Pick<RootApi, 'accounts'>,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { user, token } = plan;
+  for (const { role, lacks, isNew } of plan.roles)
+    await accounts[isNew ? 'addRole' : 'extendRole'](role, lacks, { signal });
+  if (plan.createsUser) await accounts.addUser(user, 'ProxWarden', { signal });
+  if (plan.createsPool) await accounts.addPool(DRILL_POOL, 'test copies of ProxWarden', { signal });
+  for (const grant of plan.grants) await accounts.grant(grant, { signal });
+  return token === null ? null : accounts.addToken(user, token, 'ProxWarden', { signal });
+}

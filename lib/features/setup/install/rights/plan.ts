@@ -1,0 +1,117 @@
+/** Plans what a cluster lacks for ProxWarden: its user, roles, pool, and what the user may do where. Pure. */
+import { heldAt, type Privileges } from '../../../../model/cluster/privileges.ts';
+import type { AclEntry } from '../../../../pve/resources/accounts.ts';
+import {
+  DRILL_POOL,
+  grantsFor,
+  privilegesOf,
+  type Grant,
+  type Role,
+} from '../../../../model/cluster/roles.ts';
+
+/** The cluster's present roles, users and rights. */
+export interface AccessConfig {
+  readonly roles: ReadonlyMap<string, readonly string[]>;
+  /** Names of tokens by user; `separated`: the token has only the rights that both it and its user have. */
+  readonly users: ReadonlyMap<string, readonly { readonly name: string; readonly separated: boolean }[]>;
+  readonly acl: readonly AclEntry[];
+  readonly pools: readonly string[];
+  /** All privileges that this version of Proxmox VE knows. */
+  readonly known: ReadonlySet<string>;
+}
+
+/** Proxmox VE 9 has replaced it with others. */
+const PVE8_ONLY_PRIVILEGE = 'VM.Monitor';
+
+export interface RoleChange {
+  readonly role: Role;
+  /** The privileges that the role has to get; for a new role, all of them. */
+  readonly lacks: readonly string[];
+  readonly isNew: boolean;
+}
+
+export interface PrivilegePlan {
+  readonly user: string;
+  readonly createsUser: boolean;
+  /** Names of the tokens that the user has already. */
+  readonly tokens: readonly string[];
+  readonly roles: readonly RoleChange[];
+  readonly createsPool: boolean;
+  readonly grants: readonly (AclEntry & Grant)[];
+  /** The name of the token to make, `cli`; null: there is one. */
+  readonly token: string | null;
+  /** The cluster has Proxmox VE 8, with its own privileges. */
+  readonly before9: boolean;
+}
+
+export interface PrivilegeRequest {
+  readonly user: string;
+  /** The token that is in use; null: a new one is needed. */
+  readonly token: string | null;
+  /** The storages of backups, and of the disks of copies. */
+  readonly storages: readonly string[];
+}
+
+export function planPrivileges(
+  { user, token, storages }: PrivilegeRequest,
+  existing: AccessConfig,
+): PrivilegePlan {
+  const grants = grantsFor(storages);
+  const before9 = existing.known.has(PVE8_ONLY_PRIVILEGE);
+  const roles = [...new Set(grants.map(({ role }) => role))].flatMap((role): RoleChange[] => {
+    const granted = existing.roles.get(role);
+    const lacks = privilegesOf(role, before9).filter(
+      (name) => existing.known.has(name) && granted?.includes(name) !== true,
+    );
+    return lacks.length === 0 ? [] : [{ role, lacks, isNew: granted === undefined }];
+  });
+  const tokens = existing.users.get(user) ?? [];
+  const separated = tokens.some(({ name, separated: own }) => name === token && own);
+  const holders = [user, ...(separated ? [`${user}!${token ?? ''}`] : [])];
+  const wanted = grants.flatMap((grant) => holders.map((who) => ({ ...grant, who })));
+  return {
+    user,
+    createsUser: !existing.users.has(user),
+    tokens: tokens.map(({ name }) => name),
+    roles,
+    createsPool: !existing.pools.includes(DRILL_POOL),
+    grants: wanted.filter((one) => !existing.acl.some((entry) => covers(entry, one))),
+    token: token === null ? freeTokenName(tokens.map(({ name }) => name)) : null,
+    before9,
+  };
+}
+
+/** Whether a user with these privileges lacks any, as far as that is visible without root's rights. */
+export function lacksPrivileges(granted: Privileges, storages: readonly string[], before9: boolean): boolean {
+  return grantsFor(storages).some(({ path, role }) =>
+    privilegesOf(role, before9).some((privilege) => !heldAt(granted, path).has(privilege)),
+  );
+}
+
+/** Whether nothing has to be done. */
+export function isEmptyPrivilegePlan({
+  createsUser,
+  roles,
+  createsPool,
+  grants,
+  token,
+}: PrivilegePlan): boolean {
+  return !createsUser && roles.length === 0 && !createsPool && grants.length === 0 && token === null;
+}
+
+/** Whether an existing user or role gets more rights, which may serve another purpose. */
+export function extendsExistingAccess({ createsUser, roles, grants }: PrivilegePlan): boolean {
+  return roles.some(({ isNew }) => !isNew) || (!createsUser && grants.length > 0);
+}
+
+function covers(entry: AclEntry, { path, role, who, propagate }: AclEntry): boolean {
+  return entry.path === path && entry.role === role && entry.who === who && (entry.propagate || !propagate);
+}
+
+/** A free name for a new token. An existing token is never replaced: its secret can't be read again, and somebody may use it. */
+function freeTokenName(taken: readonly string[]): string {
+  for (let n = 1; ; n += 1) {
+    const name = n === 1 ? 'cli' : `cli-${n}`;
+    if (!taken.includes(name)) return name;
+  }
+}

@@ -1,0 +1,77 @@
+/** Describes what will be made in a cluster, and why: as text for people, and as commands to type. Pure. */
+import { groupBy } from '../../../../util/lists.ts';
+import {
+  aclCommand,
+  DRILL_POOL,
+  grantsFor,
+  privilegesOf,
+  privilegePurposes,
+  type Role,
+} from '../../../../model/cluster/roles.ts';
+import type { PrivilegePlan } from './plan.ts';
+
+/** The longest privilege and a blank fit into this column. */
+const WIDTH = 27;
+
+/** Lines for a terminal of 80 columns. */
+export function privilegePlanText(plan: PrivilegePlan): string[] {
+  const { user, token, roles, grants } = plan;
+  const grantsByPath = groupBy(
+    groupBy(grants, ({ role }) => role),
+    ([, given]) => [...new Set(given.map(({ path }) => path))].join(', '),
+  );
+  return [
+    ...(plan.createsUser ? [`  a user    ${user}`] : []),
+    ...(token === null ? [] : [`  a token   ${user}!${token}`]),
+    ...(plan.createsPool ? [`  a pool    ${DRILL_POOL}, for test copies`] : []),
+    ...(plan.createsUser || grants.length === 0 ? [] : [`  ${existingUserText(plan)} gets`]),
+    ...[...grantsByPath].flatMap(([where, given]) => [
+      `  rights on ${where}`,
+      ...given.flatMap(([role]) => privilegeLines(role, plan)),
+    ]),
+    ...roles
+      .filter(({ isNew }) => !isNew)
+      .flatMap(({ role, lacks }) => [
+        `  The role ${role} is there already. Whoever has it gets this, too:`,
+        ...privilegeLines(role, plan, lacks),
+      ]),
+  ];
+}
+
+function existingUserText({ user, tokens }: PrivilegePlan): string {
+  const holders =
+    tokens.length === 0
+      ? ''
+      : `, with ${tokens.length === 1 ? 'its token' : 'its tokens'} ${tokens.join(', ')}`;
+  return `${user} is there already${holders}. It`;
+}
+
+function privilegeLines(role: Role, { before9 }: PrivilegePlan, only?: readonly string[]): string[] {
+  return Object.entries(privilegePurposes(role, before9))
+    .filter(([privilege]) => only?.includes(privilege) ?? true)
+    .map(([privilege, purpose]) => `    ${privilege.padEnd(WIDTH)}${purpose}`);
+}
+
+/**
+ * The same as commands for a node of any version: Proxmox VE 8 refuses privileges of 9, and then runs the part after `||`.
+ * `storages`: those of backups, and of the disks of copies. `again`: some parts may exist already.
+ */
+export function privilegeCommands(user: string, storages: readonly string[], isUpdate: boolean): string[] {
+  const grants = grantsFor(storages);
+  // The other roles come with Proxmox VE.
+  const roles = new Set(grants.map(({ role }) => role).filter((role) => !role.startsWith('PVE')));
+  return [
+    ...[...roles].map((role) => {
+      const wanted = new Set([false, true].map((before9) => privilegesOf(role, before9).join(' ')));
+      const all = [...wanted].map((names) => `${role} --privs "${names}"`);
+      return [
+        ...(isUpdate ? all.map((what) => `pveum role modify ${what} --append 1`) : []),
+        ...all.map((what) => `pveum role add ${what}`),
+      ].join(' || ');
+    }),
+    `pveum pool add ${DRILL_POOL}`,
+    ...(isUpdate ? [] : [`pveum user add ${user}`]),
+    ...grants.map(({ path, role }) => aclCommand(path, role, user)),
+    ...(isUpdate ? [] : [`pveum user token add ${user} cli --privsep 0`]),
+  ];
+}

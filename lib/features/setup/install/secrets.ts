@@ -1,0 +1,27 @@
+/** Finds the places of the secrets, certificates and keys in an inventory. Pure. */
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+
+export interface SecretLocations {
+  /** Names of environment variables, each once, in order. */
+  readonly variables: readonly string[];
+  /** Absolute paths of files, each once, in order. */
+  readonly files: readonly string[];
+}
+
+/** All references have the same forms everywhere: `{ kind: 'env', name }`, `{ kind: 'file', path }`, `{ kind: 'ca', path }`. */
+export function secretLocations({ clusters, guests, notify, heartbeat }: Inventory): SecretLocations {
+  const [variables, files] = [new Set<string>(), new Set<string>()];
+  const visit = (value: unknown): void => {
+    if (typeof value !== 'object' || value === null) return;
+    if ('kind' in value && value.kind === 'env' && 'name' in value && typeof value.name === 'string')
+      variables.add(value.name);
+    const inFile = 'kind' in value && (value.kind === 'file' || value.kind === 'ca');
+    if (inFile && 'path' in value && typeof value.path === 'string') files.add(value.path);
+    for (const inner of Object.values(value)) visit(inner);
+  };
+  visit([clusters, notify, heartbeat, Object.values(guests).map(({ checks }) => checks)]);
+  for (const { shell } of Object.values(clusters))
+    if (shell?.kind === 'ssh')
+      for (const path of [shell.key, shell.knownHosts]) if (path !== null) files.add(path);
+  return { variables: [...variables].toSorted(), files: [...files].toSorted() };
+}

@@ -1,0 +1,185 @@
+/** Writes the texts of `install`: a systemd service with its timer, or a line for cron. Pure. */
+import { createHash } from 'node:crypto';
+import { InputError } from '../../../util/errors.ts';
+import { printable } from '../../../util/text.ts';
+
+/** The program, its user, and its folders. All paths are absolute. */
+export interface ServiceConfig {
+  readonly user: string;
+  readonly node: string;
+  readonly program: string;
+  readonly inventory: string;
+  readonly state: string;
+  /** Folders that the service writes: the state, and on a node of Proxmox VE the part of it that is not shared. */
+  readonly writes: readonly string[];
+  /** Other files that the service needs to see: tokens, certificates, keys, programs outside of the inventory. */
+  readonly reads: readonly string[];
+  /** Value of PROXWARDEN_ALLOWED_HOOKS; empty: none. */
+  readonly allowedHooks: string;
+  /** How often the service looks within each minute, `10s`; null: once. */
+  readonly every: string | null;
+  /** False for `shell: local`: the programs that it starts as root on a node (pct, lvm, mount) can't be confined. */
+  readonly confined: boolean;
+}
+
+export type SchedulerKind = 'systemd' | 'cron';
+
+export interface InstalledFile {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The file with the secrets for `env:NAME`. systemd reads it as root, so it may belong to root alone. It need not exist. */
+export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
+/** Many cron jobs begin with the minute, so each installation takes its own second among the first ten. */
+const SPREAD_S = 10;
+
+/** The files of a kind, without their first line. Throws InputError for a path that can't be written into them. */
+export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): InstalledFile[] {
+  for (const text of [
+    config.node,
+    config.program,
+    config.inventory,
+    config.state,
+    ...config.writes,
+    config.allowedHooks,
+  ])
+    if (printable(text) !== text || text.includes('\\') || text.includes('"') || text.includes("'"))
+      throw new InputError(
+        `the path ${printable(text)} holds characters that neither systemd nor cron could be given`,
+        {
+          hint: 'use folders without quotes, backslashes and line breaks in their names',
+        },
+      );
+  return kind === 'systemd'
+    ? [
+        { name: 'proxwarden.service', text: serviceUnit(config) },
+        { name: 'proxwarden.timer', text: TIMER_TEXT },
+      ]
+    : [{ name: 'proxwarden', text: cronFile(config) }];
+}
+
+/** A path that the service would not find, since it has its own /tmp; null: it finds all. Cron's jobs see the common one. */
+export function pathHiddenByPrivateTmp(
+  kind: SchedulerKind,
+  config: Omit<ServiceConfig, 'every'>,
+): string | null {
+  if (kind === 'cron') return null;
+  const paths = [config.node, config.program, config.inventory, ...config.writes, ...config.reads];
+  return paths.find((path) => /^\/(var\/)?tmp\//.test(path)) ?? null;
+}
+
+const TIMER_TEXT = `[Unit]
+Description=ProxWarden, every minute
+
+[Timer]
+OnCalendar=minutely
+AccuracySec=1s
+# A few seconds, always the same ones: counts want runs of even distance.
+RandomizedDelaySec=${SPREAD_S}s
+FixedRandomDelay=true
+Persistent=true
+
+[Install]
+WantedBy=timers.target
+`;
+
+/** Shorter than the minute between two calls, so that the last run of one does not meet the first of the next. */
+export const RUN_DURATION = '55s';
+
+function commandLine(config: ServiceConfig, ...more: string[]): string[] {
+  const scheduleFlags = config.every === null ? [] : ['--for', RUN_DURATION, '--every', config.every];
+  const dirFlags = ['--inventory', config.inventory, '--state', config.state];
+  return [config.node, config.program, 'check-and-failover', ...more, ...scheduleFlags, ...dirFlags];
+}
+
+function serviceUnit(config: ServiceConfig): string {
+  const command = commandLine(config, '--detach').map(systemdQuoteArgument).join(' ');
+  return `[Unit]
+Description=ProxWarden: check the services, and fail over what is due
+Wants=network-online.target
+After=network-online.target time-sync.target
+
+[Service]
+Type=oneshot
+User=${config.user}
+ExecStart=${command}
+# 3: something is unhealthy, and people have been told; 75: another run has the lock.
+SuccessExitStatus=3 75
+EnvironmentFile=-${ENVIRONMENT_FILE}
+${config.allowedHooks === '' ? '' : `Environment=${systemdQuote(`PROXWARDEN_ALLOWED_HOOKS=${config.allowedHooks}`)}\n`}# An operation is handed to a process that outlives the run, so that the next minute's run can look after the others.
+# It is never killed with the service; at shutdown it gets SIGTERM, and the next run goes on from its journal.
+KillMode=process
+# Every wait in it has a limit; if it hangs all the same, the next run goes on from its journal.
+TimeoutStartSec=15min
+TimeoutStopSec=30s
+UMask=0077
+LimitCORE=0
+MemoryMax=1G
+TasksMax=256
+${config.confined ? confinement(config) : ''}`;
+}
+
+/** The settings that keep a run, and anybody who might take it over, from the rest of the machine. */
+function confinement(config: ServiceConfig): string {
+  const homes = [config.node, config.program, config.inventory, config.state, ...config.reads].some((path) =>
+    /^\/(home|root|run\/user)\//.test(path),
+  );
+  return `
+# Only what it needs: the network, its state folder, and CAP_NET_RAW for ping.
+CapabilityBoundingSet=CAP_NET_RAW
+AmbientCapabilities=CAP_NET_RAW
+NoNewPrivileges=true
+ProtectSystem=strict
+${config.writes.map((path) => `ReadWritePaths=${systemdQuote(path)}`).join('\n')}
+ProtectHome=${homes ? 'read-only' : 'true'}
+# Not PrivateTmp: that would be deleted when the run ends, under an operation that goes on.
+TemporaryFileSystem=/tmp:mode=1777,size=64M /var/tmp:mode=1777,size=64M
+PrivateDevices=true
+DevicePolicy=closed
+ProtectProc=invisible
+ProtectClock=true
+ProtectHostname=true
+ProtectKernelLogs=true
+ProtectKernelModules=true
+ProtectKernelTunables=true
+ProtectControlGroups=true
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK
+RestrictNamespaces=true
+RestrictRealtime=true
+RestrictSUIDSGID=true
+LockPersonality=true
+RemoveIPC=true
+KeyringMode=private
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
+`;
+}
+
+function cronFile(config: ServiceConfig): string {
+  const words = commandLine(config);
+  const second = createHash('sha256').update(JSON.stringify(config)).digest().readUInt8(0) % SPREAD_S;
+  const hooks = config.allowedHooks === '' ? '' : `PROXWARDEN_ALLOWED_HOOKS='${config.allowedHooks}' `;
+  const command = `${hooks}exec ${words.map((word) => `'${word}'`).join(' ')}`;
+  // In a crontab % is a line break.
+  const line = `sleep ${second}; umask 077; ulimit -c 0; (${command}) 2>&1 | logger -t proxwarden`.replaceAll(
+    '%',
+    '\\%',
+  );
+  return `SHELL=/bin/sh
+PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+* * * * * ${config.user} ${line}
+`;
+}
+
+/** Quotes a word of a unit file, which has no specifiers. */
+function systemdQuote(word: string): string {
+  const plain = word.replaceAll('%', '%%');
+  return /\s/.test(plain) ? `"${plain}"` : plain;
+}
+
+/** Quotes a word of a command, the only place where systemd replaces variables. */
+function systemdQuoteArgument(word: string): string {
+  return systemdQuote(word).replaceAll('$', '$$$$');
+}

@@ -1,0 +1,268 @@
+/** Turns a surveyed cluster into an inventory file: which guests, which targets, which storages. Pure. */
+import { guestLabel, diskContent, storedKind, guestNoun } from '../../../../model/cluster/guest-kind.ts';
+import { isIP } from 'node:net';
+import type { StorageView } from '../../../../model/cluster/storage.ts';
+import { STATUS_ONLY_TEXT } from '../../../../model/inventory/only-runs.ts';
+import { roleOf } from '../../../../model/copies/role.ts';
+import { plainText } from '../../../../util/text.ts';
+import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
+import type {
+  Draft,
+  DraftGuest,
+  ProposedCheck,
+  StorageChoice,
+  SurveyedCluster,
+  SurveyedGuest,
+} from './draft.ts';
+
+/** Why a guest does not belong into the file, or null. */
+export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
+  if (guest.template) return 'it is a template';
+  if (roleOf(guest) !== 'other') return 'it is a copy that ProxWarden has made';
+  if (guest.managedByHa)
+    return "Proxmox's own HA manages it; take it out of HA first if ProxWarden is to protect it";
+  if (guest.problem !== null)
+    return `its configuration could not be read (${guest.problem}); run init again when its node answers, or add it by hand`;
+  if (guest.lock !== null) return `it is locked (${guest.lock}); run init again later, or add it by hand`;
+  if (!isValidName('node', guest.node)) return 'the name of its node cannot be written in an inventory';
+  return null;
+}
+
+export interface DraftOptions extends Pick<
+  Draft,
+  'cluster' | 'date' | 'endpoints' | 'token' | 'tls' | 'pinned' | 'backupStorage' | 'restoreStorage'
+> {
+  /** Names that guests have in other files of the inventory. */
+  readonly taken: readonly string[];
+  /** Nodes outside of the cluster that may take its containers: `pve1/pve1`. */
+  readonly others?: readonly string[] | undefined;
+}
+
+/** Builds the whole file's content. Its guests are in the order of their vmids. */
+export function buildDraft(
+  surveyed: SurveyedCluster,
+  { taken, others = [], ...options }: DraftOptions,
+): Draft {
+  const { containers, leftOut } = chooseGuests(surveyed, taken, others);
+  return {
+    ...options,
+    standalone: surveyed.cluster === null,
+    canaries: surveyed.canaries,
+    nodes: writableNodes(surveyed),
+    lacksThirdVote: surveyed.lacksThirdVote ?? false,
+    containers,
+    leftOut,
+  };
+}
+
+function writableNodes({ nodes }: Pick<SurveyedCluster, 'nodes'>): string[] {
+  return [...new Set(nodes.map(({ name }) => name))].filter((name) => isValidName('node', name));
+}
+
+/** The cluster's own name, or that of the stand-alone node. */
+export function clusterNameOf({ cluster, nodes }: Pick<SurveyedCluster, 'cluster' | 'nodes'>): string {
+  const name = cluster ?? nodes[0]?.name ?? '';
+  return isValidName('cluster', name) ? name : 'home';
+}
+
+function chooseGuests(
+  surveyed: SurveyedCluster,
+  names: readonly string[],
+  others: readonly string[],
+): Pick<Draft, 'containers' | 'leftOut'> {
+  const sorted = surveyed.guests.toSorted((a, b) => a.vmid - b.vmid);
+  const included = sorted.filter((guest) => exclusionReason(guest) === null);
+  const nameOf = chooseGuestNames(included, names);
+  const pools = explicitVmidPools(
+    included.map(({ vmid }) => vmid),
+    // Copies of ours may have vmids that derive from their original's.
+    surveyed.vmids.filter(
+      (vmid) => !surveyed.guests.some((guest) => guest.vmid === vmid && roleOf(guest) === 'copy'),
+    ),
+  );
+  const nodes = writableNodes(surveyed);
+  return {
+    containers: included.map((guest) => draftGuest(guest, { nameOf, pools, nodes, others })),
+    leftOut: sorted.flatMap((guest) => {
+      const why = exclusionReason(guest);
+      return why === null ? [] : [`${guest.vmid} ${plainText(guest.hostname)}: ${why}`];
+    }),
+  };
+}
+
+function draftGuest(
+  guest: SurveyedGuest,
+  options: {
+    nameOf: ReadonlyMap<number, string>;
+    pools: ReadonlyMap<number, number[]>;
+    nodes: readonly string[];
+    others: readonly string[];
+  },
+): DraftGuest {
+  const isVm = guest.type === 'qemu';
+  const targets = [...options.nodes.filter((node) => node !== guest.node), ...(isVm ? [] : options.others)];
+  const checks = checksOf(guest);
+  const mode = !guest.running || checks.length === 0 ? 'off' : targets.length === 0 ? 'observe' : null;
+  return {
+    name: options.nameOf.get(guest.vmid) ?? `ct-${guest.vmid}`,
+    vmid: guest.vmid,
+    ...storedKind(guest),
+    node: guest.node,
+    mode,
+    // The container's home comes last: after a failover it may be the only node that is left.
+    nodes: targets.length === 0 ? [] : [...targets, guest.node],
+    checks,
+    vmids: options.pools.get(guest.vmid) ?? [],
+    remarks: remarksOf(guest, mode, targets),
+  };
+}
+
+/** The proposal where no service answers, but the guest agent does. That says more than ssh or a ping. */
+export const AGENT_CHECK: ProposedCheck = {
+  check: { agent: 'ping' },
+  review:
+    'its guest agent answers, which says that the system runs, not that its service does: name the port of that',
+};
+
+/** The proposal for a virtual machine that answers nobody. It may have a firewall, as Windows has, or no address that is known. */
+export const RUNS_CHECK: ProposedCheck = {
+  check: { runs: true },
+  review: `${STATUS_ONLY_TEXT}: name a port of it if you can`,
+};
+
+/** The checks that the survey found; else a ping, which every host should answer. */
+function checksOf(guest: SurveyedGuest): readonly ProposedCheck[] {
+  if (guest.checks.length > 0) return guest.checks;
+  const [address] = usableAddresses(guest);
+  if (address === undefined)
+    return guest.type !== 'qemu' || !guest.running
+      ? []
+      : [guest.silentAgent === null ? AGENT_CHECK : RUNS_CHECK];
+  const review = guest.running
+    ? 'check the service itself, not only its host'
+    : 'it was stopped: check its service, not only its host';
+  return [{ check: { ping: address }, review }];
+}
+
+/** IPv4 addresses come first, since people write those. */
+export function usableAddresses(guest: Pick<SurveyedGuest, 'addresses'>): string[] {
+  return guest.addresses
+    .filter((address) => isIP(address) !== 0)
+    .toSorted((a, b) => Number(isIP(a) === 6) - Number(isIP(b) === 6));
+}
+
+function remarksOf(
+  guest: SurveyedGuest,
+  mode: DraftGuest['mode'],
+  targets: readonly string[],
+): readonly string[] {
+  const addresses = usableAddresses(guest);
+  const where = addresses.length === 0 ? '' : `, ${addresses.slice(0, 3).join(', ')}`;
+  const remarks = [`${guest.hostname === '' ? guestLabel(guest) : guest.hostname} on ${guest.node}${where}`];
+  if (guest.dynamic && addresses.length > 0)
+    remarks.push('REVIEW: it gets an address by DHCP: reserve that for its MAC, which a copy keeps');
+  else if (guest.silentAgent === null)
+    remarks.push('REVIEW: if it gets its address by DHCP, reserve that for its MAC, which a copy keeps');
+  if (!guest.running)
+    remarks.push('REVIEW: it was not running; remove `mode: off` if it is to be looked after');
+  else if (addresses.length === 0 && guest.type === 'qemu' && guest.silentAgent !== null)
+    remarks.push(
+      `REVIEW: its address is known to its guest agent alone, which says nothing (${guest.silentAgent ?? 'none'}):`,
+      'install qemu-guest-agent in it, turn it on in its options, and write `agent: ping` in place of `runs: true`',
+    );
+  else if (addresses.length === 0 && guest.type !== 'qemu')
+    remarks.push('REVIEW: no address of it is known; add checks and remove `mode: off`');
+  if (mode === 'observe')
+    remarks.push(
+      guest.type === 'qemu'
+        ? 'It is only observed, since a virtual machine moves within its cluster, and there is no other node.'
+        : 'It is only observed while no other node may take it. `proxwarden init`, typed again, adds another stand-alone node.',
+    );
+  if (!guest.onboot && targets.length > 0) remarks.push('It does not start with its node (onboot=0).');
+  for (const obstacle of guest.obstacles.slice(0, 5)) remarks.push(`REVIEW: ${obstacle}`);
+  return remarks;
+}
+
+export interface StorageCandidate {
+  readonly storage: string;
+  readonly shared: boolean;
+  /** Nodes that have the storage. */
+  readonly nodes: readonly string[];
+  /** Free bytes, on the node with the least. */
+  readonly free: number;
+  /** Content types that the storage would also have to allow: `images` for the disks of virtual machines. */
+  readonly lacks: readonly string[];
+}
+
+/**
+ * Storages for backups, or for the disks of all existing kinds of guests (`rootdir`), the best first: shared ones for backups,
+ * those that all nodes have, those with much space.
+ */
+export function storageCandidates(
+  surveyed: SurveyedCluster,
+  content: 'backup' | 'rootdir',
+): StorageCandidate[] {
+  const guests = surveyed.guests.filter((guest) => exclusionReason(guest) === null);
+  const needed =
+    content === 'backup' || guests.length === 0 ? [content] : [...new Set(guests.map(diskContent))];
+  const matching = surveyed.storages.filter(
+    (s) => needed.some((one) => s.content.includes(one)) && isValidName('storage', s.storage),
+  );
+  return [...new Set(matching.map(({ storage }) => storage))]
+    .map((storage) => ({ storage, entries: matching.filter((entry) => entry.storage === storage) }))
+    .map(({ storage, entries }) => ({
+      storage,
+      shared: entries.some((entry) => entry.shared),
+      nodes: entries.map(({ node }) => node),
+      free: Math.min(...entries.map(freeBytes)),
+      lacks: needed.filter((one) => !entries.some((entry) => entry.content.includes(one))),
+    }))
+    .toSorted(
+      (a, b) =>
+        a.lacks.length - b.lacks.length ||
+        (content === 'backup' ? Number(b.shared) - Number(a.shared) : 0) ||
+        b.nodes.length - a.nodes.length ||
+        b.free - a.free ||
+        (a.storage < b.storage ? -1 : 1),
+    );
+}
+
+function freeBytes({ total, used }: StorageView): number {
+  return total === null ? 0 : Math.max(0, total - (used ?? 0));
+}
+
+/** The file's placeholder when there is no storage to choose. */
+export const NO_STORAGE = 'CHANGE-ME';
+
+/** Chooses the storage for backups or copies, and says what speaks against it. `wanted`: a person's choice. */
+export function chooseStorage(
+  surveyed: SurveyedCluster,
+  content: 'backup' | 'rootdir',
+  wanted: string | undefined,
+): StorageChoice {
+  const candidates = storageCandidates(surveyed, content);
+  const chosen = wanted === undefined ? candidates[0] : candidates.find((each) => each.storage === wanted);
+  const purpose = content === 'backup' ? 'backups' : `${guestNoun(surveyed.guests)}s' disks`;
+  if (chosen === undefined)
+    return wanted === undefined
+      ? {
+          storage: NO_STORAGE,
+          review: `the token sees no storage for ${purpose}: name one, and give the token Datastore.Audit on it`,
+        }
+      : { storage: wanted, review: `the token sees no storage of that name for ${purpose}` };
+  const without = surveyed.nodes.map(({ name }) => name).filter((name) => !chosen.nodes.includes(name));
+  const concerns = [
+    ...(content === 'backup' && !chosen.shared
+      ? [
+          'it is not shared, so the backups of a dead node are out of reach: use a NAS or a Proxmox Backup Server',
+        ]
+      : []),
+    ...chosen.lacks.map(
+      (one) => `it takes no ${one}, which some of the guests need: \`pvesm set\` allows it`,
+    ),
+    ...(without.length > 0
+      ? [`${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} none of that name`]
+      : []),
+  ];
+  return { storage: chosen.storage, review: concerns.length === 0 ? null : concerns.join('; ') };
+}

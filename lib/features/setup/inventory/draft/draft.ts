@@ -1,0 +1,125 @@
+/** The draft of an inventory file: the findings of `init`, before they become text. Plain data. */
+import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
+import type { Lineage } from '../../../../model/copies/lineage.ts';
+import type { StorageView } from '../../../../model/cluster/storage.ts';
+import type { Tls } from '../../../../model/inventory/inventory.ts';
+
+/** A check as it is written in the file. */
+type CheckInput =
+  | { readonly tcp: string }
+  | { readonly ping: string }
+  | { readonly agent: 'ping' }
+  | {
+      readonly http: string | { readonly url: string; readonly status?: number; readonly insecure?: boolean };
+    }
+  | { readonly runs: true }
+  | { readonly dns: { readonly server: string; readonly name: string; readonly type?: string } };
+
+export interface ProposedCheck {
+  readonly check: CheckInput;
+  /** A comment behind the check that describes it. */
+  readonly note?: string;
+  /** A comment behind the check that says REVIEW and what a person should look at. */
+  readonly review?: string;
+}
+
+export interface DraftGuest {
+  readonly name: string;
+  readonly vmid: number;
+  readonly type?: GuestKind | undefined;
+  readonly node: string;
+  /** `off`: the guest was not running, or has no address that could be checked. */
+  readonly mode: 'off' | 'observe' | null;
+  readonly nodes: readonly string[];
+  readonly checks: readonly ProposedCheck[];
+  /** Given only if the derived vmids are taken. */
+  readonly vmids: readonly number[];
+  /** Comments that describe the guest and say what to look at, one line each. */
+  readonly remarks: readonly string[];
+}
+
+export interface DraftCanary {
+  /** The canary as text: `ping:10.0.0.1`. */
+  readonly canary: string;
+  readonly note: string;
+  /** Why the canary gave no answer; it is then written as a comment. Null: it answered. */
+  readonly silent: string | null;
+}
+
+export interface DraftEndpoint {
+  readonly url: string;
+  readonly note: string;
+  /** The endpoint is not used, for the reason in `note`, and is written as a comment. */
+  readonly left: boolean;
+}
+
+export interface Draft {
+  readonly cluster: string;
+  readonly standalone: boolean;
+  /** The date: `2026-11-23`. */
+  readonly date: string;
+  readonly endpoints: readonly DraftEndpoint[];
+  /** The reference to the token: `env:NAME` or `file:PATH`. */
+  readonly token: string;
+  readonly tls: Tls;
+  /** The owner of each pinned certificate, by fingerprint. */
+  readonly pinned: ReadonlyMap<string, string>;
+  readonly canaries: readonly DraftCanary[];
+  readonly nodes: readonly string[];
+  /** The cluster has two nodes, and no QDevice. */
+  readonly lacksThirdVote: boolean;
+  readonly backupStorage: StorageChoice;
+  readonly restoreStorage: StorageChoice;
+  readonly containers: readonly DraftGuest[];
+  /** Guests that are not in the file, and why: `105 debian: it is a template`. */
+  readonly leftOut: readonly string[];
+}
+
+export interface StorageChoice {
+  readonly storage: string;
+  /** A reason to look at the storage, or null. */
+  readonly review: string | null;
+}
+
+/** A guest as the cluster shows it. */
+export interface SurveyedGuest {
+  readonly vmid: number;
+  readonly type?: GuestKind | undefined;
+  readonly node: string;
+  readonly hostname: string;
+  readonly running: boolean;
+  readonly tags: readonly string[];
+  /** The lineage line, if the guest's notes say that it is a copy of ours; null or undefined: it is none. */
+  readonly lineage?: Lineage | null | undefined;
+  readonly template: boolean;
+  readonly lock: string | null;
+  readonly managedByHa: boolean;
+  /** Why the guest's configuration could not be read; null: it was. */
+  readonly problem: string | null;
+  readonly onboot: boolean;
+  readonly addresses: readonly string[];
+  /** An address of the guest comes from DHCP or the like. */
+  readonly dynamic: boolean;
+  readonly gateways: readonly string[];
+  /** Parts of the guest that a token cannot restore, or that no backup holds. */
+  readonly obstacles: readonly string[];
+  /** For a running virtual machine: why its guest agent does not answer; null: it answers. */
+  readonly silentAgent?: string | null | undefined;
+  /** Checks for the ports that answered on the guest's first address. */
+  readonly checks: readonly ProposedCheck[];
+}
+
+export interface SurveyedCluster {
+  /** null: the survey was of a stand-alone node. */
+  readonly cluster: string | null;
+  readonly nodes: readonly { readonly name: string; readonly ip: string | null; readonly online: boolean }[];
+  /** The cluster has two nodes, and no QDevice. */
+  readonly lacksThirdVote?: boolean | undefined;
+  readonly storages: readonly StorageView[];
+  readonly guests: readonly SurveyedGuest[];
+  /** All vmids of the cluster. */
+  readonly vmids: readonly number[];
+  readonly canaries: readonly DraftCanary[];
+  /** Parts that could not be read, in sentences. */
+  readonly problems: readonly string[];
+}

@@ -1,0 +1,245 @@
+/** Looks at a cluster that is not in an inventory yet: its nodes, storages, guests, and what answers on them. */
+import { haSid, storedKind, guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/container-issues.ts';
+import { isIP } from 'node:net';
+import pLimit from 'p-limit';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { parseLineage, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
+import { parseHost } from '../../../inventory/addresses.ts';
+import { RUNS_CHECK, usableAddresses, exclusionReason } from '../inventory/draft/build.ts';
+import { withMovedGuests } from '../inventory/draft/copies.ts';
+import type { DraftCanary, SurveyedCluster, SurveyedGuest } from '../inventory/draft/draft.ts';
+import type { GuestView, ProbeResult } from '../../../model/cluster/observation.ts';
+import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import type { ConfigFacts } from '../../../pve/replies/parse.ts';
+import type { ClusterNames } from '../../../pve/resources/survey.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import { counted, plainText } from '../../../util/text.ts';
+import { proposeChecks } from './ports.ts';
+
+/** Parallel requests to the API. */
+const MAX_PARALLEL_REQUESTS = 8;
+/** Parallel connections to guests: quick, and no flood. */
+const MAX_PARALLEL_CONNECTIONS = 32;
+const GATEWAYS_MAX = 3;
+
+export interface SurveyDeps {
+  readonly api: PveReads;
+  readonly runtime: Pick<Runtime, 'probe'>;
+  readonly signal: AbortSignal;
+  /** Further ports to look at; null: none at all are looked at. */
+  readonly ports: readonly number[] | null;
+  /** vmids of guests to skip. */
+  readonly except?: ReadonlySet<number>;
+  /** Called before each step that takes time. */
+  readonly progress: (text: string) => void;
+}
+
+/** Reads everything. Throws PveError when the cluster's own lists can't be read; other missing parts are in `problems`. */
+export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Promise<SurveyedCluster> {
+  const { api, signal } = deps;
+  const problems: string[] = [];
+  const { guests, storages } = await api.resources({ signal });
+  const candidates = guests.filter(({ vmid }) => deps.except?.has(vmid) !== true);
+  const managed = await optional(() => managedByHa(deps), problems, signal);
+  const isTwoNode = names.cluster !== null && names.nodes.length === 2;
+  const device = isTwoNode
+    ? await optional(() => api.inspect.qdevice({ signal }), problems, signal)
+    : undefined;
+  const read = withMovedGuests(await readGuests(candidates, managed ?? new Set(), deps)).filter(
+    ({ vmid }) => deps.except?.has(vmid) !== true,
+  );
+  const included = read.filter((guest) => exclusionReason(guest) === null);
+  const running = included.filter((guest) => guest.running);
+  if (deps.ports !== null && running.length > 0)
+    deps.progress(`looking at some well-known ports of ${counted(running.length, guestNoun(running))} …`);
+  const canaries = await findCanaries(included, storages, deps, problems);
+  return {
+    cluster: names.cluster,
+    nodes: names.nodes,
+    lacksThirdVote: device === null,
+    storages,
+    guests: await withChecks(read, deps),
+    vmids: guests.map(({ vmid }) => vmid),
+    canaries,
+    problems,
+  };
+}
+
+/** Reads an optional part. If that fails, it returns undefined and notes the reason. */
+async function optional<T>(
+  read: () => Promise<T>,
+  problems: string[],
+  signal: AbortSignal,
+): Promise<T | undefined> {
+  try {
+    return await read();
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    problems.push(messageOf(error));
+    return undefined;
+  }
+}
+
+async function managedByHa({ api, signal }: SurveyDeps): Promise<Set<string>> {
+  return new Set((await api.haResources({ signal })).map(({ sid }) => sid));
+}
+
+async function readGuests(
+  guests: readonly GuestView[],
+  managed: ReadonlySet<string>,
+  deps: SurveyDeps,
+): Promise<SurveyedGuest[]> {
+  const limit = pLimit(MAX_PARALLEL_REQUESTS);
+  return Promise.all(guests.map((guest) => limit(() => readGuest(guest, managed.has(haSid(guest)), deps))));
+}
+
+async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promise<SurveyedGuest> {
+  const { vmid, node, tags, template } = guest;
+  const base = {
+    vmid,
+    ...storedKind(guest),
+    node,
+    hostname: plainText(guest.name),
+    running: guest.status === 'running',
+    tags,
+    template,
+    lock: guest.lock === null ? null : plainText(guest.lock),
+    managedByHa: ha,
+    onboot: false,
+    addresses: [],
+    dynamic: false,
+    gateways: [],
+    obstacles: [],
+    checks: [],
+  };
+  try {
+    const { facts, networks } = await deps.api.survey.config(node, guest, { signal: deps.signal });
+    const dynamic = networks.some((network) => network.dynamic);
+    const lineage = parseLineage(facts.description);
+    const fixed = networks.flatMap(({ addresses }) => addresses);
+    const reported = !base.running
+      ? { addresses: [] }
+      : guest.type === 'qemu'
+        ? await agentAddresses(guest, facts, deps)
+        : { addresses: dynamic || fixed.length === 0 ? await leasedAddresses(guest, deps) : [] };
+    return {
+      ...base,
+      hostname: facts.hostname === '' ? base.hostname : plainText(facts.hostname),
+      // If the token may not set the tag, only the notes show that this is a copy of ours.
+      tags: lineage === null ? tags : [...new Set([...tags, PROXWARDEN_TAG])],
+      // A line found elsewhere than it says belongs to somebody's restore of our copy.
+      lineage: lineage?.vmid === vmid && lineage.node === node ? lineage : null,
+      template: template || facts.template,
+      lock: base.lock ?? (facts.lock === null ? null : plainText(facts.lock)),
+      problem: null,
+      onboot: facts.onboot,
+      ...reported,
+      addresses: [...new Set([...fixed, ...reported.addresses])],
+      dynamic,
+      gateways: networks.flatMap(({ gateways }) => gateways),
+      obstacles: guestIssues(
+        { vmid, failover: { restoreVia: 'api', acceptLoss: [], restoreStorage: '', mountStorage: {} } },
+        facts.config,
+        UNKNOWN_PRIVILEGES,
+      ).map(({ what, fix }) =>
+        guest.type === 'qemu' && fix !== null ? plainText(`${what}: ${fix}`, 380) : plainText(what, 200),
+      ),
+    };
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, deps.signal);
+    return { ...base, problem: plainText(messageOf(error), 200) };
+  }
+}
+
+/** The addresses that a guest got from the network; empty if the node doesn't say. */
+async function leasedAddresses(guest: GuestView, { api, signal }: SurveyDeps): Promise<string[]> {
+  try {
+    return await api.survey.addresses(guest.node, { ...guest, macs: [] }, { signal });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return [];
+  }
+}
+
+/** Asks the guest agent of a virtual machine for its addresses. Only the agent and a cloud-init drive know them. */
+async function agentAddresses(
+  guest: GuestView,
+  { macs, config }: Pick<ConfigFacts, 'macs' | 'config'>,
+  { api, signal }: SurveyDeps,
+): Promise<Pick<SurveyedGuest, 'addresses' | 'silentAgent'>> {
+  if (config.vm?.agent !== true) return { addresses: [], silentAgent: 'it has none' };
+  try {
+    const addresses = await api.survey.addresses(guest.node, { ...guest, macs }, { signal });
+    return { addresses, silentAgent: null };
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return { addresses: [], silentAgent: plainText(messageOf(error), 200) };
+  }
+}
+
+async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): Promise<SurveyedGuest[]> {
+  const { ports, runtime, signal } = deps;
+  if (ports === null) return [...guests];
+  const limit = pLimit(MAX_PARALLEL_CONNECTIONS);
+  return Promise.all(
+    guests.map(async (guest) => {
+      const [address] = usableAddresses(guest);
+      if (address === undefined || !guest.running || exclusionReason(guest) !== null) return guest;
+      const hasAgent = guest.silentAgent === null;
+      const otherwise = guest.type === 'qemu' ? RUNS_CHECK : undefined;
+      return {
+        ...guest,
+        checks: await proposeChecks(address, ports, { runtime, signal, limit, hasAgent, otherwise }),
+      };
+    }),
+  );
+}
+
+/** The ports of network storages that hold backups. */
+const STORAGE_PORTS: Readonly<Record<string, number>> = { pbs: 8007, nfs: 2049, cifs: 445 };
+
+/** Proposes canaries, which answer as long as the runner's own network works: the guests' gateways, and the hosts of the backups. */
+async function findCanaries(
+  guests: readonly SurveyedGuest[],
+  storages: readonly { storage: string; content: readonly string[] }[],
+  deps: SurveyDeps,
+  problems: string[],
+): Promise<DraftCanary[]> {
+  const wanted = new Map<string, { spec: ProbeSpec; note: string }>();
+  // A guest may be down itself, so it can't be a canary.
+  const guestAddresses = new Set(guests.flatMap((guest) => guest.addresses));
+  const common = { timeoutMs: 3_000, attempts: 2 } as const;
+  const gateways = [...new Set(guests.flatMap((guest) => guest.gateways))].filter(
+    (host) => isIP(host) !== 0 && !guestAddresses.has(host),
+  );
+  for (const host of gateways.slice(0, GATEWAYS_MAX))
+    wanted.set(`ping:${host}`, {
+      spec: { kind: 'ping', host, label: `ping ${host}`, ...common },
+      note: 'gateway of the guests',
+    });
+  const forBackups = new Set(storages.filter((s) => s.content.includes('backup')).map((s) => s.storage));
+  const servers = await optional(
+    () => deps.api.survey.storageServers({ signal: deps.signal }),
+    problems,
+    deps.signal,
+  );
+  for (const { storage, type, server } of servers ?? []) {
+    const port = STORAGE_PORTS[type];
+    const host = parseHost(server);
+    if (port === undefined || host === undefined || guestAddresses.has(host) || !forBackups.has(storage))
+      continue;
+    const written = `tcp:${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+    wanted.set(written, {
+      spec: { kind: 'tcp', host, port, label: written, ...common },
+      note: `storage ${plainText(storage)}`,
+    });
+  }
+  return Promise.all(
+    [...wanted].map(async ([canary, { spec, note }]) => {
+      const result: ProbeResult = await deps.runtime.probe(spec, deps.signal);
+      return { canary, note, silent: result.ok ? null : result.reason };
+    }),
+  );
+}

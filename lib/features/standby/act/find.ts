@@ -1,0 +1,93 @@
+/** Finds all standbys, by their own nodes' answers. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import pLimit from 'p-limit';
+import { standbyModification } from '../../../decide/standby/kept.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { isDrillVmid } from '../../../model/copies/drill.ts';
+import { volumeBytes } from '../../../model/cluster/guest-config.ts';
+import type { ObservedStandby } from '../../../model/copies/standby.ts';
+import { roleOf } from '../../../model/copies/role.ts';
+import { CONCURRENCY } from '../../../observe/view.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { updateStandbys, readStandbys, type KnownStandby } from '../../../state/standbys.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+
+export interface StandbyScan {
+  readonly standbys: readonly KnownStandby[];
+  /** Those that no failover can start now, since they are locked. A lock may soon be gone, so the record doesn't name it. */
+  readonly locked: readonly ObservedStandby[];
+  /** Why some could not be read, in sentences. */
+  readonly problems: readonly string[];
+}
+
+/** Reads all standbys and notes them in the record. For those that can't be read now, the last answer counts. */
+export async function findStandbys(context: ActContext): Promise<StandbyScan> {
+  const { apis, state, runtime } = context;
+  const scans = await Promise.all([...apis.values()].map((api) => scanCluster(context, api)));
+  const read = scans.flatMap(({ read: some }) => some);
+  const unread = readStandbys(state.dir).standbys.filter((known) =>
+    scans.some(
+      ({ cluster, silent }) =>
+        known.cluster === cluster && (silent === 'all' || silent.some((vmid) => vmid === known.vmid)),
+    ),
+  );
+  const standbys = [...read, ...unread].toSorted(
+    (a, b) => a.container.localeCompare(b.container) || b.backupAt - a.backupAt,
+  );
+  updateStandbys(state.dir, runtime.clock, () => ({ standbys }));
+  return {
+    standbys,
+    locked: scans.flatMap(({ locked }) => locked),
+    problems: scans.flatMap(({ problems }) => problems),
+  };
+}
+
+interface ClusterScan {
+  readonly cluster: string;
+  readonly read: readonly KnownStandby[];
+  readonly locked: readonly ObservedStandby[];
+  /** vmids of standbys that could not be read. */
+  readonly silent: readonly number[] | 'all';
+  readonly problems: readonly string[];
+}
+
+async function scanCluster({ signal }: ActContext, api: PveApi): Promise<ClusterScan> {
+  const { cluster } = api;
+  const read: KnownStandby[] = [];
+  const locked: ObservedStandby[] = [];
+  const silent: number[] = [];
+  const problems: string[] = [];
+  const reported = (what: string, error: unknown): void => {
+    rethrowUnlessRequestFailed(error, signal);
+    problems.push(`${what}: ${messageOf(error)}`);
+  };
+  try {
+    const limit = pLimit(CONCURRENCY);
+    const { guests } = await api.resources({ signal });
+    // A standby may have the tags of its backup, so only its notes can tell it from a copy.
+    const own = guests.filter((guest) => isDrillVmid(guest.vmid) && roleOf(guest) !== 'test');
+    await Promise.all(
+      own.map(({ node, vmid, type }) =>
+        limit(async () => {
+          try {
+            const { standby, protection, config } = await api.guestDetail(node, vmid, { signal });
+            if (standby !== undefined && standby.lock !== null) locked.push(standby);
+            if (standby !== undefined)
+              read.push({
+                ...standby,
+                bytes: volumeBytes(config),
+                kept: standbyModification({ standby, protection }),
+              });
+          } catch (error) {
+            silent.push(vmid);
+            reported(`${guestLabel({ vmid, type })} on ${node}`, error);
+          }
+        }),
+      ),
+    );
+    return { cluster, read, locked, silent, problems };
+  } catch (error) {
+    reported(`cluster ${cluster}`, error);
+    return { cluster, read: [], locked: [], silent: 'all', problems };
+  }
+}

@@ -1,0 +1,76 @@
+/** Plans a container's standby: from which backup, and where. */
+import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { capacityProblem } from '../../drill/decide/test-copy.ts';
+import { standbyCopyOf } from '../decide/copy.ts';
+import { standbyModification } from '../../../decide/standby/kept.ts';
+import { tagObstacle, type TagObstacle } from '../decide/tags.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/target/container-issues.ts';
+import { BlockedError, rethrowUnlessRequestFailed, withSubject } from '../../../util/errors.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { standbyVmid, type Standby } from '../../../model/copies/standby.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import { observeSideCopySource, placeSideCopy, type SideCopyPlacement } from '../../drill/act/beside.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+
+export interface StandbyPlan {
+  /** The restore to make; null: none. */
+  readonly make: (SideCopyPlacement & { readonly guest: ProtectedGuest; readonly backup: BackupView }) | null;
+  /** Standbys that are deleted afterwards. */
+  readonly old: readonly Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>[];
+  /** Why there is to be no standby now; null: there is to be one. */
+  readonly none: string | null;
+}
+
+/** Throws LockedError, FailedError or BlockedError with the obstacle. */
+export async function planStandby(
+  context: ActContext,
+  given: ProtectedGuest,
+  { target }: { readonly target: Target },
+): Promise<StandbyPlan> {
+  const { name, vmid } = given;
+  const original = await observeSideCopySource(context, given, undefined);
+  const { observation, current, backup, config } = original;
+  const own = (observation.clusters[target.cluster]?.details ?? []).flatMap(({ standby, protection }) =>
+    standby?.container === name && standbyModification({ standby, protection }) === null ? [standby] : [],
+  );
+  if (current.cluster === target.cluster && current.node === target.node)
+    return { make: null, old: own, none: `it runs on ${target.node} itself` };
+  const volid = volidInCluster(given, target.cluster, backup.volid);
+  const there = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
+  const fresh = there.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
+  if (fresh !== undefined) return { make: null, old: own.filter((one) => one !== fresh), none: null };
+  // The runner that starts a standby sets its tags, by which others find it.
+  const obstacle = await readTagObstacle(context, target.cluster);
+  if (obstacle !== null)
+    throw new BlockedError(
+      ...withSubject(`${name} gets no standby`, obstacle.why, {
+        hint: `as root on a node: ${obstacle.commands.join('; ')}`,
+      }),
+    );
+  const { guest, bars } = standbyCopyOf(
+    given,
+    config,
+    observation.clusters[current.cluster] ?? UNKNOWN_PRIVILEGES,
+  );
+  const place = await placeSideCopy(context, original, {
+    refusal: `${name} gets no standby`,
+    guest,
+    bars,
+    vmidOf: (taken) => standbyVmid(vmid, taken),
+    // A refresh needs room for two standbys. One that could never be refreshed would soon be worth nothing.
+    roomProblem: (input, to) => capacityProblem(input, to, there.length === 0 ? 2 : 1),
+    only: target,
+  });
+  return { make: { ...place, guest, backup }, old: own, none: null };
+}
+
+async function readTagObstacle({ apis, signal }: ActContext, cluster: string): Promise<TagObstacle | null> {
+  try {
+    const access = await apis.get(cluster)?.inspect.tagAccess({ signal });
+    return access === undefined ? null : tagObstacle(access);
+  } catch (error) {
+    // If this can't be read, the restore will show what is refused.
+    rethrowUnlessRequestFailed(error, signal);
+    return null;
+  }
+}

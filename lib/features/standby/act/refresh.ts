@@ -1,0 +1,201 @@
+/**
+ * Keeps a container's standby fresh: the new one is restored whole under another vmid before the old one is deleted. The
+ * original is not touched.
+ */
+import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
+import { rootHookSetting } from '../../drill/decide/hazards.ts';
+import {
+  BlockedError,
+  FailedError,
+  messageOf,
+  PveError,
+  isResumable,
+  withSubject,
+} from '../../../util/errors.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
+import { withLinksDown, withoutMacs } from '../../../model/cluster/nets.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { STANDBY_TAG } from '../../../model/copies/standby.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import { formatAgo } from '../../../util/units.ts';
+import { restoreWithRetry } from '../../../act/backup/try-twice.ts';
+import { readCopy } from '../../../act/copy/copy.ts';
+import { ejectMedia } from '../../../act/copy/media.ts';
+import { buildRestoreCall } from '../../../act/copy/restore-call.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { standbyJournals } from '../../../act/operation/journals.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { withCleanupSignal } from '../../../act/operation/clear-up.ts';
+import { beginManualOperation, endManualOperation } from '../../../act/operation/interrupted.ts';
+import { CancelledError } from '../../../act/operation/outcome.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { runTask } from '../../../act/operation/task.ts';
+import { cleanUpRefresh, isStandbyComplete, READ_BACK_STEP } from './clear.ts';
+import type { StandbyPlan } from './plan.ts';
+import { standbyRemovalStep } from './remove.ts';
+import { yieldingToFailover } from '../../drill/act/give-way.ts';
+
+/**
+ * Carries a plan out, and describes the result. Throws BlockedError when a failover has begun meanwhile, and FailedError when
+ * the restore has failed or was interrupted: then the old standby is as it was.
+ */
+export async function refreshStandby(
+  context: ActContext,
+  guest: ProtectedGuest,
+  plan: StandbyPlan,
+): Promise<string> {
+  const { make, old, none } = plan;
+  if (make === null && old.length === 0)
+    return none === null ? 'has a standby of its newest backup' : `has no standby: ${none}`;
+  const failover = (): string | null => failoverUnderWay(context);
+  const steps: Step[] = [
+    ...(make === null
+      ? []
+      : [
+          {
+            name: 'restore',
+            run: (c: OperationContext, r: StepRecord) =>
+              restoreWithRetry(c, r, { ...make.copy, volid: make.volid }, () =>
+                restore(c, r, make, failover),
+              ),
+          },
+          { name: READ_BACK_STEP, run: (c: OperationContext) => readBack(c, make) },
+        ]),
+    ...old.map(standbyRemovalStep),
+  ];
+  const now = context.runtime.clock.now();
+  const own = beginManualOperation(
+    { ...context, operations: standbyJournals(context) },
+    make?.guest ?? guest,
+    {
+      kind: 'standby',
+      reason: 'its standby is kept fresh',
+      action: null,
+      data: {
+        target: make === null ? null : { cluster: make.copy.cluster, node: make.copy.node },
+        vmid: make?.copy.vmid ?? null,
+        ...storedKind(make?.copy ?? {}),
+        old: old.map(({ cluster, node, vmid, type, operation }) => ({
+          cluster,
+          node,
+          vmid,
+          ...storedKind({ type }),
+          operation,
+        })),
+        volid: make?.backup.volid ?? null,
+        backupAt: make?.backup.at ?? null,
+        backupSize: make?.backup.size ?? null,
+      },
+    },
+    {
+      what:
+        make === null
+          ? `delete ${old.map(({ vmid, type }) => guestLabel({ vmid, type })).join(', ')}`
+          : `restore the backup of ${formatAgo(make.backup.at, now)} on ${make.copy.node} as ${guestLabel(make.copy)}, as a standby`,
+      steps: steps.map(({ name }) => name),
+    },
+  );
+  try {
+    for (const step of steps) {
+      const real = failover();
+      if (real !== null) throw new CancelledError(real);
+      await runStep(own, step);
+    }
+  } catch (error) {
+    if (isResumable(error, { signal: undefined })) throw error;
+    const left = isStandbyComplete(own.op) ? null : await withCleanupSignal(own, cleanUpRefresh);
+    const why = context.signal?.aborted === true ? 'interrupted' : messageOf(error);
+    if (left === null) endManualOperation(own, error instanceof CancelledError ? 'cancelled' : 'failed', why);
+    const rest = left ?? own.op.data.remains;
+    const subject = `the standby of ${guest.name} is not refreshed`;
+    const reason = `${why}${rest === undefined ? '' : `; ${rest}`}`;
+    throw error instanceof CancelledError
+      ? new BlockedError(...withSubject(subject, reason, { hint: 'refresh it again when that is over' }))
+      : new FailedError(
+          ...withSubject(subject, reason, {
+            hint: error instanceof PveError ? error.hint : undefined,
+            cause: error,
+          }),
+        );
+  }
+  const deleted = own.op.steps.filter(({ name }) => name.startsWith('delete '));
+  const text =
+    make === null
+      ? [...deleted.map(({ note }) => note), ...(none === null ? [] : [none])].join('; ')
+      : [
+          `holds the backup of ${formatAgo(make.backup.at, now)}, as ${guestLabel(make.copy)} on ${make.copy.node}`,
+          ...deleted.filter(({ result }) => result === 'kept').map(({ note }) => note),
+        ].join('; ');
+  endManualOperation(own, 'done', text);
+  return text;
+}
+
+async function restore(
+  context: OperationContext,
+  record: StepRecord,
+  { copy, volid, nets, backup }: NonNullable<StandbyPlan['make']>,
+  failover: () => string | null,
+): Promise<string> {
+  const { op, runtime } = context;
+  if (backup.archived === null) throw new FailedError(`the config inside ${volid} has not been read`);
+  const description = composeDescription({
+    sentence: `a standby of ${op.container}, restored from ${volid}. It waits, stopped and without a network, for a failover to start it. Don't start it: then nobody refreshes it any more.`,
+    line: {
+      container: op.container,
+      cluster: copy.cluster,
+      node: copy.node,
+      vmid: copy.vmid,
+      source: volid,
+      backupAt: backup.at,
+      operation: op.id,
+      at: Math.round(runtime.clock.now()),
+      nets: { ...nets },
+    },
+    previous: backup.archived.description,
+  });
+  const request = buildRestoreCall(context, record, copy, backup.archived.config, {
+    vmid: copy.vmid,
+    volid,
+    description,
+    // The copy keeps these tags when it takes over.
+    tags: [
+      ...backup.archived.tags.filter((tag) => tag !== PROXWARDEN_TAG && tag !== RETIRED_TAG),
+      STANDBY_TAG,
+    ],
+    nets: withLinksDown(withoutMacs(nets)),
+    pool: DRILL_POOL,
+  });
+  await yieldingToFailover(context, record, copy.cluster, failover, () =>
+    runTask(context, record, {
+      ...copy,
+      verb: 'restore',
+      endsWithNode: true,
+      work: { storage: backup.storage, bytes: backup.size },
+      ...request,
+    }),
+  );
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}`;
+}
+
+/** Checks that the standby is as it should be, whatever the requests were answered. */
+async function readBack(
+  context: OperationContext,
+  { copy }: NonNullable<StandbyPlan['make']>,
+): Promise<string> {
+  const api = await quorateApi(context, copy.cluster);
+  const there = await readCopy(context, api, copy);
+  const what = `${guestLabel(copy)} on ${copy.node}`;
+  if (there?.standby?.operation !== context.op.id) throw new FailedError(`${what} is not what was restored`);
+  const { standby, config } = there;
+  if (standby.onboot || !standby.cutOff)
+    throw new FailedError(`${what} ${standby.onboot ? 'has onboot=1' : 'is not cut off from the network'}`);
+  const path = config.mounts.find(({ kind }) => kind !== 'volume');
+  const foreign = path?.key ?? rootHookSetting(config);
+  if (foreign !== null) throw new FailedError(`${what} has ${foreign} of its node`);
+  // The protection came with the archive. From now on it means that a person wants to keep the standby.
+  if (there.protection) await setConfig(context, api, there, { protection: false });
+  await ejectMedia(context, api, there);
+  return `it waits: stopped, onboot=0, its network cards cut off`;
+}

@@ -1,0 +1,57 @@
+/** Deletes standbys, but only those that are exactly as they were made. */
+import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
+import { standbyModification } from '../../../decide/standby/kept.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import type { Standby } from '../../../model/copies/standby.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { tasksSinceRestore } from '../../../pve/replies/guest.ts';
+import { removeCopy, type CopyRemoval } from '../../../act/copy/remove.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import type { OperationContext, Step } from '../../../act/operation/steps.ts';
+import type { StepNote } from '../../../model/step-note.ts';
+
+/** The step that deletes a standby which `operation` made. Its note says what happened; a standby that has changed stays. */
+export function standbyRemovalStep(
+  one: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>,
+): Step {
+  return { name: `delete ${guestLabel(one)}`, run: (context, record) => remove(context, record, one) };
+}
+
+async function remove(
+  context: OperationContext,
+  record: StepRecord,
+  standby: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>,
+): Promise<StepNote> {
+  const name = guestLabel(standby);
+  const found = { isChanged: false };
+  const release: CopyRemoval['release'] = async (there, api) => {
+    const why = await whyNotRemovable(context, api, there, standby.operation);
+    found.isChanged = why !== null;
+    return why === null ? null : `${name} on ${there.node} stays: ${why}`;
+  };
+  const instead = await removeCopy(context, record, { copy: standby, release, endsWithNode: true });
+  if (instead === null) return `${name} is deleted`;
+  return found.isChanged ? { note: instead, result: 'kept' } : instead;
+}
+
+/**
+ * Tasks that a node may list for a standby which nobody has changed: backup jobs include it, its test has to stop it, and a
+ * backup that was cut short leaves a QEMU that has to be stopped.
+ */
+const HARMLESS_TASKS = ['restore', 'dump', 'destroy', 'shutdown', 'stop'] as const;
+
+async function whyNotRemovable(
+  { signal }: ActContext,
+  api: PveApi,
+  { node, vmid, standby, protection, lock }: GuestDetail,
+  operation: string,
+): Promise<string | null> {
+  if (standby?.operation !== operation) return 'it is no standby any more';
+  const why = standbyModification({ standby, protection });
+  if (why !== null) return why;
+  if (lock !== null) return `it is locked (${lock}), and is deleted later`;
+  const tasks = await api.tasks(node, { vmid, since: 0 }, { signal });
+  const since = tasksSinceRestore(tasks, standby.tested).find((task) => !isTask(task, ...HARMLESS_TASKS));
+  return since === undefined ? null : `somebody has worked on it since its restore (${since.type})`;
+}

@@ -1,0 +1,137 @@
+/** Refreshes several standbys, one after the other: one restore at a time leaves room for those that people need. */
+import {
+  BlockedError,
+  InconclusiveError,
+  InputError,
+  LockedError,
+  ProxwardenError,
+  PveError,
+  rethrowUnlessExpected,
+  StateError,
+} from '../../../util/errors.ts';
+import { destroyStandbyCommand } from '../../../decide/standby/kept.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { updateStandbys, type KnownStandby } from '../../../state/standbys.ts';
+import { DamagedBackupError } from '../../../act/backup/try-twice.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { standbyJournals } from '../../../act/operation/journals.ts';
+import { guestFromJournal } from '../../../act/operation/entry.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { NoQuorumError } from '../../../act/operation/steps.ts';
+import { planStandby } from './plan.ts';
+import { refreshStandby } from './refresh.ts';
+
+export interface StandbySeriesResult {
+  readonly done: readonly { readonly container: string; readonly text: string }[];
+  readonly failed: readonly { readonly container: string; readonly error: ProxwardenError }[];
+  /** Containers whose turn had not come when a failover began. */
+  readonly left: readonly string[];
+}
+
+/** Refreshes the standbys of these containers, and notes why one has none. Throws as `each` does. */
+export async function refreshStandbys(
+  context: ActContext,
+  guests: readonly ProtectedGuest[],
+): Promise<StandbySeriesResult> {
+  const series = await runEach(context, guests, async (guest) => {
+    const { name, standby } = guest;
+    if (standby === undefined)
+      throw new InputError(`the inventory wants no standby of ${name}`, {
+        hint: 'write standby: { node: … } to its entry',
+      });
+    try {
+      const plan = await planStandby(context, guest, standby);
+      const text = await refreshStandby(context, guest, plan);
+      recordRefresh(context, name, plan.none);
+      return text;
+    } catch (error) {
+      if (error instanceof ProxwardenError && !(error instanceof StateError))
+        recordRefresh(context, name, error.reason, isTransient(context, error));
+      throw error;
+    }
+  });
+  for (const name of series.left) recordRefresh(context, name, 'a failover went first', true);
+  return series;
+}
+
+/** Whether the refresh may be tried again soon: something has to end first, or the next backup replaces a damaged one. */
+function isTransient(context: ActContext, error: ProxwardenError): boolean {
+  const { cause } = error;
+  return (
+    error instanceof LockedError ||
+    error instanceof InconclusiveError ||
+    (cause instanceof DamagedBackupError && cause.marked) ||
+    cause instanceof NoQuorumError ||
+    (cause instanceof PveError && cause.outcome !== 'refused') ||
+    context.signal?.aborted === true ||
+    failoverUnderWay(context) !== null
+  );
+}
+
+/** Deletes these standbys, except for those that have changed. Throws as `each` does. */
+export async function removeStandbys(
+  context: ActContext,
+  standbys: readonly KnownStandby[],
+): Promise<StandbySeriesResult> {
+  const names = [...new Set(standbys.map(({ container }) => container))];
+  const owners = names.map((name) => {
+    const old = standbys.filter(({ container }) => container === name);
+    return { name, old, guest: context.inventory.guests[name] ?? entryFor(context, old) };
+  });
+  return runEach(context, owners, async ({ name, old, guest }) => {
+    if (guest === null)
+      throw new BlockedError(
+        `${name} is not in the inventory, and the journal of its standby is gone: a person has to delete it`,
+        { hint: old.map((one) => `on ${one.node}, \`${destroyStandbyCommand(one)}\``).join('; ') },
+      );
+    const isBack = context.inventory.guests[name]?.standby !== undefined;
+    const none = isBack ? 'its next backup brings a new one, unless the inventory says standby: off' : null;
+    return refreshStandby(context, guest, { make: null, old, none });
+  });
+}
+
+/** The entry of a container that has left the inventory, as it was when its standby was made. */
+function entryFor(context: ActContext, old: readonly KnownStandby[]): ProtectedGuest | null {
+  const { operations } = standbyJournals(context).list();
+  const op = operations.find(({ id }) => old.some(({ operation }) => operation === id));
+  return op === undefined ? null : guestFromJournal(op);
+}
+
+/** `again`: the refresh is due as soon as there is time for it. */
+function recordRefresh(
+  { state, runtime }: ActContext,
+  name: string,
+  problem: string | null,
+  again = false,
+): void {
+  const at = runtime.clock.now();
+  updateStandbys(state.dir, runtime.clock, ({ containers }) => {
+    const newest = again ? null : (containers[name]?.newest ?? null);
+    return { containers: { ...containers, [name]: { at, newest, problem } } };
+  });
+}
+
+/**
+ * Runs the refreshes one after the other. If one fails, the others go on. Throws errors that say nothing about the world, and
+ * when the signal aborts.
+ */
+async function runEach<T extends { readonly name: string }>(
+  context: ActContext,
+  those: readonly T[],
+  run: (one: T) => Promise<string>,
+): Promise<StandbySeriesResult> {
+  const done: { container: string; text: string }[] = [];
+  const failed: { container: string; error: ProxwardenError }[] = [];
+  for (const [index, one] of those.entries()) {
+    if (index > 0 && failoverUnderWay(context) !== null)
+      return { done, failed, left: those.slice(index).map(({ name }) => name) };
+    try {
+      done.push({ container: one.name, text: await run(one) });
+    } catch (error) {
+      rethrowUnlessExpected(error, context.signal);
+      if (error instanceof StateError) throw error;
+      failed.push({ container: one.name, error });
+    }
+  }
+  return { done, failed, left: [] };
+}

@@ -1,0 +1,119 @@
+/** Refreshes the standbys that check-and-failover keeps fresh, in a process of their own, so no check waits for it. */
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { allRunningOperations } from '../../../act/operation/journals.ts';
+import { isHealthyAndIdle, whyBackgroundWorkWaits, whyNodeCannotRestore } from '../../drill/decide/calm.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import { roleInView } from '../../../model/copies/role.ts';
+import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups.ts';
+import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
+import { directoryFlags } from '../../../cli/folders.ts';
+import type { Session } from '../../../cli/session.ts';
+
+/** How often new backups are looked for. */
+const POLL_INTERVAL_MS = 10 * 60_000;
+
+/** Begins the refresh that is due, if nothing matters more now. Returns why it could not be begun; null: none is due. */
+export async function startDueStandbyRefresh(session: Session, result: RunResult): Promise<string[] | null> {
+  const { inventory, state, runtime, args, invocation } = session;
+  const wanted = Object.values(inventory.guests).filter(({ standby }) => standby !== undefined);
+  const tagged = Object.values(result.observation.clusters).flatMap((view) =>
+    view.guests.flatMap((guest) => (roleInView(view, guest) === 'standby' ? [guest.vmid] : [])),
+  );
+  // A refresh deletes the old standby.
+  if (inventory.standIn !== undefined) return null;
+  // Without any standby, nothing is read.
+  if (wanted.length === 0 && tagged.length === 0) return null;
+  const standbyRecord = readStandbys(state.dir);
+  const now = runtime.clock.now();
+  if (standbyRecord.lookedAt !== null && Math.abs(now - standbyRecord.lookedAt) < POLL_INTERVAL_MS)
+    return null;
+  const snapshot = { ...result, running: allRunningOperations(session) };
+  if (whyBackgroundWorkWaits(snapshot) !== null) return null;
+  const ready = wanted.filter(
+    ({ name, standby }) =>
+      isHealthyAndIdle(snapshot, name) &&
+      standby !== undefined &&
+      whyNodeCannotRestore(snapshot, standby.target) === null,
+  );
+  const newest = await newestBackups(session, result, ready);
+  const refreshed = withoutModifiedStandbys(standbyRecord, result.observation, result.state.containers);
+  const due = dueForRefresh(ready, { containers: refreshed }, newest, now);
+  const needsCleanup = hasUnwantedStandbys(inventory.guests, standbyRecord, tagged);
+  const shouldStart = (due.length > 0 || needsCleanup) && !(await isBackingUp(session, result));
+  updateStandbys(state.dir, runtime.clock, ({ containers }) => ({
+    lookedAt: now,
+    ...(shouldStart ? { containers: { ...containers, ...Object.fromEntries(due.map(startedEntry)) } } : {}),
+  }));
+  if (!shouldStart) return null;
+  function startedEntry(name: string) {
+    const problem = 'its refresh has begun, and has not ended yet';
+    return [name, { at: now, newest: newest.get(name) ?? null, problem }] as const;
+  }
+  try {
+    await runtime.detach(
+      ['standby', 'refresh', ...(needsCleanup ? [] : due), ...directoryFlags(args, invocation)],
+      {},
+    );
+    return [];
+  } catch (error) {
+    return [`the refresh of standbys that is due could not be begun: ${messageOf(error)}`];
+  }
+}
+
+/** By container, the volid of the newest backup of its current copy: one listing for each storage. */
+async function newestBackups(
+  { apis, signal }: Session,
+  { observation, state }: RunResult,
+  wanted: readonly ProtectedGuest[],
+): Promise<Map<string, string>> {
+  const lists = new Map<string, Promise<readonly BackupView[]>>();
+  const newest = new Map<string, string>();
+  for (const guest of wanted) {
+    const current = state.containers[guest.name]?.current ?? null;
+    const view = observation.clusters[current?.cluster ?? ''];
+    const api = apis.get(current?.cluster ?? '');
+    if (current === null || view === undefined || api === undefined) continue;
+    const { storage } = guestForCluster(guest, current.cluster).backup;
+    const { nodes } = nodesWithStorage(view, storage);
+    if (nodes.length === 0) continue;
+    const key = `${current.cluster}/${storage}`;
+    const list =
+      lists.get(key) ??
+      listBackupsViaNodes(api, nodes, storage, signal).then(
+        ({ listed }) => listed,
+        (error: unknown) => {
+          // `doctor` and the next failover report a storage that can't be read.
+          rethrowUnlessRequestFailed(error, signal);
+          return [];
+        },
+      );
+    lists.set(key, list);
+    const guestBackups = (await list).filter(
+      ({ vmid, unfinished }) => vmid === current.vmid && unfinished === null,
+    );
+    const [first] = guestBackups.toSorted((a, b) => b.at - a.at);
+    if (first !== undefined) newest.set(guest.name, first.volid);
+  }
+  return newest;
+}
+
+/** Whether a backup job is running. A job over all guests fails if a container is deleted before its turn, so the job comes first. */
+async function isBackingUp({ apis, signal }: Session, { observation }: RunResult): Promise<boolean> {
+  const running = await Promise.all(
+    Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
+      nodes.map(async ({ name }) => {
+        try {
+          return (await apis.get(cluster)?.runningTasks(name, 'vzdump', { signal })) ?? [];
+        } catch (error) {
+          rethrowUnlessRequestFailed(error, signal);
+          return [];
+        }
+      }),
+    ),
+  );
+  return running.some((tasks) => tasks.length > 0);
+}

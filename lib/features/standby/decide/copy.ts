@@ -1,0 +1,50 @@
+/** How a standby is restored, and why a container gets none. Pure. */
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { isUsbKey } from '../../../model/cluster/mappings.ts';
+import { guestIssues } from '../../../decide/target/container-issues.ts';
+import { hazardsOf } from '../../drill/decide/hazards.ts';
+import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
+
+export interface StandbyCopy {
+  /** The container's entry. The API restores the standby, whatever a failover uses. */
+  readonly guest: ProtectedGuest;
+  /** Why there is to be no standby; empty: there can be one. */
+  readonly bars: readonly RestoreIssue[];
+}
+
+/**
+ * Decides how to restore the standby. It goes into service later, so it must not lack anything that a failover's own
+ * restore would bring back.
+ */
+export function standbyCopyOf(
+  given: ProtectedGuest,
+  config: ArchivedConfig,
+  rights: RestorePrivileges,
+): StandbyCopy {
+  const guest: ProtectedGuest = { ...given, failover: { ...given.failover, restoreVia: 'api' } };
+  const onlyRoot = [
+    ...config.mounts.filter(({ kind }) => kind !== 'volume').map(({ key }) => key),
+    ...new Set(config.raw.map(({ key }) => key)),
+  ];
+  return {
+    guest,
+    bars: [
+      ...hazardsOf(
+        { ...config, devices: config.devices.filter((device) => !isUsbKey(device)) },
+        rights,
+        'a standby',
+      ),
+      ...(given.failover.restoreVia === 'shell' && onlyRoot.length > 0
+        ? [
+            blockingIssue(
+              `a failover restores its ${onlyRoot.join(', ')} over the root shell, and a standby would lack ${onlyRoot.length === 1 ? 'it' : 'them'}`,
+              null,
+            ),
+          ]
+        : guestIssues(guest, config, { ...rights, mayNameDisks: null }).filter(
+            ({ severity }) => severity === 'blocks',
+          )),
+    ],
+  };
+}

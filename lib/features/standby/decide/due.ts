@@ -1,0 +1,71 @@
+/** Decides which standbys to refresh now. Pure. */
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import { guestsAt } from '../../../model/cluster/lookup.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { GuestState } from '../../../model/state/state.ts';
+import type { StandbyRecord } from '../../../state/standbys.ts';
+import { apiResponds } from '../../../model/cluster/alive.ts';
+
+const DAY_MS = 86_400_000;
+
+/** Containers with a newer backup than at the last refresh. Failed ones are tried again a day later. */
+export function dueForRefresh(
+  guests: readonly Pick<ProtectedGuest, 'name' | 'standby'>[],
+  { containers: refreshed }: Pick<StandbyRecord, 'containers'>,
+  /** By name: the newest backup of the container's current copy. */
+  newest: ReadonlyMap<string, string>,
+  now: number,
+): string[] {
+  return guests.flatMap(({ name, standby }) => {
+    const backup = newest.get(name);
+    if (standby === undefined || backup === undefined) return [];
+    const last = refreshed[name];
+    const isDone = last?.newest === backup && (last.problem === null || Math.abs(now - last.at) < DAY_MS);
+    return isDone ? [] : [name];
+  });
+}
+
+/**
+ * Returns the record without containers whose only standby somebody has started, migrated or deleted, so that they get another
+ * one at once.
+ */
+export function withoutModifiedStandbys(
+  { containers, standbys }: Pick<StandbyRecord, 'containers' | 'standbys'>,
+  { clusters }: Pick<Observation, 'clusters'>,
+  states: Readonly<Record<string, Pick<GuestState, 'current'>>>,
+): StandbyRecord['containers'] {
+  const waits = ({ container, cluster, node, vmid, kept }: StandbyRecord['standbys'][number]): boolean => {
+    const view = clusters[cluster];
+    // A standby that has taken over runs as it should.
+    if (states[container]?.current?.vmid === vmid) return true;
+    if (view === undefined || !apiResponds(view, node)) return kept === null;
+    const there = guestsAt(view, vmid)[0];
+    return kept === null && there?.node === node && there.status !== 'running';
+  };
+  return Object.fromEntries(
+    Object.entries(containers).filter(([name, { problem }]) => {
+      const own = standbys.filter(({ container }) => container === name);
+      return problem !== null || own.length === 0 || own.some(waits);
+    }),
+  );
+}
+
+/** Whether there are standbys that the inventory does not want, or that this state does not know (a lost state). */
+export function hasUnwantedStandbys(
+  guests: Readonly<Record<string, Pick<ProtectedGuest, 'standby'>>>,
+  { standbys }: Pick<StandbyRecord, 'standbys'>,
+  /** vmids of the guests with a standby's tag. */
+  tagged: readonly number[],
+): boolean {
+  return (
+    standbys.some((standby) => standby.kept === null && !isWanted(guests, standby)) ||
+    tagged.some((vmid) => standbys.every((standby) => standby.vmid !== vmid))
+  );
+}
+
+export function isWanted(
+  guests: Readonly<Record<string, Pick<ProtectedGuest, 'standby'>>>,
+  { container, cluster }: StandbyRecord['standbys'][number],
+): boolean {
+  return guests[container]?.standby?.target.cluster === cluster;
+}

@@ -1,0 +1,108 @@
+/** Finds guests and their details by vmid, without going through a whole view for each container. Pure. */
+import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
+import { POOL_STEP } from '../inventory/vmid-pool.ts';
+
+/** Up to this length, a search through a list is faster than an index. */
+const LINEAR_SEARCH_MAX = 32;
+
+/**
+ * Finds the elements of a list by vmid. The index is kept with the list and rebuilt when the list has grown; lists of
+ * a view never lose or exchange elements.
+ */
+class VmidIndex<T extends { readonly vmid: number }> {
+  readonly #keyOf: (vmid: number) => number;
+  readonly #indices = new WeakMap<
+    readonly T[],
+    { readonly length: number; readonly byVmid: ReadonlyMap<number, T[]> }
+  >();
+
+  constructor(keyOf: (vmid: number) => number = (vmid) => vmid) {
+    this.#keyOf = keyOf;
+  }
+
+  at(list: readonly T[], vmid: number): readonly T[] {
+    const key = this.#keyOf(vmid);
+    if (list.length <= LINEAR_SEARCH_MAX) return list.filter((one) => this.#keyOf(one.vmid) === key);
+    let index = this.#indices.get(list);
+    if (index?.length !== list.length) {
+      const byVmid = new Map<number, T[]>();
+      for (const one of list) {
+        const own = this.#keyOf(one.vmid);
+        const there = byVmid.get(own);
+        if (there === undefined) byVmid.set(own, [one]);
+        else there.push(one);
+      }
+      index = { length: list.length, byVmid };
+      this.#indices.set(list, index);
+    }
+    return index.byVmid.get(key) ?? [];
+  }
+}
+
+const guests = new VmidIndex<GuestView>();
+const details = new VmidIndex<GuestDetail>();
+const lineages = new VmidIndex<ClusterView['lineages'][number]>();
+const originalVmid = (vmid: number): number => vmid % POOL_STEP;
+const guestsByOriginalVmid = new VmidIndex<GuestView>(originalVmid);
+const detailsByOriginalVmid = new VmidIndex<GuestDetail>(originalVmid);
+
+/** Guests with this vmid: at most one, unless the list is of two moments. */
+export function guestsAt(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
+  return guests.at(view.guests, vmid);
+}
+
+/** The details that were read of guests with this vmid, on whichever node they are. */
+export function detailsAt(view: Pick<ClusterView, 'details'>, vmid: number): readonly GuestDetail[] {
+  return details.at(view.details, vmid);
+}
+
+/** Guests whose vmids derive from the same original vmid as this one, the original included. */
+export function guestsInVmidFamily(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
+  return guestsByOriginalVmid.at(view.guests, vmid);
+}
+
+/** The details that were read of guests whose vmids derive from the same original vmid as this one. */
+export function detailsInVmidFamily(
+  view: Pick<ClusterView, 'details'>,
+  vmid: number,
+): readonly GuestDetail[] {
+  return detailsByOriginalVmid.at(view.details, vmid);
+}
+
+/** The details that were read of the guest at this place; undefined: nothing was read. */
+export function detailOf(
+  view: Pick<ClusterView, 'details'> | undefined,
+  { node, vmid }: { readonly node: string; readonly vmid: number },
+): GuestDetail | undefined {
+  return view === undefined ? undefined : detailsAt(view, vmid).find((d) => d.node === node);
+}
+
+/** The details that were read of a copy, in whichever cluster it is. */
+export function detailOfCopy(
+  observation: Pick<Observation, 'clusters'>,
+  copy: { readonly cluster: string; readonly node: string; readonly vmid: number },
+): GuestDetail | undefined {
+  return detailOf(observation.clusters[copy.cluster], copy);
+}
+
+/** The lineage lines in the notes of guests of this vmid. */
+export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): ClusterView['lineages'] {
+  return [...lineages.at(view.lineages, vmid)];
+}
+
+type GuestList = Pick<ClusterView, 'guests'> | undefined;
+type ListedGuest = Pick<GuestView, 'node' | 'vmid'>;
+
+/** Bytes of memory that a guest uses, by the cluster's list; null: it does not run, or the list doesn't say. */
+export function memoryUsedBy(view: GuestList, guest: ListedGuest): number | null {
+  return findRunningGuest(view, guest)?.memUsed ?? null;
+}
+
+/** The same for a container's root disk. The list has 0 for every VM. */
+export function diskUsedBy(view: GuestList, guest: ListedGuest): number | null {
+  return findRunningGuest(view, guest)?.diskUsed || null;
+}
+
+function findRunningGuest(view: GuestList, { node, vmid }: ListedGuest): GuestView | undefined {
+  return view && guestsAt(view, vmid).find((guest) => guest.node === node && guest.status === 'running');
+}

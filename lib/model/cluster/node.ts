@@ -1,0 +1,26 @@
+/** A node by its name in the inventory, in plans and in keys of the state: `CLUSTER/NODE`. Pure. */
+import type { FenceConfig } from '../inventory/fence.ts';
+import type { Inventory, Target } from '../inventory/inventory.ts';
+import { hostIn } from '../../util/url.ts';
+
+export function parseNodeKey(key: string): Target {
+  const slash = key.indexOf('/');
+  return { cluster: key.slice(0, slash), node: key.slice(slash + 1) };
+}
+
+/** Whether an endpoint of the API is that node: by its address, or by its name. */
+export function isEndpointOfNode(
+  { name, ip }: { readonly name: string; readonly ip?: string | null | undefined },
+  endpoint: string,
+): boolean {
+  const host = hostIn(endpoint);
+  return ip === host || name === host.split('.')[0];
+}
+
+/** The fences that the inventory names for a node. */
+export function fencesOf(
+  { clusters }: Pick<Inventory, 'clusters'>,
+  { cluster, node }: Target,
+): readonly FenceConfig[] {
+  return clusters[cluster]?.nodes[node]?.fence ?? [];
+}

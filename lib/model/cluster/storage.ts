@@ -1,0 +1,153 @@
+/** Storages, and the backups on them. */
+import * as z from 'zod';
+import { ArchivedConfig } from './guest-config.ts';
+import { GuestKind } from './guest-kind.ts';
+import { Lineage } from '../copies/lineage.ts';
+
+export const StorageView = z.object({
+  storage: z.string(),
+  node: z.string(),
+  active: z.boolean(),
+  shared: z.boolean(),
+  content: z.array(z.string()),
+  total: z.number().nullable(),
+  used: z.number().nullable(),
+  /** dir, nfs, lvmthin, pbs …; null or undefined: not said. */
+  type: z.string().nullish(),
+  /** A ZFS storage without `sparse` reserves the whole size of a VM's disk. Absent: it does not, or that was not read. */
+  reservesVmDisks: z.literal(true).optional(),
+});
+export type StorageView = z.infer<typeof StorageView>;
+
+/** A storage's current size and use in bytes, as its node measures them. */
+export interface StorageStatus {
+  readonly type: string;
+  readonly total: number;
+  readonly used: number;
+}
+
+export const BackupView = z.object({
+  cluster: z.string(),
+  storage: z.string(),
+  volid: z.string(),
+  vmid: z.number().int(),
+  type: GuestKind.optional(),
+  /** When the backup was started, epoch ms by the clocks of the cluster. */
+  at: z.number(),
+  /**
+   * The difference between this machine's clock and those of the nodes (decide/backups/clocks.ts); absent: the clock
+   * is right, or the nodes are not asked.
+   */
+  clock: z.object({ aheadMs: z.number(), isSure: z.boolean() }).optional(),
+  size: z.number(),
+  notes: z.string(),
+  protected: z.boolean(),
+  /** PBS verification: `ok`, `failed`, or null when there is none. */
+  verification: z.string().nullable(),
+  /**
+   * PBS: the fingerprint of the key that the backup is encrypted with, or `1` when that isn't known; null: not
+   * encrypted.
+   */
+  encrypted: z.string().nullable().default(null),
+  /**
+   * Why the backup counts as not finished (it is being written, or its writer died); null: it is whole as far as a
+   * list tells.
+   */
+  unfinished: z.string().nullable().default(null),
+  /** Where restores break off in the backup; null: it is not known to be damaged. */
+  damaged: z.string().nullable().default(null),
+  /** The config inside the backup (`extractconfig`); null: not read. */
+  archived: z
+    .object({
+      macs: z.array(z.string()),
+      hostname: z.string(),
+      onboot: z.boolean(),
+      lineage: Lineage.nullable(),
+      description: z.string(),
+      tags: z.array(z.string()),
+      bridges: z.array(z.string()),
+      ips: z.array(z.string()),
+      config: ArchivedConfig,
+    })
+    .nullable(),
+  /** Why `archived` is null although it was asked for. */
+  problem: z.string().nullable(),
+});
+export type BackupView = z.infer<typeof BackupView>;
+
+/** A volume as a storage lists it. */
+export interface Volume {
+  readonly node: string;
+  readonly storage: string;
+  readonly volid: string;
+  readonly vmid: number;
+  /** Bytes. */
+  readonly size: number;
+  /** When the volume was made, epoch ms; null: not said. */
+  readonly at: number | null;
+}
+
+/** How many backups each rule keeps, `keep-last: 3`; `keep-all: 1` keeps all. Empty: no rule is set. */
+export type Retention = Readonly<Record<string, number>>;
+
+export interface BackupJob {
+  readonly id: string;
+  readonly enabled: boolean;
+  readonly storage: string | null;
+  /** A calendar event as systemd's, `mon..fri 22:30`. */
+  readonly schedule: string | null;
+  /** `snapshot`, `suspend` or `stop`; null or undefined: its node's /etc/vzdump.conf says it. */
+  readonly mode?: string | null | undefined;
+  /** The job names its guests one by one, so that it doesn't cover a copy under another vmid. */
+  readonly byVmid: boolean;
+  /** The guests that the job names, virtual machines among them; empty: it names none. */
+  readonly vmids: readonly number[];
+  /** The pool that the job backs up; null: it backs up no pool. */
+  readonly pool: string | null;
+  /** The only node on which the job runs; undefined: it runs on all. */
+  readonly node?: string | undefined;
+  /** For a job over all guests: those that it leaves out. */
+  readonly excluded?: readonly number[] | undefined;
+  /** Null: the job has no rules of its own, and those of the storage hold. */
+  readonly retention: Retention | null;
+  /** The vmids of the containers that the job backs up. */
+  readonly guests: readonly number[];
+}
+
+/** A new backup job, or a change of one. */
+export interface JobChange {
+  readonly id: string;
+  readonly isNew: boolean;
+  /** The parameters by the names that the API has for them. */
+  readonly params: Readonly<Record<string, string>>;
+}
+
+/** Where a storage keeps its backups. */
+export interface StorageLocation {
+  /** The host of a network storage. */
+  readonly server?: string | undefined;
+  /** The backup directory on that host, or else on the node. For a Proxmox Backup Server: `DATASTORE/NAMESPACE`. */
+  readonly directory: string;
+  /** The storage's path on the node, and the mount point that it depends on. */
+  readonly path?: string | undefined;
+  readonly mountPoint?: string | undefined;
+  /** What a second storage needs to reach the same Proxmox Backup Server. No secrets. */
+  readonly pbs?: Readonly<
+    Partial<Record<'datastore' | 'username' | 'fingerprint' | 'port', string | undefined>>
+  >;
+}
+
+export interface StorageDefinition {
+  readonly storage: string;
+  readonly type: string;
+  readonly shared: boolean;
+  readonly disabled: boolean;
+  /** For ZFS: disks of VMs take only the space that they use. */
+  readonly sparse: boolean;
+  readonly retention: Retention;
+  /** Proxmox Backup Server: the fingerprint of the cluster's key for this storage, or `1`; null: it has none. */
+  readonly encryptionKey: string | null;
+  /** How many protected backups a guest may have; null: five for a token, any number for root. */
+  readonly maxProtected?: number | null;
+  readonly location: StorageLocation;
+}

@@ -1,0 +1,53 @@
+/**
+ * A machine-readable line in a container's notes: `proxwarden-lineage: container=dns cluster=home …`. Values are
+ * URI-encoded, so they hold no spaces.
+ */
+import { hasUnprintable, isReserved } from '../../util/text.ts';
+
+/** Writes such a line. Values that are undefined are left out. */
+export function formatNotesLine(
+  prefix: string,
+  values: readonly (readonly [name: string, value: string | number | undefined])[],
+): string {
+  const given = values.flatMap(([name, value]) =>
+    value === undefined ? [] : [`${name}=${encodeURIComponent(String(value))}`],
+  );
+  return `${prefix} ${given.join(' ')}`;
+}
+
+export function hasPrefix(text: string, prefix: string): boolean {
+  return text.trimStart().startsWith(prefix);
+}
+
+/** The values of the one line with this prefix; null: there is none, it is not well-formed, or there are two. */
+export function parseNotesLine(description: string, prefix: string): Map<string, string> | null {
+  const [text, second] = description.split(/\r?\n/).filter((line) => hasPrefix(line, prefix));
+  if (text === undefined || second !== undefined) return null;
+  const values = new Map<string, string>();
+  for (const pair of text.trim().slice(prefix.length).trim().split(/\s+/)) {
+    const equals = pair.indexOf('=');
+    if (equals < 1) return null;
+    const value = decode(pair.slice(equals + 1));
+    // No name, id or volid contains this, so somebody has tampered with the line.
+    if (value === null || hasUnprintable(value) || isReserved(value) || values.has(pair.slice(0, equals)))
+      return null;
+    values.set(pair.slice(0, equals), value);
+  }
+  return values;
+}
+
+/** Returns the description with `line`, which replaces the one with this prefix. */
+export function replaceNotesLine(description: string, prefix: string, line: string): string {
+  return description
+    .split(/\r?\n/)
+    .map((text) => (hasPrefix(text, prefix) ? line : text))
+    .join('\n');
+}
+
+function decode(text: string): string | null {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return null;
+  }
+}

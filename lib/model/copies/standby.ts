@@ -1,0 +1,113 @@
+/**
+ * Standbys: stopped copies, restored ahead of time where a failover would go, so that it only has to start one. While
+ * they wait, they are nobody's incarnation: vmids and a line of their own tell them from all others, and no earlier
+ * version takes one for a copy of its container.
+ */
+import { GuestKind } from '../cluster/guest-kind.ts';
+import * as z from 'zod';
+import { toDrillRange } from './drill.ts';
+import { parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
+
+/** The content of the line in a standby's notes. */
+export const Standby = z.object({
+  container: z.string(),
+  /**
+   * The cluster in which the standby was made. Notes travel with an archive, so a line found anywhere else belongs to
+   * somebody's restore of a standby.
+   */
+  cluster: z.string(),
+  node: z.string(),
+  vmid: z.number().int(),
+  type: GuestKind.optional(),
+  /** The volid of the backup that the standby holds, as its cluster calls it. */
+  source: z.string(),
+  /** When that backup was made, epoch ms. */
+  backupAt: z.number(),
+  operation: z.string(),
+  /** When the standby's restore was asked for, epoch ms. */
+  at: z.number(),
+  /**
+   * The `netN` lines that the copy gets when it takes over, as the backup has them. They are kept here since the
+   * backup may be gone by then.
+   */
+  nets: z.record(z.string(), z.string()),
+  /** The UPID of the start for the last test; absent: the standby was never tested. */
+  tested: z.string().optional(),
+});
+export type Standby = z.infer<typeof Standby>;
+
+/** A standby as its own node has described it. */
+export const ObservedStandby = Standby.extend({
+  readAt: z.number(),
+  /** `stopped`, `running` …; null: the node did not say. */
+  status: z.string().nullable(),
+  onboot: z.boolean(),
+  lock: z.string().nullable(),
+  /** Each network card of the standby has its link down. */
+  cutOff: z.boolean(),
+  /** The config's digest: a write can be made to depend on it. */
+  digest: z.string(),
+  /**
+   * Whether anybody has started the standby since its restore, except for tests, so that it may hold data of its own;
+   * null: its node does not remember.
+   */
+  startedSinceRestore: z.boolean().nullable(),
+});
+export type ObservedStandby = z.infer<typeof ObservedStandby>;
+
+/** The tag of a standby. A token may not be allowed to set it, so the standby line says the same. */
+export const STANDBY_TAG = 'proxwarden-standby';
+
+export const STANDBY_PREFIX = 'proxwarden-standby:';
+const FIELDS = [
+  'container',
+  'cluster',
+  'node',
+  'vmid',
+  'source',
+  'backupAt',
+  'operation',
+  'at',
+  'tested',
+] as const;
+
+export function formatStandby(line: Standby): string {
+  return formatNotesLine(STANDBY_PREFIX, [
+    ...FIELDS.map((field) => [field, line[field]] as const),
+    ...Object.entries(line.nets),
+  ]);
+}
+
+/** The standby line in a description, or null when there is none or it is not well-formed. Two lines count as none. */
+export function parseStandby(description: string): Standby | null {
+  const values = parseNotesLine(description, STANDBY_PREFIX);
+  if (values === null) return null;
+  const parsed = Standby.safeParse({
+    ...Object.fromEntries(values),
+    vmid: Number(values.get('vmid')),
+    backupAt: Number(values.get('backupAt')),
+    at: Number(values.get('at')),
+    nets: Object.fromEntries([...values].filter(([name]) => /^net\d+$/.test(name))),
+  });
+  return parsed.success ? parsed.data : null;
+}
+
+/** Returns the description with a line that calls this start (a UPID) a test. */
+export function withTestStart(description: string, line: Standby, tested: string): string {
+  return replaceNotesLine(description, STANDBY_PREFIX, formatStandby({ ...line, tested }));
+}
+
+export const STANDBY_STEP = 100_000;
+
+/**
+ * The vmids for standbys of CT 101: 999100101, 999200101 and so on to 999900101. Two of them are used in turn; the
+ * others are there in case somebody has taken these.
+ */
+export function standbyVmids(vmid: number): readonly number[] {
+  return Array.from({ length: 9 }, (_, turn) => toDrillRange(vmid + (turn + 1) * STANDBY_STEP));
+}
+
+/** The vmid for the next standby; null: none is free. */
+export function standbyVmid(vmid: number, taken: readonly number[]): number | null {
+  return standbyVmids(vmid).find((one) => !taken.includes(one)) ?? null;
+}

@@ -1,8 +1,0 @@
-import * as z from 'zod';
-
-/**
- * Absent: a container. The schema is separate from the table of both kinds (guest-kind.ts), which all runs use: few of them
- * check anything with the schema.
- */
-export const GuestKind = z.enum(['lxc', 'qemu']);
-export type GuestKind = z.infer<typeof GuestKind>;

@@ -1,0 +1,230 @@
+import type { FenceConfig } from './fence.ts';
+import type { NotifyConfig } from './notify.ts';
+import type { ProbeSpec } from './probe.ts';
+import type { MonitorEndpoint, SecretRef, Hook, Tls } from './references.ts';
+
+/** The default of `backup.maxAge`. */
+export const DEFAULT_MAX_AGE_MS = 24 * 3_600_000;
+
+export type { Tls };
+
+/** How a cluster's API is logged into: by an API token (`user@realm!name=secret`), or as a user (`user@realm`). */
+export type Credentials =
+  | { readonly kind: 'token'; readonly token: SecretRef }
+  | { readonly kind: 'password'; readonly user: string; readonly password: SecretRef };
+
+/**
+ * How a copy is ended that runs on a node without a config there: by a person, by lxc-stop over a root shell, or by a
+ * reboot.
+ */
+export type OrphanPolicy = 'tell' | 'stop' | 'reboot';
+
+export interface NodeConfig {
+  readonly fence: readonly FenceConfig[];
+  /** Undefined: the cluster's setting. */
+  readonly orphans?: OrphanPolicy | undefined;
+}
+
+/** How a command is run as root on a node of the cluster. */
+export type ShellConfig =
+  /** The runner is a node of the cluster; it reaches the others as the nodes reach each other. */
+  | { readonly kind: 'local' }
+  | {
+      readonly kind: 'ssh';
+      readonly user: string;
+      readonly port: number;
+      /** Private key, absolute; null: ssh's own choice. */
+      readonly key: string | null;
+      /** Absolute; null: ssh's own files. */
+      readonly knownHosts: string | null;
+    };
+
+export interface Cluster {
+  readonly name: string;
+  readonly file: string;
+  readonly endpoints: readonly string[];
+  readonly credentials: Credentials;
+  readonly tls: Tls;
+  /** Deadline of one API request. */
+  readonly timeoutMs: number;
+  readonly canaries: readonly ProbeSpec[];
+  readonly nodes: Readonly<Record<string, NodeConfig>>;
+  /** Null: none, so `restoreVia: shell` and `identity: same-vmid` are not possible. */
+  readonly shell: ShellConfig | null;
+  /** For nodes that have no setting of their own. Undefined: tell. */
+  readonly orphans?: Exclude<OrphanPolicy, 'reboot'> | undefined;
+  /** When one of two nodes is proven off, the other one goes on alone. Undefined: a person decides. */
+  readonly lowerVotes?: 'after-fence' | undefined;
+}
+
+/** A node that a container may go to. `cluster` is the container's own unless the inventory says `cluster/node`. */
+export interface Target {
+  readonly cluster: string;
+  readonly node: string;
+}
+
+/** The settings that differ for a container's copies in another cluster. */
+interface RemoteClusterSettings {
+  /** The vmids that copies may take there, in order. */
+  readonly vmids: readonly number[];
+  /** The name of `backup.storage` there. */
+  readonly backupStorage: string;
+  /** As in `failover`. */
+  readonly restoreStorage: string;
+  readonly mountStorage: Readonly<Record<string, string>>;
+}
+
+/** The proof that is needed before a copy is started: at least P3, P2 or P1. */
+export type RequiredProof = 'fenced' | 'stopped' | 'offline-accepted';
+
+/** How many backups are kept, as PVE's `prune-backups` counts. At least one of them is above 0. */
+export interface RetentionPolicy {
+  readonly last: number;
+  readonly hourly: number;
+  readonly daily: number;
+  readonly weekly: number;
+  readonly monthly: number;
+  readonly yearly: number;
+}
+
+export interface ProtectedGuest {
+  readonly name: string;
+  readonly file: string;
+  readonly line: number;
+  readonly cluster: string;
+  readonly vmid: number;
+  readonly mode: 'protect' | 'observe' | 'off';
+  /** The order of containers; 1 comes first. */
+  readonly priority: number;
+  readonly nodes: readonly Target[];
+  readonly require: 'all' | 'any';
+  readonly checks: readonly ProbeSpec[];
+  readonly intervalMs: number;
+  readonly failureThreshold: number;
+  readonly recoveryThreshold: number;
+  /** For this long after its node was shut down or rebooted on purpose, the container's failures are not counted. */
+  readonly rebootGraceMs: number;
+  /**
+   * ProxWarden acts only after the service on a living node has failed for this long, or after the node has been
+   * silent for this long.
+   */
+  readonly serviceGraceMs: number;
+  readonly nodeGraceMs: number;
+  /**
+   * Older copies that hold nothing of their own are removed when the current one has lived for this long; null or
+   * undefined: never.
+   */
+  readonly cleanupMs?: number | null | undefined;
+  /**
+   * How often check-and-failover runs a test restore; null or undefined: never. `between`: minutes of the day; null:
+   * at any time.
+   */
+  readonly drill?:
+    | { readonly everyMs: number; readonly between: { readonly from: number; readonly to: number } | null }
+    | null
+    | undefined;
+  /** The service can't start without other machines, so a test expects no answer from a copy without a network. */
+  readonly needsNetwork?: boolean | undefined;
+  /**
+   * Where a stopped copy of the newest backup is kept, so that a failover only has to start it; undefined: nowhere.
+   */
+  readonly standby?: { readonly target: Target } | undefined;
+  /** Names of the containers that must answer before this one starts; undefined: none. */
+  readonly needs?: readonly string[] | undefined;
+  /** The node that the container goes home to; null: the original's node. */
+  readonly home: string | null;
+  /** MAC addresses that identify the container's backups; empty: those that were last seen in its config. */
+  readonly macs: readonly string[];
+  readonly backup: {
+    readonly storage: string;
+    readonly maxAgeMs: number;
+    readonly beforeFailover: 'when-source-alive' | 'never';
+    readonly requireVerified: boolean;
+    /** auto: snapshot where all of the container's volumes can, else suspend. */
+    readonly mode: 'auto' | 'snapshot' | 'suspend' | 'stop';
+    /** The backups that `backup prune` keeps; null: it removes nothing. */
+    readonly keep: RetentionPolicy | null;
+  };
+  readonly failover: {
+    readonly auto: boolean;
+    /** `same-vmid`: the original's config is moved aside first, so that the copy can have its vmid. */
+    readonly identity: 'new-vmid' | 'same-vmid';
+    readonly proof: RequiredProof;
+    readonly returnRisk: 'refused' | 'accepted';
+    /**
+     * proxwarden: the container's onboot is kept 0, and ProxWarden starts the current copy after a boot of its node.
+     */
+    readonly autostart: 'pve' | 'proxwarden';
+    /** accepted: if a cluster of the container's list can't be seen, it is taken to hold no later copy. */
+    readonly unseenRisk: 'refused' | 'accepted';
+    readonly cooldownMs: number;
+    /** Automatic failovers within 24 hours. When they are used up, a person has to look before the next one. */
+    readonly maxPerDay: number;
+    /** For the root disk, and for the mount points that `mountStorage` doesn't name. */
+    readonly restoreStorage: string;
+    /** The storage for each mount point (`mp0`). */
+    readonly mountStorage: Readonly<Record<string, string>>;
+    /** `shell`: `pct restore` as root on the target, for what a token cannot restore. */
+    readonly restoreVia: 'api' | 'shell';
+    /** Mount points (and `lxc.mount.entry`) whose content is in no backup, and which a copy may do without. */
+    readonly acceptLoss: readonly string[];
+    /**
+     * The vmids of the copies at home, by epoch. Where they derive from the container's own vmid, only the first of
+     * them: inventory/vmid-pool.ts.
+     */
+    readonly vmids: readonly number[];
+    /** Vmids that would derive from the container's own, but that the inventory gives to others. */
+    readonly othersVmids?: readonly number[] | undefined;
+    /**
+     * Which node gets the copy, of those that can take it: the first of the list, or the one with the most memory
+     * free.
+     */
+    readonly placement: 'order' | 'spread';
+    readonly maxAttempts: number;
+    /** How long a started copy has until its probes pass. */
+    readonly verifyMs: number;
+    /** Times a failing service on a living node is restarted in place before it is moved: 0 or 1. */
+    readonly restart: number;
+  };
+  /** By cluster, for each other cluster that `nodes` names. */
+  readonly elsewhere: Readonly<Record<string, RemoteClusterSettings>>;
+  readonly hooks: { readonly before: readonly Hook[]; readonly after: readonly Hook[] };
+}
+
+export interface Limits {
+  readonly failoversPerRun: number;
+  readonly failoversPerHour: number;
+  /** How many failovers may restore to one node at the same time. */
+  readonly restoresPerNode: number;
+  /** How many failovers may restore from one backup storage at the same time. */
+  readonly restoresPerStorage: number;
+}
+
+export interface Inventory {
+  /** Absolute path of the folder. */
+  readonly dir: string;
+  readonly files: readonly string[];
+  /** SHA-256 of the resolved inventory; changes whenever anything in it does. */
+  readonly digest: string;
+  readonly clusters: Readonly<Record<string, Cluster>>;
+  readonly guests: Readonly<Record<string, ProtectedGuest>>;
+  readonly limits: Limits;
+  /** Groups of containers of which no two are put on the same node: names by group. */
+  readonly keepApart: Readonly<Record<string, readonly string[]>>;
+  readonly notify: NotifyConfig;
+  /** Told of every run of check-and-failover, so that its listener notices when the runs stop. */
+  readonly heartbeat: MonitorEndpoint | null;
+  /** Sentences about things that are allowed but unwise (insecure TLS, a proof that no node can give). */
+  readonly warnings: readonly string[];
+  /** The files are broken, and this run uses the last valid ones. Undefined: the files are valid. */
+  readonly standIn?: InventoryFallback | undefined;
+}
+
+export interface InventoryFallback {
+  /** Identifies the files, the places of their errors and the guests that are only watched, whatever the messages say. */
+  readonly fingerprint: string;
+  /** The errors, with file and line. */
+  readonly why: string;
+  /** By name: containers that are only watched, and the reason why nothing more is done. */
+  readonly held: Readonly<Record<string, string>>;
+}

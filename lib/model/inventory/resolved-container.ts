@@ -1,0 +1,129 @@
+/** Reads a resolved container back from JSON: operation journals keep the entry that they started with. */
+import * as z from 'zod';
+import { GuestKind } from '../cluster/guest-kind.ts';
+import type { ProtectedGuest } from './inventory.ts';
+
+const common = { label: z.string(), timeoutMs: z.number(), attempts: z.int() };
+const optionalText = z.string().optional();
+
+const Tls = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('system') }),
+  z.object({ kind: z.literal('ca'), path: z.string() }),
+  z.object({ kind: z.literal('fingerprint'), sha256: z.array(z.string()) }),
+  z.object({ kind: z.literal('insecure') }),
+]);
+
+const Probe = z.discriminatedUnion('kind', [
+  z.object({ ...common, kind: z.literal('tcp'), host: z.string(), port: z.int() }),
+  z.object({
+    ...common,
+    kind: z.literal('http'),
+    url: z.string(),
+    method: z.enum(['GET', 'HEAD']),
+    status: z.array(z.tuple([z.int(), z.int()])),
+    body: optionalText,
+    insecure: z.boolean(),
+    // Journals of an earlier version lack it.
+    tls: Tls.optional(),
+  }),
+  z.object({ ...common, kind: z.literal('ping'), host: z.string() }),
+  z.object({
+    ...common,
+    kind: z.literal('dns'),
+    server: z.string(),
+    port: z.int(),
+    name: z.string(),
+    type: z.enum(['A', 'AAAA', 'TXT', 'MX', 'NS', 'SOA', 'CNAME', 'PTR']),
+  }),
+  z.object({
+    ...common,
+    kind: z.enum(['agent', 'runs']),
+    container: z.string(),
+    at: z
+      .object({ cluster: z.string(), node: z.string(), vmid: z.int(), type: GuestKind.optional() })
+      .optional(),
+  }),
+  z.object({ ...common, kind: z.literal('exec'), path: z.string(), args: z.array(z.string()) }),
+]);
+
+const Target = z.object({ cluster: z.string(), node: z.string() });
+
+const RETENTION_KEYS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
+
+const Hook = z.object({ path: z.string(), args: z.array(z.string()), timeoutMs: z.number() });
+
+/** Parses a Container that `JSON.stringify` wrote. Keys of a newer version are dropped. */
+export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
+  name: z.string(),
+  file: z.string(),
+  line: z.int(),
+  cluster: z.string(),
+  vmid: z.int(),
+  mode: z.enum(['protect', 'observe', 'off']),
+  priority: z.int(),
+  nodes: z.array(Target),
+  require: z.enum(['all', 'any']),
+  checks: z.array(Probe),
+  intervalMs: z.number(),
+  failureThreshold: z.int(),
+  recoveryThreshold: z.int(),
+  rebootGraceMs: z.number().default(900_000),
+  serviceGraceMs: z.number().default(0),
+  nodeGraceMs: z.number().default(0),
+  cleanupMs: z.number().nullish(),
+  drill: z
+    .object({
+      everyMs: z.number(),
+      between: z.object({ from: z.number(), to: z.number() }).nullable(),
+    })
+    .nullish(),
+  needsNetwork: z.boolean().optional(),
+  needs: z.array(z.string()).optional(),
+  standby: z.object({ target: Target }).optional(),
+  home: z.string().nullable().default(null),
+  macs: z.array(z.string()),
+  backup: z.object({
+    storage: z.string(),
+    maxAgeMs: z.number(),
+    beforeFailover: z.enum(['when-source-alive', 'never']),
+    requireVerified: z.boolean(),
+    mode: z.enum(['auto', 'snapshot', 'suspend', 'stop']),
+    // Journals of an earlier version lack it.
+    keep: z.record(z.enum(RETENTION_KEYS), z.int()).nullable().default(null),
+  }),
+  failover: z.object({
+    auto: z.boolean(),
+    identity: z.enum(['new-vmid', 'same-vmid']),
+    proof: z.enum(['fenced', 'stopped', 'offline-accepted']),
+    returnRisk: z.enum(['refused', 'accepted']),
+    autostart: z.enum(['pve', 'proxwarden']).default('pve'),
+    unseenRisk: z.enum(['refused', 'accepted']).default('refused'),
+    cooldownMs: z.number(),
+    // Journals of an earlier version lack it.
+    maxPerDay: z.int().default(2),
+    restoreStorage: z.string(),
+    // Journals of an earlier version lack these.
+    mountStorage: z.record(z.string(), z.string()).default({}),
+    restoreVia: z.enum(['api', 'shell']).default('api'),
+    acceptLoss: z.array(z.string()).default([]),
+    vmids: z.array(z.int()),
+    othersVmids: z.array(z.int()).optional(),
+    placement: z.enum(['order', 'spread']).default('order'),
+    maxAttempts: z.int(),
+    verifyMs: z.number(),
+    restart: z.int(),
+  }),
+  // Journals of an earlier version know no other clusters.
+  elsewhere: z
+    .record(
+      z.string(),
+      z.object({
+        vmids: z.array(z.int()),
+        backupStorage: z.string(),
+        restoreStorage: z.string(),
+        mountStorage: z.record(z.string(), z.string()),
+      }),
+    )
+    .default({}),
+  hooks: z.object({ before: z.array(Hook), after: z.array(Hook) }),
+});

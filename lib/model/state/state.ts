@@ -1,0 +1,318 @@
+/** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
+import { GuestKind } from '../cluster/guest-kind.ts';
+import * as z from 'zod';
+import { AbandonedCopy } from '../copies/attempt.ts';
+import { plainText } from '../../util/text.ts';
+import { Copy, Verdict } from '../decision.ts';
+import { OffSince } from '../cluster/left-alone.ts';
+import { Lineage } from '../copies/lineage.ts';
+import { Outage } from './outage.ts';
+import { MissedBy } from '../cluster/outdated.ts';
+import { NetworkPosition } from './outside.ts';
+import { StartHistory } from './starts.ts';
+import { Streak } from './streak.ts';
+
+export { emptyGuestState, emptyState, SYSTEM_AUTHOR } from './empty-state.ts';
+
+/** A copy that need not be read in every run. Its node has reported its tags and its lineage line (null: an original has none). */
+export const CachedCopy = z.object({
+  readAt: z.number(),
+  type: GuestKind.optional(),
+  tags: z.array(z.string()),
+  line: Lineage.nullable(),
+});
+export type CachedCopy = z.infer<typeof CachedCopy>;
+
+/** The last backup from before an outage, which ProxWarden protects from being pruned. */
+export const PreOutageBackup = z.object({
+  cluster: z.string(),
+  volid: z.string(),
+  /** Why the backup could not be protected, and whether its storage would delete it after the next backup. */
+  refused: z.string().optional(),
+  pruned: z.boolean().optional(),
+  /** Since when the service has answered again; absent: it does not. */
+  mendedAt: z.number().optional(),
+  /** Nobody needs the backup any more, so the next run lifts its protection. */
+  released: z.literal(true).optional(),
+});
+export type PreOutageBackup = z.infer<typeof PreOutageBackup>;
+
+export const GuestState = z.object({
+  /** Consecutive unhealthy (healthy) runs, each at least half an interval apart. */
+  failures: z.number().int().min(0),
+  successes: z.number().int().min(0),
+  /** When a count last moved; null: never. */
+  countedAt: z.number().nullable(),
+  /** Absent: not known. */
+  streak: Streak.optional(),
+  /** Absent: no start has been seen to take time. */
+  starts: StartHistory.optional(),
+  /** Since when the service has been out, including runs that could not say why; null: it answers, or is meant to be down. */
+  firstFailureAt: z.number().nullable(),
+  lastHealthyAt: z.number().nullable(),
+  /** The outages of the last hour, however short (decide/health/outages.ts); absent: none. */
+  outages: z.array(Outage).optional(),
+  verdict: Verdict.nullable(),
+  /** Who stopped the container, until a start has been seen. This is kept after its node has died. Null: nobody. */
+  stoppedByHand: z.string().nullable().default(null),
+  /** The copy that was stopped (`home/101@0`); null: the current one, in a state of an earlier version. */
+  stoppedCopy: z.string().nullable().default(null),
+  /** Since when the container has been stopped by hand, and when people were last told. */
+  stoppedSince: z.number().nullable().default(null),
+  stoppedToldAt: z.number().nullable().default(null),
+  /** The container has reached the failure threshold, and not yet the recovery threshold. */
+  down: z.boolean(),
+  /** Since when the container has been failing, as long as it is down. */
+  downSince: z.number().nullable().default(null),
+  /** When the container was last restarted in place during the present trouble. */
+  restartedAt: z.number().nullable(),
+  /** How many restarts in a row, up to that one, were called off before Proxmox accepted a start; absent: none. */
+  calledOff: z.number().int().optional(),
+  lastFailoverAt: z.number().nullable(),
+  /** When automatic failovers of the last 24 hours began to move the container; `ack` empties the list. */
+  autoFailovers: z.array(z.number()).default([]),
+  /** Why ProxWarden leaves the container alone until `ack`. `whileAlive`: only until its node dies, or its service is well again. */
+  error: z
+    .object({
+      at: z.number(),
+      reason: z.string(),
+      operation: z.string(),
+      whileAlive: z.literal(true).optional(),
+    })
+    .nullable(),
+  /** How many failovers in a row failed and were undone, and when the last one ended; null: none. */
+  undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
+  current: Copy.nullable(),
+  /** Read it with `missedBy()`, which also works after an earlier version has dropped it. */
+  missedBy: MissedBy.optional(),
+  /** While the current copy's config is lost: the file in which it was saved. */
+  savedConfig: z.string().optional(),
+  /** Copies that operations gave up and could not delete. Read both fields with `attemptsOf`. */
+  attempt: AbandonedCopy.nullable().default(null),
+  earlierAttempts: z.array(AbandonedCopy).optional(),
+  /** Whether a backup job covers the current copy, when this was last checked; a problem, and how to solve it. */
+  coverage: z
+    .object({ vmid: z.number().int(), at: z.number(), problem: z.string().nullable() })
+    .nullable()
+    .default(null),
+  /** By `cluster/node/vmid` of a copy: when its node last said onboot=0. Copies with onboot=1 are missing. */
+  onbootOff: z.record(z.string(), z.number()).default({}),
+  /** By `cluster/node/vmid`: older copies that need not be read in every run. */
+  resting: z.record(z.string(), CachedCopy).default({}),
+  /** The same for the current copy, by the same key; an original is never read in a run that finds it healthy. */
+  running: z.record(z.string(), CachedCopy).default({}),
+  /** When the container's older copies were last checked for removal (`cleanup`). */
+  clearedAt: z.number().nullable().default(null),
+  /** When people were last told of copies that only a person may delete. */
+  keptToldAt: z.number().nullable().default(null),
+  /** Backups from before an outage, oldest first; absent: none. */
+  kept: z.array(PreOutageBackup).optional(),
+  /** The container had onboot=1 before a failover, and has not been seen with it since. */
+  onbootOwed: z.boolean().default(false),
+  /** Facts about the current incarnation, read from its config while its node answered. */
+  identity: z
+    .object({
+      cluster: z.string(),
+      vmid: z.number().int(),
+      macs: z.array(z.string()),
+      ips: z.array(z.string()),
+      /** The addresses that its checks ask, for a virtual machine whose config names none. */
+      asked: z.array(z.string()).optional(),
+      onboot: z.boolean(),
+      memMax: z.number().nullable(),
+      /** Bytes that the container used, as the cluster's list said at the same time; null or undefined: not known. */
+      memUsed: z.number().nullish(),
+      /** Bytes in use on a container's root disk at the last poll that found it running; absent: not known. */
+      diskUsed: z.number().optional(),
+      readAt: z.number(),
+    })
+    .nullable(),
+});
+export type GuestState = z.infer<typeof GuestState>;
+
+/** The last `stopall` of a node: somebody has shut it down or rebooted it, or has stopped its containers in bulk. */
+export const NodeStop = z.object({
+  /** By the node's own clock. */
+  startedAt: z.number(),
+  endedAt: z.number().nullable(),
+  /** When this runner first saw the task. */
+  seenAt: z.number(),
+  /** When the node was first seen gone after the task, and when it was first seen back. */
+  downAt: z.number().nullable(),
+  backAt: z.number().nullable(),
+});
+export type NodeStop = z.infer<typeof NodeStop>;
+
+/** The longest reason that a person may give, in characters. */
+const REASON_MAX = 300;
+/** Text that can't look like a line of ours, whatever it contained when it was written. */
+export const Reason = z.string().overwrite((text) => plainText(text, REASON_MAX));
+
+/** A person's order to do nothing. It holds as long as it is in the state; decide/brakes.ts says when it is removed. */
+export const Suspension = z.object({
+  since: z.number(),
+  /** null: until a person ends it. */
+  until: z.number().nullable(),
+  by: z.string(),
+  reason: Reason,
+});
+export type Suspension = z.infer<typeof Suspension>;
+
+export const State = z.object({
+  version: z.literal(1),
+  lastRunAt: z.number().nullable(),
+  /** When the latest runs were, oldest first. They show the real pace. */
+  recentRuns: z.array(z.number()).default([]),
+  /** How often the services are asked between the runs, ms; absent: not at all. */
+  everyMs: z.number().optional(),
+  /** By host: when check-and-failover last ran there, within the last week. */
+  runners: z.record(z.string(), z.number()).default({}),
+  /** Since when the whole view has been inconclusive, and whether people have been told. */
+  inconclusive: z.object({ since: z.number(), told: z.boolean() }).nullable(),
+  containers: z.record(z.string(), GuestState),
+  /** A cluster as it was last seen. Once it is silent, nothing else is known about it. */
+  clusters: z
+    .record(
+      z.string(),
+      z.object({
+        at: z.number(),
+        standalone: z.boolean(),
+        nodes: z.array(
+          z.object({
+            name: z.string(),
+            ip: z.string().nullable(),
+            /** The endpoint at which the node last answered, if that names neither the node nor its address in the cluster. */
+            endpoint: z.string().optional(),
+          }),
+        ),
+        /**
+         * By node that was online when the cluster last had quorum: when that node was started (epoch ms, its own clock). `at`:
+         * the time of that quorum, or when the last node has been seen since. Only where votes may be lowered.
+         */
+        quorum: z.object({ at: z.number(), booted: z.record(z.string(), z.number()) }).optional(),
+        /** For two nodes of which one had quorum alone: the record that the other one has been off since then. */
+        otherOff: OffSince.optional(),
+        /** Whether a QDevice votes; absent: not known. Kept only while a node is offline. */
+        hasQdevice: z.boolean().optional(),
+        /** For a stand-alone node: since when every run has found it silent, and when the last one did. */
+        silent: z.object({ since: z.number(), at: z.number() }).optional(),
+      }),
+    )
+    .default({}),
+  /** By `cluster/node`: a person's word that the node is off. */
+  fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
+  /** By `cluster/node`: when a node was last seen online. */
+  lastSeenOnline: z.record(z.string(), z.number()),
+  /** By canary: when its UPS last said that it is on battery. */
+  batteries: z.record(z.string(), z.number()).optional(),
+  /** By cluster whose canaries are all on the internet: whether the cluster proves that the local network works (act/run/outside.ts). */
+  outside: z.record(z.string(), NetworkPosition).optional(),
+  /** Canaries whose names led to the internet when a name server last answered. */
+  namesOutside: z.array(z.string()).optional(),
+  /** By `cluster/node`: the node's Proxmox VE version, its time zone, and when it said so. A dead node can't be asked any more. */
+  nodeVersions: z
+    .record(z.string(), z.object({ text: z.string(), readAt: z.number(), zone: z.string().optional() }))
+    .default({}),
+  /** By `cluster/node`: since when every run has found the node silent, and when the last one did. */
+  silent: z.record(z.string(), z.object({ since: z.number(), at: z.number() })).default({}),
+  /**
+   * By `cluster/node`: when the node was last seen to be back after a silence, and after one that no person had caused by a
+   * shutdown. Absent: it has not been silent since this is noted.
+   */
+  returned: z.record(z.string(), z.object({ at: z.number(), outageAt: z.number().optional() })).optional(),
+  /** By `cluster/node`. */
+  nodeStops: z.record(z.string(), NodeStop).default({}),
+  /** When a fence was last used, and which nodes were online right before. */
+  fenced: z.record(
+    z.string(),
+    z.object({
+      at: z.number(),
+      othersOnline: z.array(z.string()),
+      /** How many runs in a row, in one outage, could not get the node off. */
+      failed: z.number().int().optional(),
+      /** When the node was read back as off after that; absent: it wasn't, or it has been given power since. */
+      offAt: z.number().optional(),
+      /** The container whose failover is trying now, and until when the others wait for it. */
+      trying: z.object({ container: z.string(), until: z.number() }).optional(),
+    }),
+  ),
+  /**
+   * By `cluster/node`, and by the fingerprint of a fence: when that fence was last seen to take the node down. Beside them are
+   * other nodes that went down with a fence, and when that fence was ordered (decide/nodes/wrong-plug.ts).
+   */
+  takesDown: z.record(z.string(), z.record(z.string(), z.number())).default({}),
+  /** By `cluster/node`: armed watchdogs of the HA manager (decide/nodes/watchdog.ts). */
+  watchdogs: z
+    .record(
+      z.string(),
+      z.object({
+        /** When the node's LRM was last seen active, with a resource, while the node was online. */
+        armedAt: z.number(),
+        /**
+         * Since when the node has been seen offline, the HA manager's own time then, and the time that the LRM last wrote;
+         * null: online.
+         */
+        offline: z.object({ since: z.number(), masterAt: z.number(), word: z.number() }).nullable(),
+      }),
+    )
+    .default({}),
+  /** Starts of automatic failovers within the last hour. */
+  failovers: z.array(z.number()),
+  /** Those of them from a node (`cluster/node`) that had been proven off. All failovers from one node count as one for the limits. */
+  failoversOff: z.array(z.object({ at: z.number(), container: z.string(), node: z.string() })).optional(),
+  /**
+   * By name: the resolved entries (as in a journal) of containers that have been failed over. They are kept when the inventory
+   * no longer names them: see decide/copies/left-inventory.ts.
+   */
+  followed: z.record(z.string(), z.unknown()).default({}),
+  /** By name: containers for which a person has typed `forget`, with their highest epoch at that time. */
+  forgotten: z.record(z.string(), z.object({ at: z.number(), epoch: z.number().int() })).default({}),
+  /** While everything is paused, ProxWarden does nothing automatically. */
+  paused: Suspension.nullable().default(null),
+  /** Maintenance, by a container's name or `cluster/node`. */
+  maintenance: z.record(z.string(), Suspension).default({}),
+  /** By archive (a volid without its storage): backups in which two restores have broken off, and why. */
+  damagedBackups: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
+  /** By archive: the nodes (`cluster/node`) that failed twice to read it while no other node or backup could be tried. */
+  unreadableBackups: z
+    .record(z.string(), z.object({ at: z.number(), nodes: z.array(z.string()) }))
+    .optional(),
+  /**
+   * The last message about each subject, so that people are only told of changes. `kept NAME` repeats the container's `kept`,
+   * since older versions that share the state drop that field, but leave this one alone.
+   */
+  told: z.record(z.string(), z.string()),
+  /**
+   * The daily look ahead: when it was last due, and what would keep containers from being failed over if their node died. Null:
+   * no run yet.
+   */
+  ahead: z
+    .object({
+      at: z.number(),
+      found: z.array(
+        z.object({ key: z.string(), title: z.string().default('ProxWarden needs you'), text: z.string() }),
+      ),
+      /** The fate of each container if its node dies, as `doctor` says it; absent: nobody has looked yet. */
+      ifNodeDies: z.record(z.string(), z.enum(['automatic', 'by-hand', 'nothing', 'blocked'])).optional(),
+    })
+    .nullable()
+    .default(null),
+  /** Troubles that need a person, by subject: since when, and when people were last told (null: not yet). */
+  needs: z
+    .record(
+      z.string(),
+      z.object({
+        since: z.number(),
+        toldAt: z.number().nullable(),
+        container: z.string().nullable(),
+        title: z.string().default('ProxWarden needs you'),
+        text: z.string(),
+        /** The next step for a person. */
+        next: z.string().optional(),
+        /** For a broken inventory: identifies the error, whatever its wording. */
+        fingerprint: z.string().optional(),
+      }),
+    )
+    .default({}),
+});
+export type State = z.infer<typeof State>;

@@ -1,0 +1,190 @@
+/** Sorts the failures of requests, and says what each means for the request. */
+import { DeadlineError } from '../../util/clock.ts';
+import { PveError, messageOf, type Outcome, FingerprintError } from '../../util/errors.ts';
+
+/**
+ * `network`, `tls`, `timeout`: no complete answer came, another endpoint may be asked. `auth`: 401 or 403. `answer`:
+ * anything else that a server said. `aborted`: the caller's signal.
+ */
+export type FailureKind = 'network' | 'tls' | 'timeout' | 'auth' | 'answer' | 'aborted';
+
+/** A failed request, with the details that the client needs beyond PveError. */
+export class RequestError extends PveError {
+  readonly failure: FailureKind;
+  /** The server's own words, unchanged: reason phrase, or `message` and `errors` of the body. Empty without an answer. */
+  readonly raw: string;
+  /** The request itself was not sent, since there was no ticket, so nothing is known about its subject. */
+  readonly login: boolean;
+  constructor(
+    message: string,
+    options: {
+      failure: FailureKind;
+      outcome: Outcome;
+      raw?: string;
+      login?: boolean;
+      status?: number | undefined;
+      hint?: string | undefined;
+      cause?: unknown;
+    },
+  ) {
+    super(message, options);
+    this.failure = options.failure;
+    this.raw = options.raw ?? '';
+    this.login = options.login ?? false;
+  }
+}
+
+/** Whether there was no complete answer, so that another endpoint may help. */
+export function isNetworkFailure(error: unknown): error is RequestError {
+  return (
+    error instanceof RequestError &&
+    (error.failure === 'network' || error.failure === 'tls' || error.failure === 'timeout')
+  );
+}
+
+/**
+ * Whether nothing at all was heard: no answer in time, or no way there. A refusal is a sign of life, and an unknown name says
+ * nothing.
+ */
+export function isNoResponse(error: unknown): boolean {
+  if (!(error instanceof RequestError)) return false;
+  const unreachableCodes = ['EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN'];
+  return (
+    error.failure === 'timeout' ||
+    (error.failure === 'network' && errorCodes(error).some((code) => unreachableCodes.includes(code)))
+  );
+}
+
+/** Whether the endpoint has no address for the node that the call is for, as after `pvecm delnode`. That node was not asked. */
+export function isUnknownNode(error: unknown): error is RequestError {
+  return error instanceof RequestError && /^hostname lookup '[^']+' failed/.test(error.raw);
+}
+
+/** Whether the API could not reach the node that the call is for, or got nothing back from it. */
+export function isPeerFailure(error: unknown): error is RequestError {
+  return error instanceof RequestError && (error.status === 595 || error.status === 596);
+}
+
+/** Whether PVE refused since the vmid (or HA entry) is taken: the mutex that all runners share. */
+export function isAlreadyExists(error: unknown): boolean {
+  return error instanceof RequestError && /already (exists|defined)/.test(error.raw);
+}
+
+/** Whether PVE 9 refuses HA rules: it was upgraded, and its HA groups have not been migrated to rules yet. */
+export function isGroupsInForce(error: unknown): boolean {
+  return error instanceof RequestError && error.raw.includes('ha groups have not been migrated yet');
+}
+
+/** Whether PVE 9 has no HA groups any more: they have been migrated to rules, or there never were any. */
+export function isGroupsGone(error: unknown): boolean {
+  return error instanceof RequestError && error.raw.includes('ha groups have been migrated to rules');
+}
+
+/**
+ * Whether only administrators may set one of the tags, by the datacenter's options (`registered-tags`, `user-tag-access`);
+ * nothing was done.
+ */
+export function isTagRefused(error: unknown): boolean {
+  return error instanceof RequestError && error.status === 403 && /for modifying tag '/.test(error.raw);
+}
+
+/**
+ * Whether the node refuses to overrule a shutdown: for a guest under HA, and for any in the first releases of 8.x
+ * (Proxmox's source).
+ */
+export function isOverruleRefused(error: unknown): boolean {
+  return error instanceof RequestError && error.status === 400 && error.raw.includes('overrule-shutdown');
+}
+
+/** Whether the node has no config of that guest. */
+export function isConfigMissing(error: unknown): boolean {
+  return error instanceof RequestError && /Configuration file '[^']+' does not exist/.test(error.raw);
+}
+
+/** Whether the asked node has refused another node's certificate, and so sent nothing to it (unmeasured). */
+export function isPeerCertificateError(status: number, raw: string): boolean {
+  return status === 596 && /certificate|\bssl|\btls/i.test(raw);
+}
+
+/**
+ * The outcome of a write, by the status of its answer (PROXMOX.md, “Errors”). 595: the peer could not be reached, so nothing
+ * was carried out. 596: it was reached and then fell silent. 502 to 504 come from something in between that may have passed the
+ * request on. PVE never answers with a successful status other than 200.
+ */
+export function outcomeOfStatus(status: number, raw = ''): Outcome {
+  if (status === 595 || isPeerCertificateError(status, raw)) return 'not-sent';
+  if (status >= 300 && status <= 501) return 'refused';
+  return 'unknown';
+}
+
+/** Describes a network error in words, with its kind. */
+export function describeNetworkError(error: unknown): { kind: 'network' | 'tls' | 'timeout'; text: string } {
+  if (error instanceof DeadlineError) return { kind: 'timeout', text: error.message };
+  if (error instanceof FingerprintError) return { kind: 'tls', text: firstLine(error.message) };
+  const codes = errorCodes(error);
+  const code = codes.find((each) => NETWORK[each] !== undefined || TLS_CODE.test(each)) ?? codes[0] ?? '';
+  const known = NETWORK[code];
+  if (known !== undefined && !/before secure TLS connection/.test(messageOf(error)))
+    return { kind: known.kind ?? 'network', text: known.text };
+  const text = firstLine(messageOf(error));
+  if (/before secure TLS connection/.test(text))
+    return { kind: 'network', text: 'the connection was closed in the TLS handshake' };
+  const [, odd] = /^Response does not match the HTTP\/1\.1 protocol \((.*)\)$/.exec(text) ?? [];
+  if (odd !== undefined) return { kind: 'network', text: `it does not speak HTTP as it should (${odd})` };
+  if (/wrong version number|packet length too long/i.test(text))
+    return { kind: 'tls', text: 'it does not speak TLS (HTTPS) on that port' };
+  // OpenSSL's own line: error:NUMBER:library:function:reason:file:line.
+  const [, reason] = /\berror:[0-9A-F]+:[^:]*:[^:]*:([^:]+)/.exec(text) ?? [];
+  if (reason !== undefined) return { kind: 'tls', text: `the TLS handshake failed (${reason})` };
+  if (TLS_CODE.test(code) || /certificate|TLS|SSL/.test(text)) return { kind: 'tls', text };
+  return { kind: 'network', text: text === '' ? code : text };
+}
+
+/** Whether the error comes from connecting, so that certainly nothing was sent. */
+export function neverConnected(error: unknown): boolean {
+  return (
+    errorCodes(error).some((code) =>
+      ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT'].includes(code),
+    ) || isConnectError(error)
+  );
+}
+
+/** Whether there was no way to the host. A connection that breaks later has the same codes. */
+function isConnectError(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  if ('syscall' in error && error.syscall === 'connect') return true;
+  return isConnectError(error.cause);
+}
+
+const TLS_CODE = /^ERR_TLS|^ERR_SSL|CERT|SELF_SIGNED|UNABLE_TO_|^EPROTO$/;
+
+const NETWORK: Readonly<Record<string, { text: string; kind?: 'timeout' }>> = {
+  ECONNREFUSED: { text: 'connection refused' },
+  ECONNRESET: { text: 'connection lost' },
+  EPIPE: { text: 'connection lost' },
+  UND_ERR_SOCKET: { text: 'connection lost' },
+  UND_ERR_RES_CONTENT_LENGTH_MISMATCH: { text: 'the answer was cut short' },
+  UND_ERR_HEADERS_OVERFLOW: { text: 'the answer has too many headers' },
+  ENOTFOUND: { text: 'its name cannot be resolved' },
+  EAI_AGAIN: { text: 'its name cannot be resolved at the moment' },
+  EHOSTUNREACH: { text: 'no route to host' },
+  ENETUNREACH: { text: 'network unreachable' },
+  EHOSTDOWN: { text: 'host is down' },
+  ETIMEDOUT: { text: 'connection timed out', kind: 'timeout' },
+  UND_ERR_CONNECT_TIMEOUT: { text: 'connection timed out', kind: 'timeout' },
+  UND_ERR_HEADERS_TIMEOUT: { text: 'no answer in time', kind: 'timeout' },
+  UND_ERR_BODY_TIMEOUT: { text: 'the answer stopped midway', kind: 'timeout' },
+};
+
+/** The codes of an error, of the errors that it collects (several addresses of one name), and of its cause. */
+function errorCodes(error: unknown): string[] {
+  if (!(error instanceof Error)) return [];
+  const inner =
+    error instanceof AggregateError ? error.errors.flatMap((each: unknown) => errorCodes(each)) : [];
+  const own = 'code' in error && typeof error.code === 'string' ? [error.code] : [];
+  return [...own, ...inner, ...errorCodes(error.cause)];
+}
+
+function firstLine(text: string): string {
+  return text.split('\n')[0]?.trim() ?? '';
+}

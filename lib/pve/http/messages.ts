@@ -1,0 +1,142 @@
+/** Explains PVE's answers to a person, in one sentence about what happened and what to do. */
+import type { Outcome } from '../../util/errors.ts';
+import { isDrillVmid } from '../../model/copies/drill.ts';
+import { DRILL_POOL, grantCommand, privilegesOf } from '../../model/cluster/roles.ts';
+import { isPeerCertificateError, outcomeOfStatus, type FailureKind } from './failure.ts';
+import { explainPveError } from './words.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
+
+export interface ErrorResponse {
+  readonly cluster: string;
+  readonly endpoint: string;
+  /** A token's id, `proxwarden@pve!cli`, or a user, `proxwarden@pve`. */
+  readonly who: string;
+  /** The request in words: `start of CT 101 on pve1`. */
+  readonly what: string;
+  readonly status: number;
+  /** PVE's own words. */
+  readonly raw: string;
+  /** The node behind the endpoint that the call is for; null when it is not about one node. */
+  readonly node: string | null;
+}
+
+export interface Explanation {
+  readonly message: string;
+  readonly hint: string | undefined;
+  readonly outcome: Outcome;
+  readonly failure: FailureKind;
+}
+
+/** The sentence for an answer that isn't a success. */
+export function explainResponse(response: ErrorResponse): Explanation {
+  const outcome = outcomeOfStatus(response.status, response.raw);
+  if (response.status === 401) return { ...unauthorised(response), outcome, failure: 'auth' };
+  if (response.status === 403) return { ...forbidden(response), outcome, failure: 'auth' };
+  if (response.status === 595 || response.status === 596)
+    return { ...peerFailure(response), outcome, failure: 'answer' };
+  if (response.status >= 300 && response.status < 400)
+    return {
+      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} answers with a redirect (${response.status}), which a Proxmox VE API does not do over HTTPS`,
+      hint: 'give the API itself in the inventory: https://HOST:8006',
+      outcome,
+      failure: 'answer',
+    };
+  if (response.status >= 502 && response.status <= 504)
+    return {
+      message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} answers ${`${response.status} ${response.raw}`.trim()}, which comes from something in front of the API`,
+      hint: 'give the nodes themselves as endpoints, not a proxy or load balancer',
+      outcome,
+      failure: 'answer',
+    };
+  const serverText = response.raw === '' ? `status ${response.status}` : response.raw;
+  return {
+    message: `${response.what}: ${explainPveError(serverText, response.what)}`,
+    hint: undefined,
+    outcome,
+    failure: 'answer',
+  };
+}
+
+function unauthorised({ cluster, who, raw }: ErrorResponse): { message: string; hint: string } {
+  const serverText = raw === '' ? '401' : raw;
+  if (!isTokenId(who))
+    return {
+      message: `the API${clusterSuffix(cluster)} refuses the ticket of ${who} (${serverText}): it was got with the right password, so the user may have been disabled since, or the clocks of the nodes differ`,
+      hint: 'the next call logs in anew; `timedatectl` on each node shows its clock',
+    };
+  return {
+    message: `the API${clusterSuffix(cluster)} refuses the token (${serverText}): check that ${who} exists, is not expired or disabled, and that its secret is the one given`,
+    hint: `pveum user token list ${who.split('!')[0] ?? who}`,
+  };
+}
+
+function isTokenId(who: string): boolean {
+  return who.includes('!');
+}
+
+/**
+ * The privileges for test copies and standbys depend on the version of Proxmox VE: `init` asks for none that the version
+ * doesn't know.
+ */
+const COPY_PRIVILEGES_HINT = '`proxwarden init --rights` gives it what it needs for copies';
+
+/** The sentence for a refused call. Most answers name the missing privilege; some only say that one is missing. */
+function forbidden({ cluster, who, what, raw }: ErrorResponse): {
+  message: string;
+  hint: string | undefined;
+} {
+  if (raw.includes(`pool '${DRILL_POOL}' does not exist`))
+    return {
+      message: `${what}: there is no pool for test copies in cluster ${cluster}`,
+      hint: COPY_PRIVILEGES_HINT,
+    };
+  const lacking = missingPrivilegeText(raw, who);
+  if (lacking !== null) return { message: `${what}: ${lacking}`, hint: undefined };
+  return {
+    message: `${what}: ${isTokenId(who) ? 'token' : 'user'} ${who}${clusterSuffix(cluster)} is not allowed to do that (${raw === '' ? '403' : raw})`,
+    hint: '`proxwarden init --print` shows what it needs',
+  };
+}
+
+/**
+ * Names the missing right, `token proxwarden@pve!cli lacks Datastore.AllocateSpace on /storage/nas — pveum acl modify …`, from
+ * PVE's words in an answer or in a task's log; null when they name no path.
+ */
+export function missingPrivilegeText(raw: string, who: string): string | null {
+  const [, path, privileges] = /\((\/[^,()]*), ([\w.|]+)\)/.exec(raw) ?? [];
+  if (path === undefined || privileges === undefined) return null;
+  const needed = privileges.split('|');
+  const subject = `${isTokenId(who) ? 'token' : 'user'} ${who}`;
+  const [, vmid] = /^\/vms\/(\d+)$/.exec(path) ?? [];
+  const ofDrill =
+    isDrillVmid(Number(vmid)) && needed.every((one) => privilegesOf('ProxWardenDrill').includes(one));
+  return `${subject} lacks ${needed.join(' or ')} on ${path} — ${ofDrill ? COPY_PRIVILEGES_HINT : grantCommand(path, needed, who)}`;
+}
+
+/**
+ * The sentence for trouble between two nodes. If the connection is refused or nothing comes back, the node lives but its
+ * daemons don't; or the nodes don't trust each other's certificates, which is a 596, too.
+ */
+function peerFailure({ what, endpoint, node, status, raw }: ErrorResponse): {
+  message: string;
+  hint: string | undefined;
+} {
+  const who = node === null ? 'the node that it is for' : `node ${node}`;
+  const there = node === null ? 'there' : `on ${node}`;
+  if (isPeerCertificateError(status, raw))
+    return {
+      message: `${what}: ${endpoint} does not trust the certificate of ${who} (${status} ${raw})`,
+      hint: `\`pvecm updatecerts --force && systemctl restart pveproxy\` ${there}`,
+    };
+  const how = status === 595 ? `cannot reach ${who}` : `reached ${who}, which then gave no answer`;
+  const restart = `if ${who} is up, \`systemctl restart pvedaemon pveproxy\` there`;
+  return {
+    message: `${what}: ${endpoint} ${how} (${status}${raw === '' ? '' : ` ${raw}`})`,
+    hint:
+      status === 596
+        ? `${restart}; if that does not help, \`pvecm updatecerts\` on both`
+        : raw === 'Connection refused'
+          ? restart
+          : undefined,
+  };
+}

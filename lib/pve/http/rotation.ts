@@ -1,0 +1,139 @@
+/**
+ * Chooses the endpoint for each request. Reads go to the present one and, when no complete answer comes, to the others in
+ * order. They also do if an endpoint has no address for the node. Writes go only to the present one, and only once.
+ */
+import type * as z from 'zod';
+import type { Clock } from '../../util/clock.ts';
+import { InputError } from '../../util/errors.ts';
+import type { CallOptions, Call } from './transport.ts';
+import { isNetworkFailure, isUnknownNode, RequestError } from './failure.ts';
+import type { Login } from './tickets.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
+
+/** An endpoint without an answer is left out for this long, so that a dead one costs its deadline once, not per call. */
+const SKIP_UNRESPONSIVE_MS = 60_000;
+
+export interface EndpointRotation {
+  readonly use: (endpoint: string) => void;
+  readonly current: () => string;
+  /** True for an endpoint that gave no answer lately, while another one did. */
+  readonly recentlyUnresponsive: (endpoint: string) => boolean;
+  /** Asks this endpoint and no other. The result counts for later calls, too. */
+  readonly sendTo: <T>(
+    endpoint: string,
+    call: Call,
+    schema: z.ZodType<T>,
+    options?: CallOptions,
+  ) => Promise<T>;
+  readonly read: <T>(call: Call, schema: z.ZodType<T>, options?: CallOptions) => Promise<T>;
+  readonly write: <T>(call: Call, schema: z.ZodType<T>, options?: CallOptions) => Promise<T>;
+}
+
+export function createRotation(options: {
+  cluster: string;
+  endpoints: readonly string[];
+  send: Login['send'];
+  clock: Clock;
+}): EndpointRotation {
+  const { cluster, endpoints, send, clock } = options;
+  const [first] = endpoints;
+  if (first === undefined)
+    throw new InputError(`cluster ${cluster} has no API endpoint: give at least one in api.endpoints`);
+  let used = first;
+  const unresponsiveSince = new Map<string, number>();
+
+  /**
+   * The endpoints to try, the present one first. Those that were silent lately are left out, unless all were: then the present
+   * one is tried.
+   */
+  function candidates(): string[] {
+    const order = [used, ...endpoints.filter((endpoint) => endpoint !== used)];
+    const responsive = order.filter((endpoint) => !wasUnresponsive(endpoint));
+    return responsive.length === 0 ? [used] : responsive;
+  }
+
+  function wasUnresponsive(endpoint: string): boolean {
+    return clock.now() - (unresponsiveSince.get(endpoint) ?? -Infinity) < SKIP_UNRESPONSIVE_MS;
+  }
+
+  async function sendTo<T>(
+    endpoint: string,
+    call: Call,
+    schema: z.ZodType<T>,
+    callOptions?: CallOptions,
+  ): Promise<T> {
+    try {
+      const data = await send(endpoint, call, schema, callOptions);
+      unresponsiveSince.delete(endpoint);
+      return data;
+    } catch (error) {
+      // If the node behind the endpoint may hang, this doesn't count against the endpoint.
+      if (isNetworkFailure(error) && !nodeMayHang(call, error)) unresponsiveSince.set(endpoint, clock.now());
+      throw error;
+    }
+  }
+
+  async function read<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
+    const failures: RequestError[] = [];
+    const tryEndpoint = async (endpoint: string): Promise<{ data: T } | { refusal: unknown }> => {
+      try {
+        return { data: await sendTo(endpoint, call, schema, callOptions) };
+      } catch (error) {
+        // A node that has just booted may not know the address of another one yet.
+        if (!isNetworkFailure(error) && !isUnknownNode(error)) return { refusal: error };
+        failures.push(error);
+        throw error;
+      }
+    };
+    const left = candidates();
+    while (left.length > 0) {
+      // A node that hangs would take the full time of each endpoint, so all others are asked at once.
+      const next = left.splice(0, failures.some((error) => nodeMayHang(call, error)) ? left.length : 1);
+      const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
+      if (answer === null) continue;
+      if ('refusal' in answer) throw answer.refusal;
+      return answer.data;
+    }
+    throw failures.find(isUnknownNode) ?? combined(cluster, call, failures);
+  }
+
+  function write<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
+    return sendTo(used, call, schema, callOptions);
+  }
+
+  return {
+    use(endpoint) {
+      if (!endpoints.includes(endpoint))
+        throw new Error(`${endpoint} is not an endpoint${clusterSuffix(cluster)}`);
+      used = endpoint;
+      unresponsiveSince.delete(endpoint);
+    },
+    current: () => used,
+    recentlyUnresponsive: (endpoint) => wasUnresponsive(endpoint) && !endpoints.every(wasUnresponsive),
+    sendTo,
+    read,
+    write,
+  };
+}
+
+/** Whether the node behind the endpoint may be the silent one. That is possible if the request was sent. */
+function nodeMayHang({ node }: Call, { failure, outcome }: RequestError): boolean {
+  return node !== null && failure === 'timeout' && outcome === 'unknown';
+}
+
+/** Returns a single failure as it is, and several as one sentence, with each endpoint's reason. */
+function combined(cluster: string, call: Call, failures: readonly RequestError[]): RequestError {
+  const [only, second] = failures;
+  if (only === undefined) throw new Error(`no endpoint${clusterSuffix(cluster)} was asked`);
+  if (second === undefined) return only;
+  const reasons = failures.map((failure) => failure.message.slice(`${call.what}: `.length));
+  return new RequestError(
+    `${call.what}: no endpoint${clusterSuffix(cluster)} answers — ${reasons.join('; ')}`,
+    {
+      failure: only.failure,
+      outcome: failures.every((failure) => failure.outcome === 'not-sent') ? 'not-sent' : 'unknown',
+      hint: only.hint,
+      cause: failures,
+    },
+  );
+}

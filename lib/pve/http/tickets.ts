@@ -1,0 +1,270 @@
+/**
+ * Logs in as a user. `POST /access/ticket` gives a ticket, which goes into a cookie, and a token against forged requests
+ * (CSRF), which goes with every write. A ticket works on all nodes of a cluster, since they share the key that signs it.
+ * unmeasured: the answer to a good password was not recorded. Its fields are the schema's; a ticket's life of two hours and the
+ * renewal with the ticket itself as the password are Proxmox's documented behaviour.
+ */
+import { abortReason, DeadlineError, withDeadline, type Clock } from '../../util/clock.ts';
+import { registerSecret } from '../../util/redact.ts';
+import { formatDuration } from '../../util/units.ts';
+import type { CallOptions, Call, Transport } from './transport.ts';
+import { isNetworkFailure, RequestError } from './failure.ts';
+import { TicketReply } from '../replies/schemas.ts';
+import type * as z from 'zod';
+import { clusterSuffix } from '../../model/fragments.ts';
+
+export interface LoginOptions {
+  readonly cluster: string;
+  readonly transport: Transport;
+  /** Deadline of one request, milliseconds. */
+  readonly timeoutMs: number;
+  readonly clock: Clock;
+}
+
+export interface Login {
+  /** Sends a call with the ticket or token that it needs. @throws RequestError */
+  readonly send: <T>(endpoint: string, call: Call, schema: z.ZodType<T>, options?: CallOptions) => Promise<T>;
+  /** Ends all open requests. */
+  readonly close: () => void;
+}
+
+const MINUTE_MS = 60_000;
+/** From this age on a ticket is renewed, with the old one as the password, while work goes on with the old one. */
+const RENEW_MS = 90 * MINUTE_MS;
+/** Proxmox VE ends a ticket after two hours by the node's clock; ours may differ. */
+const TICKET_LIFETIME_MS = 115 * MINUTE_MS;
+/** How long an endpoint has for a login before another one is tried beside it: it may be dead. */
+const LOGIN_HEAD_START_MS = 1_000;
+/** A refused password is not sent again for this long, since more tries would only get the user locked out. */
+const REFUSAL_BACKOFF_MS = MINUTE_MS;
+
+interface Ticket {
+  readonly value: string;
+  readonly csrf: string;
+  /** When the ticket was asked for, which is not later than when it was made. */
+  readonly at: number;
+}
+
+/** Logs in at the first call. Nothing is kept on disk, so every run logs in anew. */
+export function createTicketLogin(
+  { user, password }: { readonly user: string; readonly password: string },
+  { cluster, transport, timeoutMs, clock }: LoginOptions,
+): Login {
+  let currentTicket: Ticket | null = null;
+  let refusal: { readonly at: number; readonly error: RequestError } | null = null;
+  const attempts = new Map<string, Promise<Ticket>>();
+  const closing = new AbortController();
+
+  function validTicket(): Ticket | null {
+    const age = currentTicket === null ? NaN : clock.now() - currentTicket.at;
+    // If the clock was set back, nobody knows how old the ticket is.
+    return age >= 0 && age < TICKET_LIFETIME_MS ? currentTicket : null;
+  }
+
+  /** Begins a login, one per endpoint at a time. The password is only sent after the endpoint's certificate has been accepted. */
+  function startLogin(endpoint: string): Promise<Ticket> {
+    const known = attempts.get(endpoint);
+    if (known !== undefined) return known;
+    const made = logIn(endpoint)
+      .then(
+        (ticket) => {
+          currentTicket = ticket;
+          return ticket;
+        },
+        (error: unknown) => {
+          if (isRefusal(error)) refusal = { at: clock.now(), error };
+          throw error;
+        },
+      )
+      .finally(() => attempts.delete(endpoint));
+    attempts.set(endpoint, made);
+    // Callers that wait for the ticket get the error; nobody waits for a renewal.
+    made.catch(() => undefined);
+    return made;
+  }
+
+  async function logIn(endpoint: string): Promise<Ticket> {
+    const old = validTicket();
+    if (old !== null) {
+      try {
+        return await post(endpoint, old.value);
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+      }
+    }
+    return post(endpoint, password);
+  }
+
+  async function post(endpoint: string, secret: string): Promise<Ticket> {
+    const at = clock.now();
+    const call: Call = {
+      method: 'POST',
+      path: '/access/ticket',
+      params: { username: user, password: secret },
+      what: `login as ${user}`,
+      node: null,
+    };
+    try {
+      const reply = await transport.send(endpoint, call, TicketReply, { timeoutMs, signal: closing.signal });
+      if (reply.NeedTFA || /^PVE:!?tfa/.test(reply.ticket ?? '')) throw secondFactor(cluster, user);
+      const { ticket: value, CSRFPreventionToken: csrf } = reply;
+      if (value === undefined || csrf === undefined)
+        throw new RequestError(`login as ${user}: the answer of ${endpoint} holds no ticket`, {
+          failure: 'answer',
+          outcome: 'refused',
+        });
+      registerSecret(value);
+      registerSecret(csrf);
+      return { value, csrf, at };
+    } catch (error) {
+      throw error instanceof RequestError && error.status === 401
+        ? wrongPassword(cluster, user, error)
+        : error;
+    }
+  }
+
+  /** The first ticket that any endpoint gives; rejects when this endpoint fails, or any endpoint refuses the password. */
+  async function obtain(endpoint: string): Promise<Ticket> {
+    const others = [...attempts].filter(([other]) => other !== endpoint).map(([, attempt]) => attempt);
+    // This never settles because of another endpoint's trouble.
+    const elsewhere = others.map((attempt) =>
+      attempt.catch((error: unknown) => {
+        if (isRefusal(error)) throw error;
+        return new Promise<never>(() => undefined);
+      }),
+    );
+    if (others.length > 0 && !attempts.has(endpoint)) {
+      const lead = clock.sleep(LOGIN_HEAD_START_MS, closing.signal).then(
+        () => null,
+        () => null,
+      );
+      const early = await Promise.race([...elsewhere, Promise.allSettled(others).then(() => null), lead]);
+      if (early !== null) return early;
+    }
+    return Promise.race([validTicket() ?? startLogin(endpoint), ...elsewhere]);
+  }
+
+  /** A ticket for this call. @throws RequestError: the call itself was not sent */
+  async function ticketFor(
+    endpoint: string,
+    call: Call,
+    limitMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Ticket> {
+    const known = validTicket();
+    if (known !== null) {
+      if (clock.now() - known.at >= RENEW_MS && !wasRecentlyRefused()) void startLogin(endpoint);
+      return known;
+    }
+    try {
+      if (refusal !== null && wasRecentlyRefused()) throw refusal.error;
+      return await withDeadline(clock, limitMs, signal, () => obtain(endpoint));
+    } catch (error) {
+      throw notSent(error, call, endpoint, limitMs, signal);
+    }
+  }
+
+  function wasRecentlyRefused(): boolean {
+    return refusal !== null && Math.abs(clock.now() - refusal.at) < REFUSAL_BACKOFF_MS;
+  }
+
+  function notSent(
+    error: unknown,
+    call: Call,
+    endpoint: string,
+    limitMs: number,
+    signal: AbortSignal | undefined,
+  ): unknown {
+    const fail = (message: string, failure: RequestError['failure'], hint?: string): RequestError =>
+      new RequestError(message, { failure, outcome: 'not-sent', login: true, hint, cause: error });
+    if (signal?.aborted === true)
+      return fail(`${call.what}: given up (${abortReason(signal).message})`, 'aborted');
+    if (error instanceof DeadlineError)
+      return fail(
+        `${call.what}: login as ${user}: ${endpoint}${clusterSuffix(cluster)} gave no ticket within ${formatDuration(limitMs)}`,
+        'timeout',
+      );
+    if (!(error instanceof RequestError)) return error;
+    if (error.failure === 'auth') return fail(error.message, 'auth', error.hint);
+    // Another endpoint may give a ticket, whatever kept this one from it.
+    const failure = isNetworkFailure(error) ? error.failure : 'network';
+    return fail(`${call.what}: ${error.message}`, failure, error.hint);
+  }
+
+  return {
+    async send(endpoint, call, schema, callOptions: CallOptions = {}) {
+      const end = clock.now() + (callOptions.timeoutMs ?? timeoutMs);
+      const left = (): number => Math.max(1, end - clock.now());
+      const before = currentTicket;
+      const sendWith = (ticket: Ticket) =>
+        transport.send(endpoint, call, schema, {
+          ...callOptions,
+          timeoutMs: left(),
+          headers: headersOf(ticket, call),
+        });
+      const ticket = await ticketFor(endpoint, call, left(), callOptions.signal);
+      try {
+        return await sendWith(ticket);
+      } catch (error) {
+        if (!(error instanceof RequestError) || error.status !== 401) throw error;
+        // The ticket ended early: the password was changed, or a node's clock differs. The next call gets a new one.
+        if (currentTicket === ticket) currentTicket = null;
+        // A 401 says that nothing was carried out, so asking again is safe; with a new ticket it is useless. A write is not
+        // repeated all the same: the 401 took three seconds and a login takes its own, while the conditions of the write (for a
+        // start: reads of the last ten seconds, the lease) were checked before them.
+        if (call.method !== 'GET' || ticket !== before) throw error;
+        return sendWith(await ticketFor(endpoint, call, left(), callOptions.signal));
+      }
+    },
+    close: () => closing.abort(new Error('the client is closed')),
+  };
+}
+
+/** A server decodes a cookie's value, and a ticket contains `+`, `/` and `=`. */
+function headersOf({ value, csrf }: Ticket, { method }: Call): Record<string, string> {
+  const cookie = `PVEAuthCookie=${encodeURIComponent(value)}`;
+  return method === 'GET' ? { cookie } : { cookie, csrfpreventiontoken: csrf };
+}
+
+/** Whether the credentials are wrong for every endpoint. */
+function isRefusal(error: unknown): error is RequestError {
+  return error instanceof RequestError && error.failure === 'auth';
+}
+
+function wrongPassword(cluster: string, user: string, error: RequestError): RequestError {
+  const said = error.raw === '' ? '401' : error.raw;
+  return new RequestError(
+    `the API${clusterSuffix(cluster)} refuses the password of ${user} (${said}): check that the user exists in that realm, is not expired or disabled, and that the password is the one given`,
+    {
+      failure: 'auth',
+      outcome: 'refused',
+      status: 401,
+      raw: error.raw,
+      hint: `pveum user list, and pveum passwd ${user} (realm pam: passwd on the node)`,
+    },
+  );
+}
+
+class SecondFactorError extends RequestError {}
+
+/** Whether the password was not accepted, so that nothing else was asked. */
+export function isLoginRefused(error: unknown): boolean {
+  return error instanceof RequestError && error.login && error.failure === 'auth';
+}
+
+/** Whether the password is right, but not enough. */
+export function isSecondFactor(error: unknown): boolean {
+  // A request that could not log in has the login's error as its cause.
+  return error instanceof SecondFactorError || (error instanceof RequestError && isSecondFactor(error.cause));
+}
+
+function secondFactor(cluster: string, user: string): RequestError {
+  return new SecondFactorError(
+    `user ${user}${clusterSuffix(cluster)} logs in with a second factor (TFA), which nobody is there to give`,
+    {
+      failure: 'auth',
+      outcome: 'refused',
+      hint: `use an API token: pveum user token add ${user} proxwarden --privsep 0, and api.token in the inventory`,
+    },
+  );
+}

@@ -1,0 +1,290 @@
+/**
+ * Sends a request to one endpoint: with a deadline on the injected clock and a limit on the answer's size. It sorts every
+ * failure into not-sent, refused or unknown, and never repeats anything.
+ */
+import type { Dispatcher } from 'undici';
+import type * as z from 'zod';
+import { abortReason, DeadlineError, withDeadline } from '../../util/clock.ts';
+import { ProxwardenError, PveError } from '../../util/errors.ts';
+import type { Tls } from '../../model/inventory/inventory.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { describeNetworkError, neverConnected, RequestError } from './failure.ts';
+import { explainResponse } from './messages.ts';
+import { readReply } from '../replies/reply.ts';
+import { Envelope, ErrorBody } from '../replies/schemas.ts';
+import { redact } from '../../util/redact.ts';
+import { formatDuration } from '../../util/units.ts';
+import { plainText } from '../../util/text.ts';
+import { onRequestStartHook } from './watch.ts';
+import { waitingFor } from '../../util/waits.ts';
+import { clusterSuffix } from '../../model/fragments.ts';
+
+export interface CallOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Deadline of this call instead of the cluster's own. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The description of a call, from which a request is built. */
+export interface Call {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Below `/api2/json`, its segments encoded. */
+  readonly path: string;
+  /**
+   * Sent in the query (GET, DELETE) or as a form. undefined ones are left out, booleans become 1 and 0, and a list repeats its
+   * name for each value.
+   */
+  readonly params?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
+  /** The call's name for people: `start of CT 101 on pve1`. */
+  readonly what: string;
+  /** The node that has to carry the call out, if it is about one. */
+  readonly node: string | null;
+}
+
+export interface TransportOptions {
+  readonly cluster: string;
+  /** The asking token or user, for messages: `proxwarden@pve!cli`, `proxwarden@pve`. */
+  readonly who: string;
+  readonly tls: Tls;
+  /** Deadline of one request, milliseconds. */
+  readonly timeoutMs: number;
+  readonly runtime: Pick<Runtime, 'clock' | 'dispatcher'>;
+}
+
+interface SendOptions extends CallOptions {
+  /** The headers with the ticket or the token. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface Transport {
+  /**
+   * Sends the call once and returns the answer's `data`, checked by `schema`.
+   * @throws RequestError, or the error of the dispatcher's set-up (an unreadable CA file: InputError)
+   */
+  readonly send: <T>(endpoint: string, call: Call, schema: z.ZodType<T>, options?: SendOptions) => Promise<T>;
+  /** The unreadable rows that replies so far were read without, one sentence each. */
+  readonly skipped: () => string[];
+  readonly close: () => Promise<void>;
+}
+
+/** All answers that we read are much smaller. A larger one is not from a PVE API. */
+const MAX_RESPONSE_BYTES = 10 * 1024 * 1024;
+
+interface RawResponse {
+  readonly status: number;
+  readonly reason: string;
+  readonly contentType: string;
+  /** Empty, unless the server has compressed the answer without being asked. */
+  readonly encoding: string;
+  /** null: it was larger than the limit. */
+  readonly body: string | null;
+}
+
+export function createTransport(options: TransportOptions): Transport {
+  const { cluster, who, tls, runtime } = options;
+  const dispatchers = new Map<string, Promise<Dispatcher>>();
+  const skipped = new Set<string>();
+
+  function dispatcherOf(endpoint: string): Promise<Dispatcher> {
+    const known = dispatchers.get(endpoint);
+    if (known !== undefined) return known;
+    const made = Promise.resolve(runtime.dispatcher(endpoint, tls));
+    dispatchers.set(endpoint, made);
+    return made;
+  }
+
+  async function exchange(
+    endpoint: string,
+    call: Call,
+    headers: Readonly<Record<string, string>>,
+    signal: AbortSignal,
+    started: () => void,
+  ): Promise<RawResponse> {
+    const { request } = await import('../../util/undici.ts');
+    const dispatcher = onRequestStartHook(await dispatcherOf(endpoint), started);
+    const form = encode(call.params ?? {});
+    const inQuery = call.method === 'GET' || call.method === 'DELETE';
+    const query = inQuery && form !== '' ? `?${form}` : '';
+    const response = await request(`${new URL(endpoint).origin}/api2/json${call.path}${query}`, {
+      dispatcher,
+      method: call.method,
+      signal,
+      headers: {
+        ...headers,
+        accept: 'application/json',
+        ...(inQuery || form === '' ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
+      },
+      body: inQuery || form === '' ? null : form,
+      // The deadline is ours, on the injected clock.
+      headersTimeout: 0,
+      bodyTimeout: 0,
+    });
+    const header = (name: string): string => [response.headers[name] ?? ''].flat()[0] ?? '';
+    return {
+      status: response.statusCode,
+      // A server may repeat the request in its answer, which is printed.
+      reason: sanitize(response.statusText),
+      contentType: sanitize(header('content-type')),
+      encoding: sanitize(header('content-encoding')),
+      body: await readBody(response.body),
+    };
+  }
+
+  async function send<T>(
+    endpoint: string,
+    call: Call,
+    schema: z.ZodType<T>,
+    callOptions: SendOptions = {},
+  ): Promise<T> {
+    const timeoutMs = callOptions.timeoutMs ?? options.timeoutMs;
+    let sent = false;
+    let answer: RawResponse;
+    try {
+      answer = await waitingFor(
+        `${call.node ?? new URL(endpoint).host.replace(/:8006$/, '')} to answer`,
+        withDeadline(runtime.clock, timeoutMs, callOptions.signal, (signal) =>
+          exchange(endpoint, call, callOptions.headers ?? {}, signal, () => {
+            sent = true;
+          }),
+        ),
+      );
+    } catch (error) {
+      // Errors of the connection's set-up have clear messages: an unreadable CA file, another certificate than the pinned one.
+      if (error instanceof ProxwardenError && !(error instanceof PveError)) throw error;
+      const outcome = sent && !neverConnected(error) ? 'unknown' : 'not-sent';
+      if (callOptions.signal?.aborted === true) {
+        const why = redact(abortReason(callOptions.signal).message);
+        throw new RequestError(`${call.what}: given up (${why})`, {
+          failure: 'aborted',
+          outcome,
+          cause: error,
+        });
+      }
+      const trouble = describeNetworkError(error);
+      const text = redact(
+        error instanceof DeadlineError && !sent
+          ? `no connection within ${formatDuration(timeoutMs)}`
+          : trouble.text,
+      );
+      const api = `${endpoint}${clusterSuffix(cluster)}`;
+      const sentence =
+        outcome === 'unknown' ? `${api} gave no complete answer: ${text}` : `cannot reach ${api}: ${text}`;
+      throw new RequestError(`${call.what}: ${sentence}`, {
+        failure: trouble.kind,
+        outcome,
+        hint: error instanceof PveError ? error.hint : trouble.kind === 'tls' ? TLS_HINT : undefined,
+        cause: error,
+      });
+    }
+    return parseResponse(endpoint, call, schema, answer);
+  }
+
+  function parseResponse<T>(endpoint: string, call: Call, schema: z.ZodType<T>, answer: RawResponse): T {
+    if (answer.status < 200 || answer.status >= 300) {
+      const raw = sanitize(serverMessage(answer));
+      const { message, ...rest } = explainResponse({
+        cluster,
+        endpoint,
+        who,
+        what: call.what,
+        node: call.node,
+        status: answer.status,
+        raw,
+      });
+      throw new RequestError(message, { ...rest, raw, status: answer.status });
+    }
+    const unusable = (why: string): RequestError =>
+      new RequestError(
+        `${call.what}: the answer of ${endpoint}${clusterSuffix(cluster)} cannot be used: ${why}`,
+        {
+          failure: 'answer',
+          // The server said 200, so the call may well have been carried out.
+          outcome: 'unknown',
+          status: answer.status,
+          hint: 'check that this endpoint is a Proxmox VE API (https://HOST:8006)',
+        },
+      );
+    if (answer.status !== 200)
+      throw unusable(`its status is ${answer.status}, which a Proxmox VE never gives`);
+    if (answer.body === null) throw unusable(`it is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`);
+    if (answer.encoding !== '' && answer.encoding !== 'identity')
+      throw unusable(`it is compressed (${plainText(answer.encoding, 20)}), which nobody asked for`);
+    if (!/\bjson\b/i.test(answer.contentType))
+      throw unusable(`it is ${describeType(answer)}, not JSON, so this is not a Proxmox VE API`);
+    const parsed = parseJson(answer.body);
+    if (parsed === undefined) throw unusable('its JSON is cut or broken');
+    const envelope = Envelope.safeParse(parsed);
+    if (!envelope.success) throw unusable('it has no "data", so this is not a Proxmox VE API');
+    const reply = readReply(schema, envelope.data.data);
+    if (!reply.ok) throw unusable(sanitize(`it is not as expected — ${reply.problem}`));
+    for (const row of reply.skipped)
+      skipped.add(sanitize(`${call.what}: skipped an unreadable row (${row})`));
+    return reply.data;
+  }
+
+  async function close(): Promise<void> {
+    const made = [...dispatchers.values()];
+    dispatchers.clear();
+    // If a dispatcher could not be made, its caller got the error already.
+    for (const result of await Promise.allSettled(made))
+      if (result.status === 'fulfilled') await result.value.destroy();
+  }
+
+  return { send, skipped: () => [...skipped], close };
+}
+
+const TLS_HINT =
+  'compare the fingerprint or CA in the inventory with `pvenode cert info` on that node; nothing was sent to it';
+
+/** PVE's form encoding: booleans are 1 and 0. */
+function encode(params: NonNullable<Call['params']>): string {
+  const form = new URLSearchParams();
+  for (const [key, value] of Object.entries(params))
+    if (typeof value === 'object') for (const one of value) form.append(key, one);
+    else if (value !== undefined)
+      form.append(key, typeof value === 'boolean' ? (value ? '1' : '0') : String(value));
+  return form.toString();
+}
+
+/** A longer text from a server helps nobody. */
+const MAX_SERVER_TEXT = 1000;
+
+/** Puts text from outside on one line, without secrets. */
+function sanitize(words: string): string {
+  return plainText(redact(words), MAX_SERVER_TEXT);
+}
+
+async function readBody(body: AsyncIterable<unknown>): Promise<string | null> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  // Leaving the loop early destroys the stream, and with it the connection.
+  for await (const chunk of body) {
+    if (!(chunk instanceof Uint8Array)) continue;
+    size += chunk.length;
+    if (size > MAX_RESPONSE_BYTES) return null;
+    chunks.push(Buffer.from(chunk));
+  }
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+/** The server's description of an error: the reason phrase, completed by the body if that says more. */
+function serverMessage({ reason, body }: RawResponse): string {
+  const parsed = ErrorBody.safeParse(parseJson(body ?? ''));
+  const words = (reason === '' ? (parsed.data?.message ?? '') : reason).trim();
+  const errors = Object.entries(parsed.data?.errors ?? {}).map(([name, text]) => `${name}: ${text.trim()}`);
+  return errors.length === 0 ? words : `${words.replace(/\.$/, '')}: ${errors.join('; ')}`;
+}
+
+function describeType({ contentType, body }: RawResponse): string {
+  if (/html/i.test(contentType) || /^\s*<(!doctype|html)/i.test(body ?? '')) return 'a web page';
+  return contentType === '' ? 'without a content type' : `of type ${plainText(contentType, 60)}`;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    const value: unknown = JSON.parse(text);
+    return value;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,100 @@
+/** The replies that only `doctor` reads, about the cluster's configuration. Loose, like those in replies/schemas.ts. */
+import * as z from 'zod';
+import { lenient, listOf, omitted } from './reply.ts';
+import { flag, number, seconds, text, integer } from './scalars.ts';
+
+/** In the schema this is a list; 9.1 answers with comma-separated text. */
+export const VzdumpDefaultsReply = z.looseObject({
+  'exclude-path': omitted(z.union([text, z.array(text)])),
+});
+
+/** A backup; without notes the field is missing, or empty. */
+export const VolumeReply = z.looseObject({ notes: omitted(text, '') });
+
+export const SnapshotsReply = listOf(z.looseObject({ name: text, snapstate: omitted(text) }));
+
+/** `/nodes/N/status`, seconds. */
+export const UptimeReply = z.looseObject({ uptime: number });
+
+/** Another part of the same reply, bytes. */
+export const MemoryReply = z.looseObject({ memory: z.looseObject({ total: number, used: number }) });
+
+/** `/nodes/N/capabilities/qemu/machines`. */
+export const MachineTypesReply = listOf(z.looseObject({ id: text }));
+
+export const ProcessorReply = z.looseObject({ cpuinfo: z.looseObject({ flags: text }) });
+
+/** A config of either kind of guest, for its `net0` … */
+export const GuestNetsReply = z.looseObject({});
+
+/** `time` is UTC; `localtime` is the same moment on the node's wall clock. */
+export const NodeTimeReply = z.looseObject({ time: seconds, timezone: lenient(text) });
+
+/** Retention as a property string (`keep-last=3`, as in GET /storage) or taken apart (as the schema has it for jobs). */
+const Retention = z.union([z.string(), z.record(z.string(), omitted(z.union([number, flag]), 0))]);
+
+/** Jobs and storages are sections of config files, which only have the keys that are set. */
+export const BackupJobsReply = listOf(
+  z.looseObject({
+    id: text,
+    enabled: omitted(flag, true),
+    storage: omitted(text),
+    schedule: omitted(text),
+    mode: omitted(text),
+    vmid: omitted(text),
+    exclude: omitted(text),
+    pool: omitted(text),
+    node: omitted(text),
+    'prune-backups': omitted(Retention),
+  }),
+);
+
+/** The guests are the children of the root. A deleted guest that the job still names has the type `unknown`. */
+export const IncludedVolumesReply = z.looseObject({
+  children: listOf(z.looseObject({ id: integer, type: text })),
+});
+
+export const StorageDefinitionsReply = listOf(
+  z.looseObject({
+    storage: text,
+    type: text,
+    shared: omitted(flag, false),
+    disable: omitted(flag, false),
+    sparse: omitted(flag, false),
+    server: omitted(text),
+    'prune-backups': omitted(Retention),
+    'encryption-key': omitted(text),
+    'max-protected-backups': omitted(integer),
+    path: omitted(text),
+    is_mountpoint: omitted(text),
+    'content-dirs': omitted(z.looseObject({ backup: omitted(text) })),
+    // NFS; CIFS and CephFS; Proxmox Backup Server.
+    export: omitted(text),
+    share: omitted(text),
+    subdir: omitted(text),
+    datastore: omitted(text),
+    namespace: omitted(text),
+    username: omitted(text),
+    fingerprint: omitted(text),
+    port: omitted(text),
+  }),
+);
+
+/** The nodes in corosync.conf, where a node without `quorum_votes` has one vote. Empty for a stand-alone node. */
+export const ConfigNodesReply = listOf(z.looseObject({ node: text, quorum_votes: omitted(number, 1) }));
+
+/** unmeasured: from Proxmox's source. Empty without a QDevice, and where corosync-qdevice does not run. */
+export const QdeviceReply = omitted(
+  z.looseObject({ Model: lenient(text), State: lenient(text), 'QNetd host': lenient(text) }),
+  {},
+);
+
+export const ReplicationReply = listOf(z.looseObject({ guest: integer, disable: omitted(flag, false) }));
+
+/** With `full=1`. For a user without tokens, such as root on a new cluster, `tokens` is null. */
+export const UsersReply = listOf(
+  z.looseObject({
+    userid: text,
+    tokens: omitted(listOf(z.looseObject({ tokenid: text, expire: seconds, privsep: flag })), []),
+  }),
+);

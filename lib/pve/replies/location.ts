@@ -1,0 +1,27 @@
+/** Reads from a storage's definition where its backups are. */
+import { posix } from 'node:path';
+import type * as z from 'zod';
+import type { StorageLocation } from '../../model/cluster/storage.ts';
+import type { StorageDefinitionsReply } from './inspect-schemas.ts';
+import { flag } from './scalars.ts';
+
+export function locationOf(definition: z.infer<typeof StorageDefinitionsReply>[number]): StorageLocation {
+  const { type, server, path, share, subdir = '', datastore, username, fingerprint, port } = definition;
+  if (type === 'pbs') {
+    const directory = posix.join(datastore ?? '', definition.namespace ?? '');
+    return { directory, ...present({ server }), pbs: present({ datastore, username, fingerprint, port }) };
+  }
+  const root = definition.export ?? share ?? path ?? '';
+  const directory = posix.join(root, subdir, definition['content-dirs']?.backup ?? 'dump', '.');
+  // Proxmox VE mounts network storages itself. For a directory the option is yes, no, or a path.
+  const { is_mountpoint: mounted = ['dir', 'btrfs'].includes(type) ? '0' : '1' } = definition;
+  const isMountPoint = flag.safeParse(mounted).data;
+  const mountPoint = isMountPoint === undefined ? mounted : isMountPoint ? path : undefined;
+  return { directory, ...present({ server, path, mountPoint }) };
+}
+
+function present(values: Readonly<Record<string, string | undefined>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(values).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
+  );
+}

@@ -1,0 +1,78 @@
+/** Reads the parts of a virtual machine's config that can make a restore fail. */
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
+import { RANDOM_DEVICE } from '../../model/cluster/mappings.ts';
+import type { GuestConfig } from './parse.ts';
+import { isOn } from './scalars.ts';
+
+const DISKS = ['scsi', 'virtio', 'sata', 'ide', 'efidisk', 'tpmstate'];
+/** The names by which qemu-server recognises its cloud-init drive. */
+const CLOUD_INIT = /[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2|vmdk))?$/;
+
+export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig {
+  const drives = DISKS.flatMap((bus) => numberedEntries(values, bus)).map(([key, value]) => {
+    const { media, volume = 'none' } = parsePropertyString(value);
+    return { key, value, media, volume };
+  });
+  const unused = numberedEntries(values, 'unused').map(([key, value]) => diskOf(key, value));
+  /** The value of an option whose name may be left out. */
+  const main = (key: string, name: string): string | null => {
+    const given = parsePropertyString(values[key] ?? '');
+    return given[name] ?? given['volume'] ?? null;
+  };
+  return {
+    privileged: false,
+    protection: isOn(values['protection']),
+    template: isOn(values['template']),
+    // QEMU runs every architecture.
+    arch: null,
+    memory: memoryBytes(values),
+    features: [],
+    hookscript: values['hookscript'] ?? null,
+    // A folder of the node that the guest shares counts as a device, too.
+    devices: [
+      ...['usb', 'hostpci', 'parallel', 'serial', 'virtiofs']
+        .flatMap((kind) => numberedEntries(values, kind))
+        // A socket, and a port for a viewer, are no devices of the node.
+        .filter(([, value]) => !/^(?:socket|(?:host=)?spice)\b/.test(value))
+        .map(([key, path]) => ({ key, path })),
+      // The other sources of random numbers are there on every node.
+      ...numberedEntries(values, 'rng')
+        .filter(([, value]) => value.split(/[=,]/).includes(RANDOM_DEVICE))
+        .map(([key]) => ({ key, path: RANDOM_DEVICE })),
+    ],
+    raw: [],
+    mounts: drives.filter(({ media }) => media !== 'cdrom').map(({ key, value }) => diskOf(key, value)),
+    ...(unused.length === 0 ? {} : { unused }),
+    nets: numberedEntries(values, 'net').map(([key, value]) => netOf(key, value)),
+    vm: {
+      args: values['args'] ?? null,
+      machine: main('machine', 'type'),
+      // Without KVM, QEMU emulates any processor.
+      cpu: isOn(values['kvm'] ?? '1') ? main('cpu', 'cputype') : null,
+      media: drives
+        .filter(({ media, volume }) => media === 'cdrom' && volume !== 'none' && !CLOUD_INIT.test(volume))
+        .map(({ key, volume }) => ({ key, source: volume })),
+      cloudInit: drives.some(({ volume }) => CLOUD_INIT.test(volume)),
+      agent: isOn(main('agent', 'enabled') ?? undefined),
+      hibernated: values['lock'] === 'suspended',
+    },
+  };
+}
+
+/** Reads a disk. It is in a backup unless it says `backup=0`. */
+function diskOf(key: string, value: string): Mount {
+  const { volume, file, size, backup, ...options } = parsePropertyString(value);
+  const source = volume ?? file ?? '';
+  const [isDevice, isIncluded] = [source.startsWith('/'), isOn(backup ?? '1')];
+  return {
+    key,
+    kind: isDevice ? 'device' : 'volume',
+    source,
+    path: '',
+    bytes: sizeBytes(size),
+    backup: !isDevice && isIncluded,
+    ...(isDevice && isIncluded ? { dumped: true } : {}),
+    options,
+  };
+}

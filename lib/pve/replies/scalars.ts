@@ -1,0 +1,45 @@
+/** Scalar values of PVE's replies. Perl doesn't keep numbers and strings apart, so both are accepted everywhere. */
+import * as z from 'zod';
+import { isReserved, plainText } from '../../util/text.ts';
+import { parseUpid } from './upid.ts';
+
+/** A number for calculations. A number that is larger than any size in bytes is refused. */
+export const number = z
+  .union([
+    z.number(),
+    z
+      .string()
+      .regex(/^-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/)
+      .transform(Number),
+  ])
+  .refine((value) => Math.abs(value) <= Number.MAX_SAFE_INTEGER);
+/** vmids and the like. */
+export const integer = number.refine(Number.isInteger);
+/** A time as PVE writes it, seconds since the epoch: before the year 10000, so that a date can be made of it. */
+export const seconds = number.refine((value) => value >= 0 && value < 253_402_300_800);
+export const text = z.union([z.string(), z.number()]).transform(String);
+/** A line that a program has written, and that people see. */
+export const line = text.transform((written) => plainText(written, 1000));
+/** Yes or no. Perl's own false is the empty string. */
+export const flag = z
+  .union([z.boolean(), text])
+  .transform(String)
+  .refine((value) => isOn(value) || /^(?:0|off|no|false|)$/i.test(value), { error: 'is neither 0 nor 1' })
+  .transform(isOn);
+
+/** Whether a value in Proxmox VE's files means yes; its answers say 1. */
+export function isOn(written: string | undefined): boolean {
+  return /^(?:1|on|yes|true)$/i.test(written ?? '');
+}
+
+/** A name by Proxmox VE's rules. Names become parts of requests, of file names and of shell arguments. */
+export const nodeName = named(/^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$/);
+export const storageId = named(/^[a-zA-Z][a-zA-Z0-9_.-]{0,98}[a-zA-Z0-9]$/);
+/** A UPID. */
+export const taskId = z.string().refine((upid) => parseUpid(upid) !== null, { error: 'is no UPID' });
+
+function named(pattern: RegExp) {
+  return text.refine((name) => pattern.test(name) && !isReserved(name), {
+    error: 'is no name that it can have',
+  });
+}

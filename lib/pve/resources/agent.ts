@@ -1,0 +1,97 @@
+/**
+ * Talks to the guest agent of a virtual machine: asks whether its system is up, and runs programs in it. Errors are those of
+ * the API: a node reports a silent agent after three seconds.
+ */
+import * as z from 'zod';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestPath } from '../calls.ts';
+import { RequestError } from '../http/failure.ts';
+import { lenient, omitted } from '../replies/reply.ts';
+import type { EndpointRotation } from '../http/rotation.ts';
+import { flag, text, integer } from '../replies/scalars.ts';
+import type { Call, CallOptions } from '../http/transport.ts';
+
+/** How a program has ended. */
+export interface AgentExecResult {
+  readonly exitCode: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Each method throws PveError. */
+export interface GuestAgent {
+  /** Resolves when the agent answers. Needs VM.GuestAgent.Audit. */
+  ping(node: string, vmid: number, options?: CallOptions): Promise<void>;
+  /** Starts a program with its arguments, and returns its pid; null: it does not exist. Needs VM.GuestAgent.Unrestricted. */
+  run(node: string, vmid: number, command: readonly string[], options?: CallOptions): Promise<number | null>;
+  /** Null: the program still runs. Its end can be read only once. */
+  execStatus(node: string, vmid: number, pid: number, options?: CallOptions): Promise<AgentExecResult | null>;
+}
+
+const StartedReply = z.looseObject({ pid: integer });
+const EndedReply = z.looseObject({
+  exited: flag,
+  exitcode: lenient(integer),
+  'out-data': omitted(text, ''),
+  'err-data': omitted(text, ''),
+});
+
+export function agentMethods({ read, write }: Pick<EndpointRotation, 'read' | 'write'>): GuestAgent {
+  const call = (
+    what: string,
+    [method, name]: readonly [Call['method'], string],
+    [node, vmid]: readonly [string, number],
+    params: NonNullable<Call['params']> = {},
+  ): Call => {
+    const guest = { vmid, type: 'qemu' } as const;
+    return {
+      method,
+      path: guestPath(node, guest, 'agent', name),
+      params,
+      what: `${what} the guest agent of ${guestLabel(guest)} on ${node}`,
+      node,
+    };
+  };
+  return {
+    async ping(node, vmid, options) {
+      // The ping changes nothing, so any endpoint may be asked, and again.
+      await read(call('asking', ['POST', 'ping'], [node, vmid]), z.unknown(), options);
+    },
+    async run(node, vmid, command, options) {
+      const request = call('running a program by', ['POST', 'exec'], [node, vmid], { command });
+      try {
+        return (await write(request, StartedReply, options)).pid;
+      } catch (error) {
+        if (isProgramMissing(error)) return null;
+        throw error;
+      }
+    },
+    async execStatus(node, vmid, pid, options) {
+      const request = call('reading the end of a program by', ['GET', 'exec-status'], [node, vmid], { pid });
+      const reply = await write(request, EndedReply, options);
+      return reply.exited
+        ? {
+            exitCode: reply.exitcode ?? -1,
+            stdout: reply['out-data'],
+            stderr: reply['err-data'],
+          }
+        : null;
+    },
+  };
+}
+
+/** Whether the node says that the agent does not respond, as while its system boots. */
+export function isAgentUnresponsive(error: unknown): boolean {
+  return (
+    error instanceof RequestError &&
+    /VM \d+ is not running|QEMU guest agent is not running|guest-\S+' failed - got timeout/.test(error.raw)
+  );
+}
+
+/** Proxmox VE 9.2 does not pass the agent's message on: it drops the connection, which the proxy reports as 596. */
+function isProgramMissing(error: unknown): boolean {
+  if (!(error instanceof RequestError)) return false;
+  return error.status === 596
+    ? /Broken pipe/.test(error.raw)
+    : /Failed to execute child process/.test(error.raw);
+}

@@ -1,0 +1,130 @@
+/** Reads one guest from its own node: its config, whether it runs, and who has started or stopped it. */
+import type * as z from 'zod';
+import type { Clock } from '../../util/clock.ts';
+import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { PveApi, TaskListEntry } from '../api.ts';
+import { archivedCall, configCall, getCall, guestPath } from '../calls.ts';
+import { isNetworkFailure, isPeerFailure } from '../http/failure.ts';
+import { guestDetailFrom, lastPowerTask, standbyFrom, runningStartTask } from '../replies/guest.ts';
+import type { GuestKindCache } from '../kinds.ts';
+import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
+import { diskBytesOf, isStoppedForBackup, isBackupOnlyQemu, standstillOf } from '../qemu.ts';
+import type { EndpointRotation } from '../http/rotation.ts';
+import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from '../replies/schemas.ts';
+import type { CallOptions } from '../http/transport.ts';
+
+const NO_TASKS = { lastTask: null, starting: undefined, tasks: [] };
+
+/** `alone`: nobody else uses the reading token or user. */
+export function detailMethods(
+  { read }: Pick<EndpointRotation, 'read'>,
+  { cluster, clock, alone }: { readonly cluster: string; readonly clock: Clock; readonly alone: boolean },
+  kinds: GuestKindCache,
+  { tasks, taskLog, runningTasks }: Pick<PveApi, 'tasks' | 'taskLog' | 'runningTasks'>,
+): Pick<PveApi, 'guestDetail' | 'config' | 'nets'> {
+  /** The guest's status; null: no answer now. */
+  async function statusOf(
+    node: string,
+    guest: GuestRef,
+    options?: CallOptions,
+  ): Promise<z.infer<typeof GuestStatusReply> | null> {
+    const call = getCall(
+      `reading the status of ${guestLabel(guest)} on ${node}`,
+      node,
+      guestPath(node, guest, 'status', 'current'),
+    );
+    try {
+      return await read(call, GuestStatusReply, options);
+    } catch (error) {
+      // The config may come from the cluster's file system while the node itself is silent.
+      if (isPeerFailure(error) || isNetworkFailure(error)) return null;
+      // An unreadable status is unknown, and must not hide what the config forbids.
+      if (error instanceof PveError && error.status === 200) return null;
+      throw error;
+    }
+  }
+
+  /** The guest's start and stop tasks. Without an answer, or without the right to see others' tasks, they stay unknown. */
+  async function powerTasksOf(
+    node: string,
+    vmid: number,
+    options?: CallOptions,
+  ): Promise<Pick<GuestDetail, 'lastTask'> & { starting: string | undefined; tasks: TaskListEntry[] }> {
+    try {
+      const newest = await tasks(node, { vmid, since: 0 }, options);
+      const last = lastPowerTask(newest, { alone });
+      const forBackup = await isStoppedForBackup({ node, vmid, last }, newest, { tasks, taskLog }, options);
+      const lastTask = last === null || !forBackup ? last : { ...last, forBackup };
+      return { lastTask, starting: runningStartTask(newest), tasks: newest };
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, options?.signal);
+      return NO_TASKS;
+    }
+  }
+
+  async function configOf(node: string, vmid: number, options?: CallOptions) {
+    return kinds.withKind(vmid, options, async (guest) => ({
+      guest,
+      reply: await read(configCall(node, guest), ConfigReply, options),
+    }));
+  }
+
+  return {
+    async guestDetail(node, vmid, { statusMs, ...options } = {}) {
+      const readAt = clock.now();
+      const { reply, guest } = await configOf(node, vmid, options);
+      const config = configFromReply(reply);
+      const facts = configFacts(config, guest.type);
+      const reported =
+        statusMs === 0
+          ? null
+          : await statusOf(node, guest, { ...options, timeoutMs: statusMs ?? options.timeoutMs });
+      const reportedStatus = reported?.status ?? null;
+      const startedAt =
+        reportedStatus === 'running' && reported?.uptime !== undefined
+          ? clock.now() - reported.uptime * 1000
+          : undefined;
+      const isPrelaunch = reported?.qmpstatus === 'prelaunch';
+      const isBeingBackedUp = isPrelaunch && facts.lock === 'backup';
+      const power =
+        reportedStatus === 'stopped' || isPrelaunch ? await powerTasksOf(node, vmid, options) : NO_TASKS;
+      const isStillPrelaunch = async (): Promise<boolean> =>
+        (await statusOf(node, guest, options))?.qmpstatus === 'prelaunch';
+      const savedStopped =
+        isPrelaunch &&
+        (await isBackupOnlyQemu(
+          { node, vmid, lock: facts.lock, lastTask: power.lastTask, startedAt },
+          { runningTasks, taskLog, isEmpty: isStillPrelaunch },
+          options,
+        ));
+      const status = savedStopped ? 'stopped' : reportedStatus;
+      const standby = standbyFrom({ cluster, node, ...guest, readAt }, config, facts, {
+        status: isBeingBackedUp ? 'stopped' : status,
+        tasks: power.tasks,
+      });
+      return guestDetailFrom({
+        digest: config.values['digest'],
+        node,
+        ...guest,
+        readAt,
+        facts,
+        status,
+        startedAt,
+        standby,
+        savedStopped,
+        standstill: reported === null ? undefined : standstillOf(reported),
+        diskBytes: reported === null ? undefined : diskBytesOf(reported),
+        ...power,
+      });
+    },
+    config: async (node, vmid, options) => configFromReply((await configOf(node, vmid, options)).reply),
+    nets: async (node, of, options) =>
+      netLines(
+        'volid' in of
+          ? configFromText(await read(archivedCall(node, of.volid), ExtractedConfigReply, options))
+          : configFromReply((await configOf(node, of.vmid, options)).reply),
+      ),
+  };
+}

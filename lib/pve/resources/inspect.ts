@@ -1,0 +1,265 @@
+/** The reads that only `doctor` needs, about the cluster's configuration. Reads only. */
+import type { Snapshot } from '../../model/cluster/backup-lock.ts';
+import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
+import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import type { TagAccess } from '../../model/cluster/tag-access.ts';
+import { readTagAccess } from './tags.ts';
+import type { CallOptions } from '../http/transport.ts';
+import { getCall, guestPath, path } from '../calls.ts';
+import { locationOf } from '../replies/location.ts';
+import * as schemas from '../replies/inspect-schemas.ts';
+import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
+import type { EndpointRotation } from '../http/rotation.ts';
+
+/** How many tasks are read. A job saves all its guests in one task; ProxWarden, and a person, use one for each guest. */
+const BACKUP_TASKS_MAX = 10;
+
+/** Each method throws PveError. */
+export interface Inspection {
+  /** The node's clock, epoch ms in whole seconds. Needs Sys.Audit on the node. */
+  nodeTime(node: string, options?: CallOptions): Promise<number>;
+  /** The node's time zone, `Europe/Berlin`; undefined: it does not say. Needs Sys.Audit on the node. */
+  timeZone(node: string, options?: CallOptions): Promise<string | undefined>;
+  nodeVersion(node: string, options?: CallOptions): Promise<string>;
+  /** When the node was started, epoch ms by its own clock, accurate to two seconds. Needs Sys.Audit on the node. */
+  bootedAt(node: string, options?: CallOptions): Promise<number>;
+  /** The node's memory by its own report, bytes. Needs Sys.Audit on the node. */
+  memory(node: string, options?: CallOptions): Promise<{ readonly total: number; readonly used: number }>;
+  /** A guest's MAC addresses, upper case. Needs VM.Audit on it. */
+  macsOf(
+    guest: { readonly type: 'lxc' | 'qemu'; readonly node: string; readonly vmid: number },
+    options?: CallOptions,
+  ): Promise<readonly string[]>;
+  /** The guest's status by its own node now: `running`, `stopped`. Needs VM.Audit on it. */
+  statusOf(guest: Parameters<Inspection['macsOf']>[0], options?: CallOptions): Promise<string>;
+  /** The same; for a running virtual machine, the state of its QEMU: `running`, `paused`, `io-error`, `prelaunch`. */
+  stateOf(guest: Parameters<Inspection['macsOf']>[0], options?: CallOptions): Promise<string>;
+  /** Machine types that the node's QEMU knows: `pc-i440fx-10.1`, `pc-q35-9.2+pve1`. */
+  machineTypes(node: string, options?: CallOptions): Promise<string[]>;
+  /** Flags of the node's processor, as Linux names them: `avx2`. */
+  processorFlags(node: string, options?: CallOptions): Promise<string[]>;
+  /** Paths that the node's /etc/vzdump.conf leaves out of every backup. Needs Datastore.Audit on the storage. */
+  excludedPaths(node: string, storage: string, options?: CallOptions): Promise<string[]>;
+  /** All lines of a backup's notes, since lists of a Proxmox Backup Server only have the first one. */
+  backupNotes(node: string, volid: string, options?: CallOptions): Promise<string>;
+  /** Privileges by path; true: they hold for the paths below it as well. */
+  privileges(options?: CallOptions): Promise<Record<string, Record<string, boolean>>>;
+  /** The asking token; null: it may not read its own entry, which needs Sys.Audit on `/`. `expires`: epoch ms, null: never. */
+  token(
+    user: string,
+    token: string,
+    options?: CallOptions,
+  ): Promise<{ readonly expires: number | null; readonly separated: boolean } | null>;
+  /** Scheduled backups, and the guests that they cover. Needs Sys.Audit on `/`. */
+  backupJobs(options?: CallOptions): Promise<BackupJob[]>;
+  /** UPIDs of the newest backup tasks that have ended on a node, newest first. Needs Sys.Audit on the node. */
+  backupTasks(node: string, options?: CallOptions): Promise<string[]>;
+  storages(options?: CallOptions): Promise<StorageDefinition[]>;
+  /** Votes by node, in corosync's configuration. Needs Sys.Audit on `/`. Empty for a stand-alone node. */
+  votes(options?: CallOptions): Promise<Record<string, number>>;
+  /**
+   * The QDevice as the asked node sees it (`endpoint`: that one and no other); null: there is none, or the node's
+   * corosync-qdevice has ended. `state`: `Connected`. Needs Sys.Audit on `/`.
+   */
+  qdevice(
+    options?: CallOptions & { readonly endpoint?: string },
+  ): Promise<{ readonly state: string; readonly host: string } | null>;
+  /** A guest's snapshots. Needs VM.Audit on it. */
+  snapshots(node: string, guest: GuestRef, options?: CallOptions): Promise<Snapshot[]>;
+  /** The tags that the asking token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
+  tagAccess(options?: CallOptions): Promise<TagAccess>;
+  /** vmids with an enabled replication job. */
+  replicated(options?: CallOptions): Promise<number[]>;
+}
+
+export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendTo' | 'read'>): Inspection {
+  async function guestsOf(id: string, options?: CallOptions): Promise<BackupJob['guests']> {
+    const call = getCall(
+      `reading what backup job ${id} covers`,
+      null,
+      path('cluster', 'backup', id, 'included_volumes'),
+    );
+    const { children } = await read(call, schemas.IncludedVolumesReply, options);
+    return children.filter(({ type }) => type !== 'unknown').map((guest) => guest.id);
+  }
+
+  async function statusReply(
+    { type, node, vmid }: Parameters<Inspection['macsOf']>[0],
+    options?: CallOptions,
+  ) {
+    const where = path('nodes', node, type, vmid, 'status', 'current');
+    return read(
+      getCall(`reading the state of guest ${vmid} on ${node}`, node, where),
+      GuestStatusReply,
+      options,
+    );
+  }
+
+  return {
+    async nodeTime(node, options) {
+      const call = getCall(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
+      return (await read(call, schemas.NodeTimeReply, options)).time * 1000;
+    },
+    async timeZone(node, options) {
+      const call = getCall(`reading the time zone of ${node}`, node, path('nodes', node, 'time'));
+      return (await read(call, schemas.NodeTimeReply, options)).timezone;
+    },
+    async nodeVersion(node, options) {
+      const call = getCall(`reading the version of ${node}`, node, path('nodes', node, 'version'));
+      return (await read(call, VersionReply, options)).version;
+    },
+    async bootedAt(node, options) {
+      const status = getCall(`reading how long ${node} has run`, node, path('nodes', node, 'status'));
+      const time = getCall(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
+      const [{ uptime }, now] = await Promise.all([
+        read(status, schemas.UptimeReply, options),
+        read(time, schemas.NodeTimeReply, options),
+      ]);
+      return (now.time - uptime) * 1000;
+    },
+    async memory(node, options) {
+      const call = getCall(`reading the memory of ${node}`, node, path('nodes', node, 'status'));
+      return (await read(call, schemas.MemoryReply, options)).memory;
+    },
+    async macsOf({ type, node, vmid }, options) {
+      const where = path('nodes', node, type, vmid, 'config');
+      const call = getCall(`reading the configuration of guest ${vmid} on ${node}`, node, where);
+      const config = await read(call, schemas.GuestNetsReply, options);
+      const nets = Object.entries(config).flatMap(([key, value]) =>
+        /^net\d+$/.test(key) ? [String(value).toUpperCase()] : [],
+      );
+      return nets.flatMap((net) => net.match(/(?:[0-9A-F]{2}:){5}[0-9A-F]{2}/) ?? []);
+    },
+    statusOf: async (guest, options) => (await statusReply(guest, options)).status,
+    async stateOf(guest, options) {
+      const { status, qmpstatus } = await statusReply(guest, options);
+      return status === 'running' ? (qmpstatus ?? status) : status;
+    },
+    async machineTypes(node, options) {
+      const where = path('nodes', node, 'capabilities', 'qemu', 'machines');
+      const call = getCall(`reading the machine types of ${node}`, node, where);
+      return (await read(call, schemas.MachineTypesReply, options)).map(({ id }) => id);
+    },
+    async processorFlags(node, options) {
+      const call = getCall(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
+      return (await read(call, schemas.ProcessorReply, options)).cpuinfo.flags.split(/\s+/);
+    },
+    async excludedPaths(node, storage, options) {
+      const where = path('nodes', node, 'vzdump', 'defaults');
+      const call = getCall(`reading the backup defaults of ${node}`, node, where, { storage });
+      const paths = (await read(call, schemas.VzdumpDefaultsReply, options))['exclude-path'] ?? [];
+      return (typeof paths === 'string' ? paths.split(',') : paths)
+        .map((one) => one.trim())
+        .filter((one) => one !== '');
+    },
+    async backupNotes(node, volid, options) {
+      const where = path('nodes', node, 'storage', storageOf(volid), 'content', volid);
+      const call = getCall(`reading the notes of backup ${volid}`, node, where);
+      return (await read(call, schemas.VolumeReply, options)).notes;
+    },
+    async snapshots(node, guest, options) {
+      const where = guestPath(node, guest, 'snapshot');
+      const call = getCall(`reading the snapshots of ${guestLabel(guest)}`, node, where);
+      // The list also has an entry for the container's present state.
+      return (await read(call, schemas.SnapshotsReply, options))
+        .filter(({ name }) => name !== 'current')
+        .map(({ name, snapstate }) => ({ name, isUnfinished: snapstate !== undefined }));
+    },
+    async privileges(options) {
+      const call = getCall('reading the token’s privileges', null, '/access/permissions');
+      return read(call, PermissionsReply, options);
+    },
+    async token(user, token, options) {
+      // The token's entry is read from the list of users, since a token has no right to ask for it directly.
+      const call = getCall('reading when the token expires', null, '/access/users', { full: 1 });
+      const users = await read(call, schemas.UsersReply, options);
+      const found = users
+        .find((candidate) => candidate.userid === user)
+        ?.tokens.find((candidate) => candidate.tokenid === token);
+      if (found === undefined) return null;
+      const { expire, privsep } = found;
+      return { expires: expire === 0 ? null : expire * 1000, separated: privsep };
+    },
+    async backupJobs(options) {
+      const call = getCall('reading the scheduled backups', null, '/cluster/backup');
+      const jobs = await read(call, schemas.BackupJobsReply, options);
+      return Promise.all(
+        jobs.map(async (job) => ({
+          id: job.id,
+          enabled: job.enabled,
+          storage: job.storage ?? null,
+          schedule: job.schedule ?? null,
+          mode: job.mode ?? null,
+          byVmid: job.vmid !== undefined,
+          vmids: vmidsIn(job.vmid),
+          excluded: vmidsIn(job.exclude),
+          pool: job.pool ?? null,
+          ...(job.node === undefined ? {} : { node: job.node }),
+          retention: job['prune-backups'] === undefined ? null : retention(job['prune-backups']),
+          guests: await guestsOf(job.id, options),
+        })),
+      );
+    },
+    async backupTasks(node, options) {
+      const query = { typefilter: 'vzdump', source: 'archive', limit: BACKUP_TASKS_MAX };
+      const call = getCall(`reading the backup tasks of ${node}`, node, path('nodes', node, 'tasks'), query);
+      return (await read(call, TasksReply, options)).map(({ upid }) => upid);
+    },
+    async storages(options) {
+      const reply = await read(
+        getCall('reading the storages', null, '/storage'),
+        schemas.StorageDefinitionsReply,
+        options,
+      );
+      return reply.map((one) => ({
+        storage: one.storage,
+        type: one.type,
+        shared: one.shared,
+        disabled: one.disable,
+        sparse: one.sparse,
+        retention: retention(one['prune-backups'] ?? ''),
+        encryptionKey: one['encryption-key'] ?? null,
+        maxProtected: one['max-protected-backups'] ?? null,
+        location: locationOf(one),
+      }));
+    },
+    async votes(options) {
+      const call = getCall('reading the cluster’s votes', null, '/cluster/config/nodes');
+      const reply = await read(call, schemas.ConfigNodesReply, options);
+      return Object.fromEntries(reply.map(({ node, quorum_votes: votes }) => [node, votes]));
+    },
+    async qdevice({ endpoint, ...options } = {}) {
+      const call = getCall('reading the state of the QDevice', null, '/cluster/config/qdevice');
+      const reply = await (endpoint === undefined
+        ? read(call, schemas.QdeviceReply, options)
+        : sendTo(endpoint, call, schemas.QdeviceReply, options));
+      return Object.keys(reply).length === 0
+        ? null
+        : { state: reply.State ?? 'unknown', host: reply['QNetd host'] ?? '' };
+    },
+    tagAccess: (options) => readTagAccess({ read }, options),
+    async replicated(options) {
+      const call = getCall('reading the replication jobs', null, '/cluster/replication');
+      const reply = await read(call, schemas.ReplicationReply, options);
+      return [...new Set(reply.filter((job) => !job.disable).map((job) => job.guest))];
+    },
+  };
+}
+
+/** The retention: `keep-last=3,keep-daily=7`, or the same as an object. */
+function retention(given: string | Readonly<Record<string, number | boolean>>): Retention {
+  const pairs =
+    typeof given === 'string'
+      ? given.split(',').map((part) => part.split('=').map((word) => word.trim()))
+      : Object.entries(given).map(([name, value]) => [name, String(Number(value))]);
+  return Object.fromEntries(
+    pairs.flatMap(([name = '', value = '']) =>
+      /^[1-9]\d*$/.test(value) ? [[name, Number(value)] as const] : [],
+    ),
+  );
+}
+
+function vmidsIn(list = ''): number[] {
+  return list.split(/[\s,;]+/).flatMap((id) => (/^\d+$/.test(id) ? [Number(id)] : []));
+}

@@ -1,0 +1,99 @@
+/** The client's calls about nodes: the view of each endpoint, whether a node answers, and what is on it. */
+import * as z from 'zod';
+import { messageOf } from '../../util/errors.ts';
+import type { PveApi } from '../api.ts';
+import { getCall, path, powerNodeCall } from '../calls.ts';
+import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
+import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from '../http/failure.ts';
+import type { EndpointRotation } from '../http/rotation.ts';
+import {
+  ClusterStatusReply,
+  HaStatusReply,
+  NetstatReply,
+  NetworkReply,
+  NodeMachineReply,
+  NodeStatusReply,
+} from '../replies/schemas.ts';
+import type { Login } from '../http/tickets.ts';
+
+// Short deadlines, to find silent endpoints. A refused login takes its three seconds and must not look like silence. An
+// endpoint that was silent a moment ago is asked again, as it may live now, but has less time.
+const ENDPOINT_VIEW_MS = 4000;
+const UNRESPONSIVE_ENDPOINT_MS = 1000;
+const NODE_ANSWERS_MS = 5000;
+
+type Methods = Pick<PveApi, 'endpointView' | 'nodeAnswers' | 'netstat' | 'nodeFacts' | 'powerNode'>;
+
+/** `send`: for questions that only the present endpoint is asked, and whose failures don't count against it. */
+export function nodeMethods(
+  rotation: Pick<EndpointRotation, 'sendTo' | 'read' | 'write' | 'current' | 'recentlyUnresponsive'>,
+  send: Login['send'],
+): Methods {
+  const { read } = rotation;
+  return {
+    async endpointView(endpoint, options = {}) {
+      const defaultTimeoutMs = rotation.recentlyUnresponsive(endpoint)
+        ? UNRESPONSIVE_ENDPOINT_MS
+        : ENDPOINT_VIEW_MS;
+      const limits = { ...options, timeoutMs: options.timeoutMs ?? defaultTimeoutMs };
+      const call = getCall('reading the cluster status', null, '/cluster/status');
+      try {
+        const view = endpointViewFrom(
+          endpoint,
+          await rotation.sendTo(endpoint, call, ClusterStatusReply, limits),
+        );
+        if (view.quorate) return view;
+        // After `pvecm expected 1` the cluster status goes on denying the quorum, but the HA manager knows (recorded on 9.1).
+        const quorumCall = getCall('reading whether the node has quorum', null, '/cluster/ha/status/current');
+        try {
+          const haStatus = await rotation.sendTo(endpoint, quorumCall, HaStatusReply, limits);
+          return { ...view, quorate: haStatus.some((one) => one.type === 'quorum' && one.quorate) };
+        } catch (error) {
+          // The endpoint has answered, so it isn't silent; but without this fact it counts as without quorum.
+          return { ...view, error: messageOf(error) };
+        }
+      } catch (error) {
+        return failedEndpointView(endpoint, error);
+      }
+    },
+    async nodeAnswers(node, options = {}) {
+      const call = getCall(`asking whether ${node} answers`, node, path('nodes', node, 'status'));
+      try {
+        const limits = { ...options, timeoutMs: options.timeoutMs ?? NODE_ANSWERS_MS };
+        await send(rotation.current(), call, NodeStatusReply, limits);
+        return true;
+      } catch (error) {
+        // The node was not even asked.
+        if (error instanceof RequestError && error.login) throw error;
+        if (isPeerFailure(error) || isUnknownNode(error) || isNetworkFailure(error)) return false;
+        // Any other answer counts as a sign of life, since a refusal is not enough to call a node dead.
+        if (error instanceof RequestError && error.status !== undefined) return true;
+        throw error;
+      }
+    },
+    async netstat(node, options) {
+      const call = getCall(
+        `reading the network interfaces of ${node}’s guests`,
+        node,
+        path('nodes', node, 'netstat'),
+      );
+      const reply = await read(call, NetstatReply, options);
+      return [...new Set(reply.map((entry) => entry.vmid))].toSorted((a, b) => a - b);
+    },
+    async nodeFacts(node, options) {
+      // Vnets are only listed with this parameter.
+      const network = getCall(`reading the bridges of ${node}`, node, path('nodes', node, 'network'), {
+        type: 'any_bridge',
+      });
+      const status = getCall(`reading the processor of ${node}`, node, path('nodes', node, 'status'));
+      const [bridges, kernel] = await Promise.all([
+        read(network, NetworkReply, options),
+        read(status, NodeMachineReply, options),
+      ]);
+      return { bridges: bridgesFrom(bridges), machine: kernel['current-kernel']?.machine ?? null };
+    },
+    async powerNode(node, command, options) {
+      await rotation.write(powerNodeCall(node, command), z.unknown(), options);
+    },
+  };
+}

@@ -1,0 +1,62 @@
+/** The client's calls that say when containers, and whole nodes, were started and stopped. */
+import { getOwn } from '../../util/lists.ts';
+import { PowerTask } from '../../model/cluster/observation.ts';
+import type { PveApi, TaskListEntry } from '../api.ts';
+import { getCall, path } from '../calls.ts';
+import { isSuccessStatus, taskEntries } from '../replies/guest.ts';
+import type { EndpointRotation } from '../http/rotation.ts';
+import { TasksReply } from '../replies/schemas.ts';
+
+const NODE_TASKS_MAX = 10;
+/** A machine that is hibernated stops, too. The last observation is stored, and an older runner knows no other words for it. */
+const PLAIN: Readonly<Record<string, string>> = { qmsuspend: 'qmstop', qmresume: 'qmstart' };
+
+type Methods = Pick<PveApi, 'powerTasks' | 'nodePowerTasks'>;
+
+/** `self`: the reading token or user, as UPIDs name it. `alone`: nobody else uses it. */
+export function powerTaskMethods(
+  { read }: Pick<EndpointRotation, 'read'>,
+  { self, alone }: { readonly self: string; readonly alone: boolean },
+): Methods {
+  return {
+    async powerTasks(callOptions) {
+      const call = getCall('reading the cluster’s list of tasks', null, '/cluster/tasks');
+      return powerTasksFrom(taskEntries(await read(call, TasksReply, callOptions), self), alone);
+    },
+    async nodePowerTasks(node, callOptions) {
+      const lists = await Promise.all(
+        ['stopall', 'startall'].map(async (typefilter) => {
+          const query = { typefilter, source: 'all', limit: NODE_TASKS_MAX };
+          const call = getCall(
+            `reading when ${node} was shut down and started`,
+            node,
+            path('nodes', node, 'tasks'),
+            query,
+          );
+          return taskEntries(await read(call, TasksReply, callOptions), self);
+        }),
+      );
+      return powerTasksFrom(lists.flat(), alone);
+    },
+  };
+}
+
+function powerTasksFrom(entries: readonly TaskListEntry[], alone: boolean): PowerTask[] {
+  return entries.flatMap((entry): PowerTask[] => {
+    const type = PowerTask.shape.type.safeParse(getOwn(PLAIN, entry.type) ?? entry.type);
+    if (!type.success) return [];
+    const { node, id, user, startedAt, endedAt, exitstatus, ours } = entry;
+    return [
+      {
+        node,
+        type: type.data,
+        vmid: /^\d{1,9}$/.test(id) ? Number(id) : null,
+        user,
+        startedAt,
+        endedAt,
+        ok: isSuccessStatus(exitstatus),
+        ...(ours && alone ? { ours } : {}),
+      },
+    ];
+  });
+}

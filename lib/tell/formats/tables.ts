@@ -1,0 +1,55 @@
+/** Writes tables for people: values in, text out, without secrets. */
+import { redact } from '../../util/redact.ts';
+import { oneLine } from '../../util/text.ts';
+import { wrapText } from './wrap.ts';
+
+const GAP = 2;
+/** Other columns are dropped until the last one has this much room for its text. */
+const PREFERRED_TEXT_WIDTH = 32;
+/** With less room than this, the text would have one word per line, so it goes below the row. */
+const MIN_TEXT_WIDTH = 24;
+const BELOW = '    ';
+
+/**
+ * Writes left-aligned columns, two spaces apart. If the table is wider than `width`, the columns in `least` are dropped, the
+ * first one first, as far as needed; the text of the last column is broken between words, or goes below its row if there is no
+ * room beside it. Nothing else is ever cut, since people have to type ids.
+ */
+export function table(
+  header: readonly string[],
+  rows: readonly (readonly string[])[],
+  width = 200,
+  droppable: readonly string[] = [],
+): string {
+  const all = [header, ...rows].map((row) => header.map((_, column) => redact(oneLine(row[column] ?? ''))));
+  const widths = header.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+  const last = header.length - 1;
+  /** The columns without the first `count` of `least`, and the room that all but the last one take. */
+  const without = (count: number): { columns: number[]; head: number } => {
+    const gone = new Set(droppable.slice(0, count));
+    const columns = widths.map((_, column) => column).filter((column) => !gone.has(header[column] ?? ''));
+    const head = columns.filter((column) => column !== last);
+    return { columns: head, head: head.reduce((sum, column) => sum + (widths[column] ?? 0) + GAP, 0) };
+  };
+  const choices = Array.from({ length: droppable.length + 1 }, (_, count) => without(count));
+  const leaves = (room: number, { head }: { readonly head: number }): boolean =>
+    head + (last === 0 ? 0 : Math.min(widths[last] ?? 0, room)) <= width;
+  const beside =
+    choices.find((choice) => leaves(PREFERRED_TEXT_WIDTH, choice)) ??
+    choices.findLast((choice) => leaves(MIN_TEXT_WIDTH, choice));
+  const bare = without(droppable.length);
+  // If most texts are short, they are worth more than the least important columns.
+  const short = rows.filter((row) => bare.head + (row[last]?.length ?? 0) <= width).length * 2 > rows.length;
+  const { columns, head } =
+    beside ?? (short ? bare : (choices.find((choice) => choice.head - GAP <= width) ?? bare));
+  const lines = all.flatMap((row, index) => {
+    const start = columns.map((column) => (row[column] ?? '').padEnd(widths[column] ?? 0) + ' '.repeat(GAP));
+    const tail = row[last] ?? '';
+    if (head + tail.length <= width) return [start.join('') + tail];
+    const broken = wrapText(tail, width, beside === undefined ? BELOW : ' '.repeat(head));
+    if (beside === undefined)
+      return index === 0 || tail === '' ? [start.join('')] : [start.join(''), ...broken];
+    return [start.join('') + (broken[0] ?? '').trimStart(), ...broken.slice(1)];
+  });
+  return lines.map((line) => line.trimEnd()).join('\n');
+}

@@ -1,0 +1,131 @@
+/**
+ * Prints events in a job of GitHub Actions: the lines of an operation are in a group that can be folded, and events that need a
+ * person become annotations of the run. Commands to the runner of Actions are lines that begin with `::`.
+ */
+import { relative } from 'node:path';
+import { formatProblem, type InventoryProblem } from '../../inventory/problems.ts';
+import { oneLine } from '../../util/text.ts';
+import type { Event, Reporter } from '../../model/events.ts';
+import { formatEvent } from './format.ts';
+
+/** `plain` prints the lines; `command` sends a command to the runner, unchanged. */
+export function githubActionsReporter(plain: Reporter, command: (line: string) => void): Reporter {
+  /** The operation whose group is open. Operations run at the same time, but groups can't be nested. */
+  let open: string | null = null;
+  const known = new Set<string>();
+
+  function close(): void {
+    if (open !== null) command('::endgroup::');
+    open = null;
+  }
+
+  function group(operation: string, guest: string): void {
+    if (open === operation) return;
+    close();
+    command(`::group::${escapeData(`${guest}: ${operation}${known.has(operation) ? ', continued' : ''}`)}`);
+    known.add(operation);
+    open = operation;
+  }
+
+  return {
+    report(event) {
+      if ('operation' in event && event.kind !== 'operation-ended') group(event.operation, event.container);
+      else close();
+      plain.report(event);
+      const note = annotation(event);
+      if (note !== null) command(note);
+    },
+    async end() {
+      close();
+      await plain.end();
+    },
+  };
+}
+
+/** The annotation of an event; null: it needs no person. */
+function annotation(event: Event): string | null {
+  const text = formatEvent(event) ?? '';
+  switch (event.kind) {
+    case 'note':
+      return event.level === 'warn'
+        ? annotationCommand('warning', event.container ?? 'ProxWarden', event.text)
+        : null;
+    case 'step-failed':
+      return annotationCommand('warning', `${event.container}: ${event.step} failed`, event.note);
+    case 'decision': {
+      const { container, kind } = event.decision;
+      return kind === 'blocked' ? annotationCommand('error', `${container} is blocked`, text) : null;
+    }
+    case 'operation-ended':
+      if (event.status === 'done') return annotationCommand('notice', event.container, text);
+      return annotationCommand(event.status === 'cancelled' ? 'warning' : 'error', event.container, text);
+    case 'availability':
+      return event.down ? annotationCommand('error', `${event.container} is down`, event.reason) : null;
+    case 'reconciled':
+      return annotationCommand('notice', event.container, text);
+    case 'counted':
+    case 'answers':
+    case 'verdict':
+    case 'operation-started':
+    case 'operation-resumed':
+    case 'step-started':
+    case 'step-progress':
+    case 'step-done':
+    case 'brake':
+      return null;
+  }
+}
+
+/** The place in the repository that an annotation belongs to. */
+interface Place {
+  readonly file: string;
+  /** From 1; 0: the whole file. */
+  readonly line: number;
+  readonly col: number;
+}
+
+/** The command for an annotation of the run, or of a line in a file. */
+export function annotationCommand(
+  level: 'notice' | 'warning' | 'error',
+  title: string,
+  text: string,
+  place?: Place,
+): string {
+  const at =
+    place === undefined
+      ? ''
+      : `file=${escapeProperty(place.file)},${place.line === 0 ? '' : `line=${place.line},col=${place.col},`}`;
+  return `::${level} ${at}title=${escapeProperty(title)}::${escapeData(text)}`;
+}
+
+/** GitHub does not show more annotations of a step. */
+const MAX_ANNOTATIONS = 10;
+
+/** The problems of an inventory as annotations of its lines. `rootOf`: the repository that a file is in; null: it is in none. */
+export function problemAnnotations(
+  title: string,
+  problems: readonly InventoryProblem[],
+  rootOf: (file: string) => string | null,
+): string[] {
+  return problems.slice(0, MAX_ANNOTATIONS).map((problem) => {
+    const { file, line, col, path, message, fix } = problem;
+    const root = rootOf(file);
+    if (root === null) return annotationCommand('error', title, formatProblem(problem));
+    const text = `${path} ${message}${fix === '' ? '' : `: ${fix}`}`.trimStart();
+    return annotationCommand('error', title, oneLine(text), { file: relative(root, file), line, col });
+  });
+}
+
+/** Escapes text as GitHub's own toolkit does. */
+function escapeData(text: string): string {
+  return text.replaceAll('%', '%25').replaceAll('\r', '%0D').replaceAll('\n', '%0A');
+}
+
+function escapeProperty(text: string): string {
+  return escapeData(text).replaceAll(':', '%3A').replaceAll(',', '%2C');
+}
+
+/** Makes text from outside harmless that the runner would take for a command (`::name::`, and the older `##[name]`). */
+export function escapeWorkflowCommands(text: string): string {
+  return text.replaceAll(/^(\s*):(?=:)/gm, '$1: ').replaceAll('##[', '## [');
+}

@@ -1,0 +1,123 @@
+/** Writes one line of text per event. Golden logs consist of these lines. */
+import type { Decision } from '../../model/decision.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { CopyProof } from '../../decide/copy-proofs.ts';
+import { formatDuration } from '../../util/units.ts';
+import { oneLine } from '../../util/text.ts';
+import type { Event } from '../../model/events.ts';
+import { stoppingGate } from '../../decide/gate.ts';
+
+type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
+
+const DECIDED: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', 'restart']);
+
+const formatters: Formatters = {
+  note: (e) =>
+    indented(
+      `${e.level === 'warn' ? 'warning: ' : ''}${e.container === null ? '' : `${e.container}: `}${e.text}`,
+    ),
+  counted: (e) => `${e.container}: unhealthy ${e.failures}/${e.threshold}: ${e.reason}`,
+  verdict: (e) => `${e.container}: ${e.from === null ? '' : `${e.from} → `}${e.to.kind} (${e.to.reason})`,
+  availability: (e) =>
+    e.down
+      ? `${e.container} is down: ${e.reason}`
+      : `${e.container} is up again${e.lastedMs === null ? '' : ` after ${formatDuration(e.lastedMs)}`}`,
+  decision: (e) => formatDecision(e.decision),
+  // The decision before it has just said what will be done.
+  'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
+  'operation-resumed': (e) => `${e.container}: ${e.operation} goes on after ${e.after}`,
+  // The event's step has reported this.
+  answers: () => null,
+  'step-started': () => null,
+  'step-progress': (e) => `${e.container}: ${e.step} ${bar(e.percent)}${e.text}`,
+  'step-done': (e) => `${e.container}: ${e.step}: ${e.note}`,
+  'step-failed': (e) => `${e.container}: ${e.step} failed: ${e.note}`,
+  'operation-ended': (e) => `${e.container}: ${e.operation} ${e.status}: ${e.text}`,
+  reconciled: (e) => `${e.container}: ${e.text}`,
+  brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,
+};
+
+/** The line of an event (an explanation has several), or null when it has none of its own. */
+export function formatEvent(event: Event): string | null {
+  const text = apply(event);
+  return text === null || event.kind === 'decision' || event.kind === 'note' ? text : oneLine(text);
+}
+
+type Started = Extract<Event, { kind: 'operation-started' }>;
+
+function purposeOf({ of, what }: Started): string {
+  return DECIDED.has(of) ? '' : `: ${what}`;
+}
+
+/** The heading above an operation's steps. It has no verb, since it stays on the screen after the operation has ended. */
+export function operationTitle(event: Started): string {
+  return oneLine(`${event.container}: ${event.operation}${purposeOf(event)}`);
+}
+
+/** Makes each line printable, and indents all but the first: in a log only our own messages begin at the left edge. */
+function indented(text: string): string {
+  return text
+    .split('\n')
+    .map((line, index) => oneLine(index === 0 || line.startsWith('  ') ? line : `  ${line}`))
+    .join('\n');
+}
+
+function apply<K extends Event['kind']>(event: Extract<Event, { kind: K }>): string | null {
+  const format: (event: Extract<Event, { kind: K }>) => string | null = formatters[event.kind];
+  return format(event);
+}
+
+/** A progress bar, `[######----]  60% `, or nothing when the percentage is unknown. */
+export function bar(percent: number | null): string {
+  if (percent === null) return '';
+  const filled = Math.floor(Math.min(Math.max(percent, 0), 100) / 5);
+  return `[${'#'.repeat(filled)}${'-'.repeat(20 - filled)}] ${String(Math.round(percent)).padStart(3)}% `;
+}
+
+/** Explains a coming failover in full, and other decisions in one sentence. */
+function formatDecision(decision: Decision): string {
+  return decision.kind === 'failover' ? explainDecision(decision).join('\n') : decisionLine(decision);
+}
+
+/** A decision in one sentence, with the next step if there is one. */
+export function decisionLine(decision: Decision): string {
+  const text = decisionText(decision);
+  const out = decision.gates.find((gate) => !gate.ok)?.flip;
+  return oneLine(out === undefined || out === null ? text : `${text} → ${out}`);
+}
+
+/** The text of a decision: `web: blocked: …`, or `web: nothing to do: …`. */
+export function decisionText({ container, kind, why }: Decision): string {
+  return `${container}: ${kind === 'none' ? 'nothing to do' : kind}: ${why}`;
+}
+
+/** The gates of a decision with their evidence, one line each, as `decide --explain` shows them. */
+export function explainDecision(decision: Decision): string[] {
+  // The gate that blocks gives the reason below.
+  const stuck = stoppingGate(decision) !== undefined;
+  const lines = [
+    stuck ? `${decision.container}: ${decision.kind}` : decisionText(decision),
+    `  verdict   ${decision.verdict.kind} (${decision.verdict.reason})`,
+  ];
+  for (const gate of decision.gates) {
+    lines.push(`  ${gate.ok ? 'pass' : 'FAIL'}  ${gate.gate.padEnd(8)} ${gate.evidence}`);
+    if (gate.flip !== null) lines.push(`        to change that: ${gate.flip}`);
+  }
+  for (const { what, why } of decision.rejected) lines.push(`  not   ${what}: ${why}`);
+  return lines.map(oneLine);
+}
+
+/** Explains for `--explain` why each copy of a container counts as off: the level of proof, the evidence, and how to raise the level. */
+export function explainCopies(copies: readonly CopyProof[]): string[] {
+  const lines = copies.flatMap(({ copy, proof, required, enough, wanted }) => {
+    const raise = proof.raise.length === 0 ? '' : `; to raise it: ${proof.raise.join('; ')}`;
+    const use = enough ? 'enough' : 'not enough';
+    return [
+      `  P${proof.level}    ${copy}: ${proof.rests.join('; ')}`,
+      wanted
+        ? '        this is the current copy, and it runs'
+        : `        ${use} to start another copy (failover.proof: ${required})${raise}`,
+    ];
+  });
+  return lines.map(oneLine);
+}

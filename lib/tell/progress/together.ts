@@ -1,0 +1,94 @@
+/** Joins messages about several containers into one line, however many have died with their node. Pure. */
+import { listed } from '../../util/text.ts';
+
+/** A message about a container. */
+export interface GuestMessage {
+  readonly container: string | null;
+  /** The title begins with the container's name: `web is down`, `web: failover started`. */
+  readonly title: string;
+  readonly text: string;
+  /** The next step for a person. */
+  readonly next?: string | undefined;
+}
+
+export interface MessageGroup<T extends GuestMessage> {
+  /** The names: `dns and web`; null: the message is about no container. */
+  readonly subject: string | null;
+  /** The rest of the title, in the form for one container. */
+  readonly said: string;
+  readonly all: readonly T[];
+}
+
+/** Groups messages whose titles only differ in the container, in the order in which the groups begin. */
+export function groupMessages<T extends GuestMessage>(all: readonly T[]): MessageGroup<T>[] {
+  const groups = new Map<string, T[]>();
+  for (const one of all) {
+    const predicate = predicateOf(one);
+    const key = `${predicate === one.title ? '' : '-'}${predicate}`;
+    groups.set(key, [...(groups.get(key) ?? []), one]);
+  }
+  return [...groups.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const predicate = predicateOf(first);
+    const names = [...new Set(group.map(({ container }) => container ?? ''))];
+    const subject = predicate === first.title ? null : listed(names);
+    return [{ subject, said: names.length > 1 ? pluralize(predicate) : predicate, all: group }];
+  });
+}
+
+/** The common title: `dns and web are down`. */
+export function groupHeadline({
+  subject,
+  said,
+}: Pick<MessageGroup<GuestMessage>, 'subject' | 'said'>): string {
+  return `${subject ?? ''}${said}`;
+}
+
+/** The reasons, followed by the next steps. */
+export function groupDetails(group: Group): string[] {
+  return [...reasonsOf(group), ...nextSteps(group.all).map((next) => `→ ${next}`)];
+}
+
+type Group = Pick<MessageGroup<GuestMessage>, 'all'> & Partial<MessageGroup<GuestMessage>>;
+
+/** The reasons, for each guest if they differ. */
+export function reasonsOf({ all, subject }: Group): string[] {
+  // A title about a node does not name the guests.
+  const areNamed = subject !== null || all.every(({ container }) => container === null);
+  const reasons = new Map<string, string[]>();
+  for (const { text, container } of all)
+    if (text !== '') reasons.set(text, [...(reasons.get(text) ?? []), container ?? '']);
+  return [...reasons].map(([text, names]) =>
+    (reasons.size === 1 && areNamed) || names.some((name) => text.startsWith(`${name} `))
+      ? text
+      : `${listed(names)}: ${text}`,
+  );
+}
+
+const FAILOVER = '`proxwarden failover ';
+/** Stands for the names of the containers in a common command. */
+const NAMES = `${FAILOVER}…`;
+
+/** The next steps. `failover` takes several names, so the containers share one command. */
+export function nextSteps(all: readonly GuestMessage[]): string[] {
+  const names = new Map<string, Set<string>>();
+  for (const { container, next } of all) {
+    if (next === undefined) continue;
+    const own = `${FAILOVER}${container ?? ''}`;
+    const common = next.replaceAll(`${own}\``, `${NAMES}\``).replaceAll(`${own} `, `${NAMES} `);
+    names.set(common, (names.get(common) ?? new Set()).add(container ?? ''));
+  }
+  return [...names].map(([next, those]) => next.replaceAll(NAMES, `${FAILOVER}${[...those].join(' ')}`));
+}
+
+function predicateOf({ container, title }: GuestMessage): string {
+  const rest = container !== null && title.startsWith(container) ? title.slice(container.length) : '';
+  return /^[ :]/.test(rest) ? rest : title;
+}
+
+function pluralize(predicate: string): string {
+  return predicate.replace(/^ (is|needs|has)\b/, (_, verb: string) =>
+    verb === 'is' ? ' are' : verb === 'has' ? ' have' : ' need',
+  );
+}

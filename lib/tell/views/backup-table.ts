@@ -1,0 +1,142 @@
+/** Shows backups to people and scripts: `backup list` and `backup prune`. Pure. */
+import type { BackupChoice } from '../../decide/backups/choose.ts';
+import { guestNoun } from '../../model/cluster/guest-kind.ts';
+import { guestKindOfVolid } from '../../model/cluster/volid.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { parseBackupNotes } from '../../decide/backups/notes.ts';
+import type { PruneEntry } from '../../decide/backups/prune.ts';
+import { identifyBackup, type BackupOwnerRules } from '../../decide/backups/identity.ts';
+import { formatSpan, formatSize, formatStamp } from '../../util/units.ts';
+import { table } from '../formats/tables.ts';
+import { INTERNAL } from '../../model/internal.ts';
+
+/** A backup; also a row of `--json`. Times are epoch ms, sizes bytes. */
+export interface BackupRow {
+  readonly container: string;
+  readonly volid: string;
+  readonly at: number;
+  readonly size: number;
+  /** The copy that the backup was made of, by the config inside it. */
+  readonly of: 'current' | 'retired' | 'foreign' | 'unknown';
+  readonly epoch: number | null;
+  /** Whether the backup has our notes. */
+  readonly byProxwarden: boolean;
+  readonly notes: string;
+  readonly verification: string | null;
+  readonly protected: boolean;
+  /** Fingerprint of the backup's key, or `1`; null: not encrypted. */
+  readonly encrypted: string | null;
+  readonly unfinished: boolean;
+  /** Restores have broken off in the backup. */
+  readonly damaged: boolean;
+  /** Whether a failover would use the backup now. */
+  readonly use: boolean;
+  /** `would be used`, or the reason against it. */
+  readonly verdict: string;
+}
+
+export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: BackupChoice): BackupRow {
+  const whose = identifyBackup(backup, rules);
+  const use = choice.chosen?.volid === backup.volid;
+  const rejected = choice.rejected.find((r) => r.what === backup.volid)?.why;
+  const whoseWhy = 'why' in whose ? whose.why : 'its copy is retired';
+  return {
+    container: rules.guest.name,
+    volid: backup.volid,
+    at: backup.at,
+    size: backup.size,
+    of: whose.kind,
+    epoch: 'epoch' in whose ? whose.epoch : null,
+    byProxwarden: parseBackupNotes(backup.notes)?.container === rules.guest.name,
+    notes: backup.notes,
+    verification: backup.verification,
+    protected: backup.protected,
+    encrypted: backup.encrypted,
+    unfinished: backup.unfinished !== null,
+    damaged: backup.damaged !== null,
+    use,
+    verdict: use
+      ? `would be used${choice.doubt === null ? '' : `; ${choice.doubt}`}`
+      : (rejected ?? whoseWhy),
+  };
+}
+
+export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
+  // If there is only one container, its name is known.
+  const name = guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase();
+  const one = new Set(rows.map((row) => row.container)).size === 1 ? [name] : [];
+  return table(
+    [name, 'VOLID', 'MADE', 'AGE', 'SIZE', 'OF', 'VERIFIED', 'FLAGS', 'USE'],
+    rows.map((row) => [
+      row.container,
+      row.volid,
+      formatStamp(row.at).slice(0, -3),
+      formatSpan(now - row.at),
+      row.unfinished ? '-' : formatSize(row.size),
+      row.epoch === null ? row.of : `${row.of} (${row.epoch})`,
+      row.verification ?? '-',
+      [
+        row.damaged ? 'damaged' : '',
+        row.protected ? 'protected' : '',
+        row.encrypted === null ? '' : 'encrypted',
+      ]
+        .filter((flag) => flag !== '')
+        .join(' '),
+      row.verdict,
+    ]),
+    columns,
+    ['MADE', 'FLAGS', 'VERIFIED', 'OF', 'SIZE', ...one],
+  );
+}
+
+/** A backup, and what prune does with it; also a row of `--json`. */
+export interface PruneRow {
+  readonly container: string;
+  readonly volid: string;
+  readonly at: number;
+  readonly size: number;
+  readonly remove: boolean;
+  readonly why: string;
+  readonly [INTERNAL]?: { readonly isProtected: boolean };
+}
+
+export function pruneRow(
+  container: string,
+  { backup, remove, why, isProtected = false }: PruneEntry,
+): PruneRow {
+  const { volid, at, size } = backup;
+  return { container, volid, at, size, remove, why, [INTERNAL]: { isProtected } };
+}
+
+export function pruneTable(rows: readonly PruneRow[], columns: number): string {
+  return table(
+    [
+      guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase(),
+      'VOLID',
+      'MADE',
+      'SIZE',
+      'DO',
+      'WHY',
+    ],
+    rows.map((row) => [
+      row.container,
+      row.volid,
+      formatStamp(row.at).slice(0, -3),
+      formatSize(row.size),
+      row.remove ? 'remove' : 'keep',
+      row.why,
+    ]),
+    columns,
+    ['SIZE', 'MADE'],
+  );
+}
+
+/** Lines about protected backups. Nothing ever prunes them, so people are told their size, and how to remove the protection. */
+export function protectedLines(rows: readonly PruneRow[]): string[] {
+  return rows
+    .filter((row) => row[INTERNAL]?.isProtected === true)
+    .map(
+      ({ container, volid, size }) =>
+        `${formatSize(size)} of a protected backup stay until you type \`proxwarden backup unprotect ${container} --volid ${volid}\``,
+    );
+}

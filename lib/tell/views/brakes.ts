@@ -1,0 +1,104 @@
+/** Describes people's brakes: for `status`, for every run, for `maintenance list`. Pure. */
+import { pauseText, suspensionEndText } from '../../decide/brakes.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Suspension, State } from '../../model/state/state.ts';
+import type { Operation } from '../../model/operation.ts';
+import { isPastSafeRollback } from '../../model/phase.ts';
+import { formatAgo, formatUntil } from '../../util/units.ts';
+import { table } from '../formats/tables.ts';
+
+/** A line while everything is paused; otherwise none. */
+export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): string[] {
+  return paused === null
+    ? []
+    : [`${pauseText(paused, now)}: nothing is done by itself; \`proxwarden unpause\` ends it`];
+}
+
+export interface MaintenanceRow {
+  readonly kind: 'container' | 'node';
+  /** The container's name, or `cluster/node`. */
+  readonly name: string;
+  /** `Proxmox VE`: a node in its own maintenance mode, which has no end. */
+  readonly by: string;
+  readonly since: number | null;
+  readonly until: number | null;
+  readonly reason: string;
+}
+
+/** Everything in maintenance, including nodes that Proxmox VE itself had in maintenance when they were last seen. */
+export function maintenanceRows({ maintenance }: State, observation: Observation | null): MaintenanceRow[] {
+  const own = Object.entries(maintenance).map(([name, brake]): MaintenanceRow => ({
+    kind: name.includes('/') ? 'node' : 'container',
+    name,
+    ...brake,
+  }));
+  const theirs = Object.values(observation?.clusters ?? {}).flatMap(({ cluster, nodes }) =>
+    nodes
+      .filter((node) => node.maintenance === true)
+      .map((node): MaintenanceRow => ({
+        kind: 'node',
+        name: `${cluster}/${node.name}`,
+        by: 'Proxmox VE',
+        since: null,
+        until: null,
+        reason: '',
+      })),
+  );
+  return [...own, ...theirs];
+}
+
+export function maintenanceTable(rows: readonly MaintenanceRow[], now: number, width: number): string {
+  return table(
+    ['IN MAINTENANCE', 'BY', 'SINCE', 'STILL', 'REASON'],
+    rows.map(({ kind, name, by, since, until, reason }) => [
+      kind === 'node' ? `node ${name}` : name,
+      by,
+      since === null ? '-' : formatAgo(since, now),
+      until === null
+        ? 'until it is ended there'
+        : until > now
+          ? formatUntil(until, now)
+          : 'over with the next run',
+      reason,
+    ]),
+    width,
+  );
+}
+
+/** Describes a maintenance: `web is in maintenance for another 2 h (new disk)`. */
+export function maintenanceLine(name: string, brake: Suspension, now: number): string {
+  return `${name.includes('/') ? `node ${name}` : name} is in maintenance ${suspensionEndText(brake, now)}`;
+}
+
+export interface RunningOperationInfo {
+  readonly operation: string;
+  readonly container: string;
+  readonly kind: Operation['kind'];
+  readonly step: string;
+  /** True: the operation is finished. False: it ends at its next step, before anything was done. */
+  readonly goesOn: boolean;
+}
+
+/** Returns the running operations, and whether each goes on after a brake is put on. */
+export function describeRunningOperations(running: readonly Operation[]): RunningOperationInfo[] {
+  return running.map((op) => ({
+    operation: op.id,
+    container: op.container,
+    kind: op.kind,
+    step: op.steps.at(-1)?.name ?? 'its beginning',
+    goesOn: isPastSafeRollback(op),
+  }));
+}
+
+export function runningOperationLine({
+  operation,
+  container,
+  kind,
+  step,
+  goesOn,
+}: RunningOperationInfo): string {
+  const what = `${container}: ${kind} ${operation} is under way (${step})`;
+  return goesOn
+    ? `${what}: it goes on to its end, since half of it would be worse`
+    : `${what}: nothing has been stopped, powered off or restored yet, so it ends at its next step`;
+}

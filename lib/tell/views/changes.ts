@@ -1,0 +1,105 @@
+/** Describes changes of an inventory for people: as text, and as the comment on a pull request. Pure. */
+import type { InventoryChange } from '../../inventory/changes.ts';
+import { groupBy } from '../../util/lists.ts';
+import { counted, listed, plainText } from '../../util/text.ts';
+
+/** How many settings of a change are shown; the rest is counted. */
+const MAX_DETAILS = 12;
+/** How many names are shown. A reviewer has to see which containers a change is about. */
+const MAX_NAMES = 50;
+/** GitHub accepts 65,536 characters in a comment. */
+const MAX_COMMENT_LENGTH = 60_000;
+
+/** A line that says how many containers lose, gain or change protection. */
+export function changesSummary(changes: readonly InventoryChange[]): string {
+  const count = (kind: InventoryChange['kind']): number =>
+    changes.filter((change) => change.kind === kind).length;
+  if (changes.length === 0) return 'no protection changes';
+  const parts = [
+    [count('loses'), 'lose protection', 'loses protection'],
+    [count('gains'), 'gain it', 'gains it'],
+    [count('changes'), 'keep it with other settings', 'keeps it with other settings'],
+  ] as const;
+  const said = parts.flatMap(([n, many, one]) => (n === 0 ? [] : [`${n} ${n === 1 ? one : many}`]));
+  const others = count('everything');
+  return [
+    ...(said.length === 0 ? [] : [said.join(', ')]),
+    ...(others === 0 ? [] : [counted(others, 'other change')]),
+  ].join('; ');
+}
+
+/** A change that several containers share, in one line. Lost protection comes first. */
+interface ChangeGroup extends InventoryChange {
+  readonly subjects: readonly string[];
+  readonly isWeaker: boolean;
+}
+
+function groupChanges(changes: readonly InventoryChange[]): ChangeGroup[] {
+  const groups = groupBy(changes, ({ kind, text, details, risks }) =>
+    JSON.stringify([kind, text, details, risks]),
+  );
+  const all = [...groups.values()].flatMap((group): ChangeGroup[] => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const isWeaker = first.kind === 'loses' || (first.kind === 'changes' && first.risks.length > 0);
+    return [{ ...first, subjects: group.map(({ subject }) => subject), isWeaker }];
+  });
+  return all.toSorted((a, b) => Number(b.isWeaker) - Number(a.isWeaker));
+}
+
+/** The heading: `web was …`; `38: protected by hand → protected automatically: app00, app01, …`. */
+function headOf({ subjects, text, short = text }: ChangeGroup, name: (text: string) => string): string {
+  const [first = '', ...more] = subjects;
+  if (more.length === 0) return `${name(first)} ${text}`;
+  return `${subjects.length}: ${short}: ${listed(subjects.map(name), MAX_NAMES)}`;
+}
+
+/** The changes for a terminal, which shows the lines about lost protection in yellow. */
+export function changesText(changes: readonly InventoryChange[]): string[] {
+  return [
+    changesSummary(changes),
+    ...groupChanges(changes).flatMap((group) => [
+      `${group.isWeaker ? 'weaker: ' : ''}${headOf(group, (text) => text)}`,
+      ...group.risks.map((risk) => `  LOOK: ${risk}`),
+      ...shown(group.details).map((detail) => `  ${detail}`),
+    ]),
+  ].map((line) => (line.startsWith('  ') ? `  ${plainText(line, 400)}` : plainText(line, 4_000)));
+}
+
+/** The changes for a pull request. No text of the inventory can become markup, a link or a mention. */
+export function changesMarkdown(changes: readonly InventoryChange[]): string {
+  const icon = { loses: '🔴', everything: '🔵', changes: '🟡', gains: '🟢' } as const;
+  const lines = [
+    '### What this changes for your protection',
+    '',
+    `**${changesSummary(changes)}**`,
+    ...groupChanges(changes).flatMap((group) => [
+      '',
+      `${icon[group.kind]} ${headOf(group, code)}`,
+      ...group.risks.map((risk) => `- ⚠️ ${code(risk)}`),
+      ...(group.details.length === 0
+        ? []
+        : [
+            '<details><summary>settings</summary>',
+            '',
+            ...shown(group.details).map((d) => `- ${code(d)}`),
+            '',
+            '</details>',
+          ]),
+    ]),
+  ];
+  const whole = `${lines.join('\n')}\n`;
+  return whole.length <= MAX_COMMENT_LENGTH
+    ? whole
+    : `${lines.slice(0, 3).join('\n')}\n\nThe list is too long for a comment: run \`proxwarden validate --against\` on both versions.\n`;
+}
+
+function shown(details: readonly string[]): string[] {
+  return details.length <= MAX_DETAILS
+    ? [...details]
+    : [...details.slice(0, MAX_DETAILS), `and ${details.length - MAX_DETAILS} more`];
+}
+
+function code(text: string): string {
+  return `\`${plainText(text, 400).replaceAll('`', "'")}\``;
+}

@@ -1,0 +1,82 @@
+/** Shows the plan of `cleanup` to people and scripts. Pure. */
+import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
+import { volumeBytes } from '../../model/cluster/guest-config.ts';
+import { copyKey } from '../../decide/copies/names.ts';
+import { formatSize } from '../../util/units.ts';
+import { table } from '../formats/tables.ts';
+
+export interface CleanupRow {
+  readonly copy: string;
+  readonly node: string;
+  readonly vmid: number;
+  /** The volids of its disks. */
+  readonly disks: readonly string[];
+  /** The size of its disks, as their config says; null: not said. */
+  readonly bytes: number | null;
+  readonly remove: boolean;
+  /** Why the copy stays; null: it is deleted. */
+  readonly why: string | null;
+}
+
+export function cleanupRows(plan: CleanupPlan, only: readonly number[]): CleanupRow[] {
+  const toDelete = removableEntries(plan);
+  const gate = plan.gates.find((g) => !g.ok);
+  return plan.entries.map((entry) => {
+    const { old, disks, stays } = entry;
+    const chosen = only.length === 0 || only.includes(old.vmid);
+    const remove = chosen && toDelete.includes(entry);
+    return {
+      copy: copyKey(old),
+      node: old.node,
+      vmid: old.vmid,
+      disks: disks.map((d) => d.source),
+      bytes: volumeBytes({ mounts: [...disks] }),
+      remove,
+      why: remove ? null : (stays ?? gate?.evidence ?? 'not named by --vmid'),
+    };
+  });
+}
+
+/** The table, the gates that hold for all copies, and commands to look into the disks first. */
+export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], columns: number): string {
+  const gates = plan.gates.map(
+    ({ gate, ok, evidence, flip }) =>
+      `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to change that: ${flip}`}`,
+  );
+  const gate = plan.gates.find((g) => !g.ok);
+  const toDelete = rows.filter((r) => r.remove);
+  return [
+    ...(rows.length === 0
+      ? []
+      : [
+          table(
+            ['COPY', 'SIZE', 'DO', 'DISKS'],
+            rows.map((r) => [
+              r.copy,
+              r.bytes === null ? '-' : formatSize(r.bytes),
+              r.remove ? 'delete' : 'keep',
+              r.disks.join(' '),
+            ]),
+            columns,
+          ),
+        ]),
+    ...gates,
+    ...rows.flatMap((r) =>
+      r.why === null || gate?.evidence === r.why ? [] : [`  keep  ${r.copy}: ${r.why}`],
+    ),
+    // Proxmox VE can't mount disks of virtual machines.
+    ...toDelete.flatMap(({ node, vmid }) =>
+      plan.entries.some(({ old }) => old.vmid === vmid && old.type === 'qemu')
+        ? []
+        : [
+            `  look into it first, on ${node}: \`pct mount ${vmid}\`, its files are below /var/lib/lxc/${vmid}/rootfs, \`pct unmount ${vmid}\``,
+          ],
+    ),
+    // The side effects of a delete without `purge` are from Proxmox's source, and unmeasured.
+    ...(toDelete.length === 0
+      ? []
+      : [
+          `  with it go its firewall rules and permissions on /vms/${toDelete.map((r) => r.vmid).join(', ')}; its backups stay, and so does its vmid in backup and replication jobs`,
+        ]),
+  ].join('\n');
+}

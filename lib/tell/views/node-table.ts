@@ -1,0 +1,244 @@
+/** Describes the nodes for `status` and `report`, from the state and the last observation. Pure. */
+import { maintenanceGate, nodeInMaintenance } from '../../decide/brakes.ts';
+import { showsSignOfLife } from '../../decide/nodes/silent-since.ts';
+import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { FenceStatus, Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { counted, listed } from '../../util/text.ts';
+import { formatAge, formatAgo } from '../../util/units.ts';
+import { table } from '../formats/tables.ts';
+import { addTo } from '../../util/lists.ts';
+
+/**
+ * The fate of a container, in `doctor`'s words: `automatic` is failed over, `by-hand` waits for a person, with `nothing` and
+ * `blocked` it stays down.
+ */
+export type NodeFailureOutcome = NonNullable<NonNullable<State['ahead']>['ifNodeDies']>[string];
+
+export interface NodeRow {
+  readonly cluster: string;
+  readonly node: string;
+  /** `unknown`: the node's cluster can't be seen. */
+  readonly state: 'online' | 'offline' | 'unknown';
+  /** Epoch ms; null: the node has never been seen. */
+  readonly lastAnswerAt: number | null;
+  /** The last read of the node's fence; null: there was none. */
+  readonly power: Pick<FenceStatus, 'power' | 'at' | 'detail'> | null;
+  /** When ProxWarden switched the node off, if it has not been back since. */
+  readonly switchedOffAt: number | null;
+  /** The reason of its maintenance; null: the node isn't in maintenance. */
+  readonly maintenance: string | null;
+  /** The inventory's containers on the node, each with its fate if the node dies; null: nobody has looked yet. */
+  readonly containers: readonly {
+    readonly container: string;
+    readonly ifNodeDies: NodeFailureOutcome | null;
+  }[];
+  /** How many other guests run there that are not in the inventory; null: not known. */
+  readonly others: number | null;
+  /** Remarks in words. */
+  readonly detail: string;
+}
+
+export interface NodesInput {
+  readonly inventory: Inventory;
+  readonly state: State;
+  readonly observation: Observation | null;
+  /** By container, from a look just now; undefined: the results of the last daily look ahead are used. */
+  readonly fates?: ReadonlyMap<string, NodeFailureOutcome> | undefined;
+  /** Only the nodes of these containers, and those of a cluster that is named as a whole; undefined: all. */
+  readonly only?: ReadonlySet<string> | undefined;
+  readonly now: number;
+}
+
+/** The nodes of the inventory's clusters, as they were last seen. */
+export function nodeRows(input: NodesInput): NodeRow[] {
+  const { inventory, state, observation, only } = input;
+  const held = guestsByNode(input);
+  return Object.values(inventory.clusters).flatMap(({ name, nodes }) => {
+    const seen = state.clusters[name]?.nodes ?? observation?.clusters[name]?.nodes ?? [];
+    const names = seen.length > 0 ? seen.map((node) => node.name) : Object.keys(nodes);
+    const own = Object.values(inventory.guests).filter((c) => c.cluster === name);
+    const whole = only === undefined || (own.length > 0 && own.every((c) => only.has(c.name)));
+    return names
+      .map((node) => rowOf(input, name, node, held.get(`${name}/${node}`) ?? []))
+      .filter((row) => whole || row.containers.some((guest) => only.has(guest.container)));
+  });
+}
+
+function guestsByNode(input: NodesInput): Map<string, NodeRow['containers'][number][]> {
+  const { inventory, state } = input;
+  const found = new Map<string, NodeRow['containers'][number][]>();
+  for (const { name, mode } of Object.values(inventory.guests)) {
+    const current = state.containers[name]?.current ?? null;
+    if (mode === 'off' || current === null) continue;
+    addTo(found, `${current.cluster}/${current.node}`, {
+      container: name,
+      ifNodeDies: mode === 'protect' ? outcomeOf(name, input) : 'nothing',
+    });
+  }
+  return found;
+}
+
+/** The fate of a container if its node dies. The daily look ahead does not know of a later pause, maintenance or error. */
+function outcomeOf(name: string, { state, observation, fates, now }: NodesInput): NodeFailureOutcome | null {
+  if (fates !== undefined) return fates.get(name) ?? null;
+  const fate = state.ahead?.ifNodeDies?.[name] ?? null;
+  const { error = null, current = null } = state.containers[name] ?? {};
+  const seen = observation ?? { clusters: {} };
+  const held =
+    state.paused !== null ||
+    (error !== null && error.whileAlive !== true) ||
+    maintenanceGate({ state, observation: seen, container: name, current, now }) !== null;
+  return held && fate === 'automatic' ? 'by-hand' : fate;
+}
+
+function rowOf(input: NodesInput, cluster: string, node: string, containers: NodeRow['containers']): NodeRow {
+  const { state, now } = input;
+  const observation: Pick<Observation, 'at' | 'clusters'> = input.observation ?? { at: 0, clusters: {} };
+  const place = `${cluster}/${node}`;
+  const view = observation.clusters[cluster];
+  const seen = view?.via == null ? undefined : view.nodes.find((candidate) => candidate.name === node);
+  const when = (is: boolean): number => (is ? observation.at : 0);
+  // Without quorum a node is only known by its own answer.
+  const own =
+    view?.via === null ? view.endpoints.find((endpoint) => endpoint.ok && endpoint.node === node) : undefined;
+  // Another runner may have written the state after this one's last look. The newest answer counts.
+  const answered = Math.max(
+    state.lastSeenOnline[place] ?? 0,
+    when(own !== undefined || (seen !== undefined && showsSignOfLife(seen))),
+  );
+  const silent = Math.max(
+    state.silent[place]?.at ?? 0,
+    state.clusters[cluster]?.silent?.at ?? 0,
+    when(seen !== undefined && !showsSignOfLife(seen)),
+  );
+  const known = Math.max(answered, silent);
+  const blind = when(view?.via === null);
+  const switchedOffAt = poweredOffTime(state, place, answered);
+  const read = powerOf(view?.fences.filter((fence) => fence.node === node) ?? []);
+  const here = new Set(containers.map(({ container }) => state.containers[container]?.current?.vmid));
+  const row: Omit<NodeRow, 'detail'> = {
+    cluster,
+    node,
+    state:
+      switchedOffAt !== null
+        ? 'offline'
+        : known === 0 || known < blind
+          ? 'unknown'
+          : answered > silent
+            ? 'online'
+            : 'offline',
+    lastAnswerAt: answered === 0 ? null : answered,
+    power:
+      switchedOffAt !== null && switchedOffAt > (read?.at ?? 0)
+        ? { power: 'off', at: switchedOffAt, detail: 'ProxWarden has switched it off' }
+        : read,
+    switchedOffAt,
+    maintenance: nodeInMaintenance({ state, observation, now }, { cluster, node })?.why ?? null,
+    containers,
+    others:
+      seen === undefined
+        ? null
+        : (view?.guests ?? []).filter((g) => g.node === node && g.status === 'running' && !here.has(g.vmid))
+            .length,
+  };
+  return { ...row, detail: detailOf(row, input, own?.quorate === false) };
+}
+
+/** Combines the reads of the node's fences. */
+function powerOf(reads: readonly FenceStatus[]): NodeRow['power'] {
+  const against = fenceContradiction(reads);
+  const read = findOffReading(reads) ?? reads.find(({ power }) => power === 'on') ?? reads[0];
+  if (read === undefined) return null;
+  const { power, at, driver, detail } = read;
+  return against === null
+    ? { power, at, detail: `${driver}: ${detail}` }
+    : { power: 'unknown', at, detail: against };
+}
+
+function detailOf(
+  row: Omit<NodeRow, 'detail'>,
+  { inventory, state, observation, now }: NodesInput,
+  isAlone: boolean,
+): string {
+  const { containers, switchedOffAt, maintenance } = row;
+  const names = listed(containers.map(({ container }) => container));
+  return [
+    ...(maintenance === null ? [] : [maintenance]),
+    ...(switchedOffAt === null
+      ? []
+      : [`switched off by ProxWarden ${formatAgo(switchedOffAt, now)}: ${powerOnAdvice(inventory, row)}`]),
+    ...(row.state === 'unknown'
+      ? [
+          row.lastAnswerAt === null && observation === null
+            ? 'nothing has looked at it yet'
+            : 'its cluster can’t be seen',
+        ]
+      : []),
+    ...(row.state === 'offline' && switchedOffAt === null && isShutDown(state, row)
+      ? ['somebody has shut it down']
+      : []),
+    ...(row.state === 'online'
+      ? [
+          isAlone
+            ? 'it has no quorum: what runs there runs on, and nothing can be started'
+            : nodeFailureText(row),
+        ]
+      : names === ''
+        ? []
+        : [`${names} ${containers.length === 1 ? 'was' : 'were'} there`]),
+  ].join('; ');
+}
+
+function isShutDown({ nodeStops }: State, { cluster, node }: Pick<NodeRow, 'cluster' | 'node'>): boolean {
+  const stop = nodeStops[`${cluster}/${node}`];
+  return stop !== undefined && stop.downAt !== null && stop.backAt === null;
+}
+
+/** The prediction: `if it dies: dns and web move by themselves; db waits for you; wiki and 2 other guests stay down`. */
+function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'others'>): string {
+  const of = (...fates: readonly (NodeFailureOutcome | null)[]): string[] =>
+    containers.filter((guest) => fates.includes(guest.ifNodeDies)).map(({ container }) => container);
+  const phrase = (names: readonly string[], one: string, many: string): string[] =>
+    names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? one : many}`];
+  const more = others === null || others === 0 ? [] : [counted(others, 'other guest')];
+  const unknown = of(null);
+  if (unknown.length > 0 && of('automatic', 'by-hand', 'blocked').length === 0) {
+    const names = containers.map(({ container }) => container);
+    return `it runs ${listed([...names, ...more])}`;
+  }
+  if (containers.length === 0 && more.length === 0) return 'nothing runs there';
+  return `if it dies: ${[
+    ...phrase(of('automatic'), 'moves by itself', 'move by themselves'),
+    ...phrase(of('by-hand'), 'waits for you', 'wait for you'),
+    ...phrase(of('blocked'), 'can’t be moved', 'can’t be moved'),
+    ...phrase(unknown, 'has not been looked at yet', 'have not been looked at yet'),
+    ...phrase([...of('nothing'), ...more], (others ?? 0) > 1 ? 'stay down' : 'stays down', 'stay down'),
+  ].join('; ')}${of('by-hand', 'blocked').length === 0 ? '' : ' (`proxwarden doctor` says why)'}`;
+}
+
+/** Name, state, power, last answer and detail of each node. */
+export function nodeCells(rows: readonly NodeRow[], now: number): string[][] {
+  const clusters = new Set(rows.map(({ cluster }) => cluster)).size;
+  return rows.map(({ cluster, node, state, power, lastAnswerAt, detail }) => [
+    clusters === 1 ? node : `${cluster}/${node}`,
+    state,
+    power?.power ?? '-',
+    lastAnswerAt === null ? 'never' : formatAge(lastAnswerAt, now),
+    detail,
+  ]);
+}
+
+/** The POWER column is left out if no fence was read, since they are only read when something is wrong. */
+export function nodeTable(rows: readonly NodeRow[], now: number, width: number): string {
+  const unread = rows.every(({ power }) => power === null);
+  const shown = (cells: readonly string[]): string[] => (unread ? cells.toSpliced(2, 1) : [...cells]);
+  return table(
+    shown(['NODE', 'STATE', 'POWER', 'LAST ANSWER', 'DETAIL']),
+    nodeCells(rows, now).map(shown),
+    width,
+    ['POWER', 'LAST ANSWER'],
+  );
+}

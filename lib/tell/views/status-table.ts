@@ -1,0 +1,186 @@
+/** The table of `check`, `status` and the demo: one line per container. Pure. */
+import { maintenanceGate } from '../../decide/brakes.ts';
+import { remainingText } from '../../decide/times/expected.ts';
+import { failoversWithinDay } from '../../decide/limits.ts';
+import { copyKey } from '../../decide/copies/names.ts';
+import { storedKind, guestNoun } from '../../model/cluster/guest-kind.ts';
+import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import { emptyGuestState, type GuestState, type State } from '../../model/state/state.ts';
+import type { Operation } from '../../model/operation.ts';
+import { stepsAt } from '../../model/phase.ts';
+import { formatAgo, formatDuration, formatSince, formatUntil } from '../../util/units.ts';
+import { table } from '../formats/tables.ts';
+import { wrapLines } from '../formats/wrap.ts';
+import { withoutLatency } from '../../model/fragments.ts';
+
+export interface StatusRow {
+  readonly container: string;
+  /** Absent: a container. */
+  readonly type?: 'qemu';
+  readonly mode: string;
+  readonly verdict: string;
+  readonly failures: string;
+  readonly where: string;
+  readonly latencyMs: number | null;
+  /** Epoch ms; may be in the past. null: there was no failover. */
+  readonly cooldownUntil: number | null;
+  /** How many automatic failovers the container had within 24 hours. */
+  readonly failoversWithinDay: number;
+  /** The reason of its maintenance; null: neither the container nor its node is in maintenance. */
+  readonly maintenance: string | null;
+  /** The error for which ProxWarden leaves the container alone until `ack`. */
+  readonly error: GuestState['error'];
+  readonly detail: string;
+}
+
+interface BrakesInput {
+  readonly state: State;
+  readonly observation: Observation | null;
+  readonly now: number;
+}
+
+/** The facts about every container, for a table or JSON. */
+export function statusRows(
+  inventory: Inventory,
+  state: State,
+  observation: Observation | null,
+  running: readonly Operation[],
+  now: number,
+): StatusRow[] {
+  return Object.values(inventory.guests)
+    .filter((c) => c.mode !== 'off')
+    .map((guest) => {
+      const record = state.containers[guest.name];
+      const op = running.find((o) => o.container === guest.name);
+      const probes = observation?.probes[guest.name] ?? [];
+      return {
+        container: guest.name,
+        ...storedKind(record?.current ?? {}),
+        mode: guest.mode,
+        verdict: record?.verdict?.kind ?? 'unknown',
+        failures: `${record?.failures ?? 0}/${guest.failureThreshold}`,
+        where: record?.current == null ? `${guest.cluster}/?` : copyKey(record.current, guest.cluster),
+        latencyMs: slowest(probes),
+        cooldownUntil: cooldownUntil(guest, record ?? emptyGuestState()),
+        failoversWithinDay: failoversWithinDay(record ?? emptyGuestState(), now).length,
+        maintenance: maintenanceOf(guest, { state, observation, now }),
+        error: record?.error ?? null,
+        detail: detailOf(guest, op, { state, observation, now }),
+      };
+    });
+}
+
+/** Containers that were failed over and that the inventory no longer names, by the state alone. */
+export function leftInventory(
+  inventory: Pick<Inventory, 'guests'>,
+  state: State,
+): { readonly container: string; readonly where: string | null; readonly text: string }[] {
+  return Object.keys(state.followed)
+    .filter((name) => !Object.hasOwn(inventory.guests, name))
+    .map((name) => {
+      const current = state.containers[name]?.current ?? null;
+      const where = current === null ? null : copyKey(current);
+      return {
+        container: name,
+        where,
+        text: `${name} is not in the inventory any more${where === null ? '' : `; it was last seen as ${where}`}; its older copies are still kept from starting: put it back, or \`proxwarden forget ${name}\``,
+      };
+    });
+}
+
+function slowest(probes: readonly ProbeResult[]): number | null {
+  const times = probes.map((p) => p.latencyMs).filter((t) => t !== null);
+  return times.length === 0 ? null : Math.round(Math.max(...times));
+}
+
+function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: BrakesInput): string {
+  const { state, now } = input;
+  const record = state.containers[guest.name] ?? emptyGuestState();
+  const stuck = op && stepsAt(op, 'rollback').find((s) => s.status === 'failed');
+  if (op !== undefined && stuck !== undefined)
+    return `${op.kind} under way: ${stuck.name} can't be done yet (${op.id}): ${stuck.note}`;
+  if (op !== undefined)
+    return `${answerText(op, record, now)}${op.kind} under way: ${op.steps.at(-1)?.name ?? 'beginning'}${remainingText(op, now)} (${op.id})`;
+  if (record.error !== null)
+    return `HANDS OFF for ${formatSince(record.error.at, now)} (${record.error.operation}): ${record.error.reason}`;
+  const maintenance = maintenanceOf(guest, input);
+  const failedOver = record.lastFailoverAt !== null && record.verdict?.kind === 'healthy';
+  const cooled = cooldownUntil(guest, record);
+  const flaps = failoversWithinDay(record, now).length;
+  return [
+    ...(maintenance === null ? [] : [maintenance]),
+    ...(failedOver ? [`failed over ${formatAgo(record.lastFailoverAt ?? now, now)}`] : []),
+    verdictText(record, now),
+    ...(cooled === null || cooled <= now
+      ? []
+      : [
+          `not moved again by itself for another ${formatUntil(cooled, now)}, unless its node is off (cooldown)`,
+        ]),
+    ...(flaps < guest.failover.maxPerDay
+      ? []
+      : [
+          `moved by itself ${['never', 'once', 'twice'][flaps] ?? `${flaps} times`} within 24 h: next time it waits for you (maxPerDay)`,
+        ]),
+  ].join('; ');
+}
+
+/** The container answers, but its failover goes on until the copy is backed up. */
+function answerText({ data: { verifiedAt } }: Operation, { verdict }: GuestState, now: number): string {
+  return verifiedAt === null || verdict?.kind !== 'healthy'
+    ? ''
+    : `it has answered for ${formatSince(verifiedAt, now)}; `;
+}
+
+function maintenanceOf({ name }: ProtectedGuest, { state, observation, now }: BrakesInput): string | null {
+  const current = state.containers[name]?.current ?? null;
+  const seen = observation ?? { clusters: {} };
+  return maintenanceGate({ state, observation: seen, container: name, current, now })?.evidence ?? null;
+}
+
+function verdictText({ verdict, stoppedSince }: GuestState, now: number): string {
+  if (verdict?.until !== undefined)
+    return `${formatDuration(Math.max(verdict.until - now, 0))} left: ${verdict.reason}`;
+  if (verdict?.kind === 'stopped-by-hand' && stoppedSince !== null)
+    return `${verdict.reason}, for ${formatSince(stoppedSince, now)}`;
+  return verdict?.reason ?? 'no run has looked at it yet';
+}
+
+/** The end of the cooldown after its last failover, in epoch ms; null: it had none. */
+function cooldownUntil({ failover }: ProtectedGuest, { lastFailoverAt }: GuestState): number | null {
+  return lastFailoverAt === null ? null : lastFailoverAt + failover.cooldownMs;
+}
+
+/** Sums up the rows: `3 of 4 containers healthy; not: web (unhealthy 3/3)`. */
+export function healthText(rows: readonly StatusRow[]): string {
+  const others = rows.filter((r) => r.verdict !== 'healthy');
+  const named = others.map((r) => `${r.container} (${r.verdict} ${r.failures})`).join(', ');
+  return `${rows.length - others.length} of ${rows.length} ${guestNoun(rows)}s healthy${named === '' ? '' : `; not: ${named}`}`;
+}
+
+/** A table with more rows does not fit on a screen, so its problems are repeated below it. */
+const SCREEN = 20;
+
+/** The table of `check` and `status`; a long one ends with a summary. */
+export function statusList(rows: readonly StatusRow[], width: number): string {
+  const end = rows.length > SCREEN ? `\n\n${wrapLines(healthText(rows), width)}` : '';
+  return `${statusTable(rows, width)}${end}`;
+}
+
+export function statusTable(rows: readonly StatusRow[], width: number): string {
+  return table(
+    [guestNoun(rows).toUpperCase(), 'MODE', 'VERDICT', 'FAILURES', 'WHERE', 'LATENCY', 'DETAIL'],
+    rows.map((r) => [
+      r.container,
+      r.mode,
+      r.verdict,
+      r.failures,
+      r.where,
+      r.latencyMs === null ? '-' : `${r.latencyMs} ms`,
+      // The latency has a column of its own.
+      withoutLatency(r.detail),
+    ]),
+    width,
+    ['MODE', 'LATENCY', 'FAILURES'],
+  );
+}

@@ -1,0 +1,153 @@
+/** Writes `status` in words: as a list, and as a screen that is drawn again and again. Pure. */
+import { guestNoun } from '../../model/cluster/guest-kind.ts';
+import type { StandbyOverview } from '../../decide/standby/overview.ts';
+import type { DrillHistory } from '../../model/copies/drill.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { Suspension, State } from '../../model/state/state.ts';
+import type { Operation } from '../../model/operation.ts';
+import { parseNodeKey } from '../../model/cluster/node.ts';
+import { counted, listed } from '../../util/text.ts';
+import { formatAgo, formatSince } from '../../util/units.ts';
+import { pauseLines, type MaintenanceRow } from './brakes.ts';
+import { nodeTable, type NodeRow } from './node-table.ts';
+import { statusTable, type StatusRow } from './status-table.ts';
+import { requiredActionLines, type RequiredAction } from './waiting.ts';
+import { wrapLines } from '../formats/wrap.ts';
+
+/** The rows without the reasons of a pause or maintenance, which are above the tables. */
+export function withoutReasons(rows: readonly StatusRow[]): StatusRow[] {
+  return rows.map((row) =>
+    row.error === null ? row : { ...row, detail: row.detail.replace(`: ${row.error.reason}`, '') },
+  );
+}
+
+/** The output of `status --json`. Times are epoch ms. */
+export interface Status {
+  readonly at: number;
+  /** When the last whole run was; null: there was none. */
+  readonly lastRunAt: number | null;
+  /** When the services were last looked at: by a run, or by a quick look after it; before the first run by `check`; 0: never. */
+  readonly lookedAt: number;
+  /** True when the last look is so old that things may have changed. */
+  readonly stale: boolean;
+  /** Everything that waits for a person. */
+  readonly needs: readonly RequiredAction[];
+  readonly nodes: readonly NodeRow[];
+  readonly containers: readonly StatusRow[];
+  readonly leftInventory: readonly { readonly container: string; readonly text: string }[];
+  readonly notCovered: readonly { readonly container: string; readonly text: string }[];
+  /** Containers that may go home again, since their home, `cluster/node`, is back. */
+  readonly homeIsBack: readonly { readonly container: string; readonly home: string }[];
+  /** The results of the containers' last test restores (`drill`). */
+  readonly drilled: readonly (DrillHistory & { readonly container: string; readonly text: string })[];
+  /** Stopped copies that a failover can start. */
+  readonly standbys: readonly (StandbyOverview & { readonly text: string })[];
+  readonly operations: readonly Pick<
+    Operation,
+    'id' | 'kind' | 'container' | 'status' | 'createdAt' | 'endedAt' | 'reason'
+  >[];
+  readonly paused: Suspension | null;
+  readonly maintenance: readonly MaintenanceRow[];
+  readonly limits: Inventory['limits'] & { readonly withinHour: number };
+  readonly fenceConfirmed: State['fenceConfirmed'];
+  readonly problems: readonly string[];
+}
+
+/** The notes below the tables. */
+export function statusNotes(status: Status): string[] {
+  const { paused, leftInventory, notCovered, homeIsBack, drilled, standbys, limits, operations, at } = status;
+  return [
+    ...pauseLines({ paused }, at),
+    ...leftInventory.map(({ text }) => text),
+    ...notCovered.map(({ text }) => text),
+    ...homeNotes(homeIsBack),
+    ...drilled.map(({ container, text }) => `${container}: ${text}`),
+    ...standbyNotes(standbys, at),
+    ...(limits.withinHour < limits.failoversPerHour
+      ? []
+      : [
+          `nothing more is moved by itself for now: ${counted(limits.withinHour, 'failover')} within the hour (limits.failoversPerHour)`,
+        ]),
+    // A running operation is shown beside its container, and nobody has to know of a clean-up.
+    ...operations
+      .filter((op) => op.status !== 'running' && !(op.kind === 'reconcile' && op.status === 'done'))
+      .map((op) => `${op.id}  ${op.kind} ${op.container}: ${op.status}`),
+  ];
+}
+
+/** A line for each node. */
+function homeNotes(back: Status['homeIsBack']): string[] {
+  return [...new Set(back.map(({ home }) => home))].map((home) => {
+    const names = back.flatMap((one) => (one.home === home ? [one.container] : []));
+    return `${parseNodeKey(home).node} is back, the home of ${listed(names)}: \`proxwarden failback ${names.join(' ')}\` takes ${names.length === 1 ? 'it' : 'them'} there`;
+  });
+}
+
+/** Notes about standbys. Those that are in order share one line. */
+function standbyNotes(standbys: Status['standbys'], now: number): string[] {
+  const well = standbys.flatMap(({ ready, notes }) => (ready === null || notes.length > 0 ? [] : [ready]));
+  const oldest = Math.min(...well.map(({ backupAt }) => backupAt));
+  return [
+    ...(well.length === 0
+      ? []
+      : [
+          `standbys: ${listed(well.map(({ container }) => container))}; ${well.length === 1 ? 'its' : 'the oldest'} backup is of ${formatAgo(oldest, now)}`,
+        ]),
+    ...standbys.flatMap(({ container, notes, text }) =>
+      notes.length === 0 ? [] : [`${container}: ${text}`],
+    ),
+  ];
+}
+
+/** Why the tables may be wrong: they are too old, or something could not be read. */
+export function statusWarnings({ stale, lookedAt, problems, at }: Status): string[] {
+  const silence = `no run has looked for ${formatSince(lookedAt, at)}, so this is how things were, not how they are: is the timer running? \`proxwarden check\` looks now`;
+  return [...(stale ? [silence] : []), ...problems];
+}
+
+export function lastRunText({ lastRunAt, lookedAt, at }: Status): string {
+  if (lastRunAt !== null) return `last run: ${formatAgo(lookedAt, at)}`;
+  const look = lookedAt === 0 ? 'nothing has looked yet: `proxwarden check` looks now, and ' : '';
+  return `last run: never (${look}\`proxwarden install\` lets it run by itself)`;
+}
+
+const WORST_FIRST = ['unhealthy', 'inconclusive', 'unknown', 'stopped-by-hand', 'healthy'];
+
+export interface StatusScreen {
+  /** The fixed part at the top. */
+  readonly head: readonly string[];
+  /** The part that may be longer than the screen. */
+  readonly body: readonly string[];
+}
+
+/** The lines of the screen, broken at `columns`. Nodes come first, since they explain the rest, unless they would fill half of `rows`. */
+export function statusScreen(
+  status: Status,
+  { columns, rows }: { readonly columns: number; readonly rows: number },
+): StatusScreen {
+  const rank = (r: StatusRow): number => (r.error === null ? WORST_FIRST.indexOf(r.verdict) : -1);
+  const guests = status.containers.toSorted((a, b) => rank(a) - rank(b));
+  const nodes = status.nodes.toSorted((a, b) => Number(a.state === 'online') - Number(b.state === 'online'));
+  const healthy = guests.filter((r) => r.verdict === 'healthy').length;
+  const online = nodes.filter((r) => r.state === 'online').length;
+  const wrapped = (text: string): string[] => wrapLines(text, columns).split('\n');
+  const above = nodes.length === 0 ? [] : [...nodeTable(nodes, status.at, columns).split('\n'), ''];
+  const below = [...statusTable(withoutReasons(guests), columns).split('\n'), ''];
+  const figures = [
+    `${healthy} of ${counted(guests.length, guestNoun(guests))} healthy`,
+    ...(nodes.length === 0 ? [] : [`${online} of ${counted(nodes.length, 'node')} online`]),
+  ];
+  const summary = [...(status.lookedAt === 0 ? [] : figures), lastRunText(status)];
+  return {
+    head: [
+      ...wrapped(summary.join(', ')),
+      ...pauseLines(status, status.at).flatMap(wrapped),
+      ...requiredActionLines(status.needs).flatMap(wrapped),
+      ...statusWarnings(status).flatMap((text) => wrapped(`warning: ${text}`)),
+    ],
+    body: [
+      ...(above.length * 2 > rows ? [...below, ...above] : [...above, ...below]),
+      ...statusNotes({ ...status, paused: null }).flatMap(wrapped),
+    ],
+  };
+}
