@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
-import { colorize, supportsColor } from '../lib/cli/terminal/paint.ts';
+import { colorize, supportsColor } from '../lib/cli/terminal/color.ts';
 import { EXIT, messageOf, type ExitCode } from '../lib/util/errors.ts';
 import { redact } from '../lib/util/redact.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';

@@ -1,4 +1,4 @@
-import { cleanUpInterruptedDrills } from '../lib/features/drill/act/clear.ts';
+import { cleanUpInterruptedDrills } from '../lib/features/drill/act/cleanup.ts';
 import { defineCommand } from '../lib/cli/command.ts';
 import { commonFlags, dryRunFlag } from '../lib/cli/arguments/options.ts';
 import { runReconcile } from '../lib/cli/commands/reconcile.ts';

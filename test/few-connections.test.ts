@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { Pool } from 'undici';
-import { limitConnections } from '../lib/system/few-connections.ts';
+import { limitConnections } from '../lib/system/limit-connections.ts';
 import { listen } from './observe/probe-helpers.ts';
 
 interface Api {

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createDirectory } from '../lib/util/folder.ts';
+import { createDirectory } from '../lib/util/directory.ts';
 
 function code(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : error;

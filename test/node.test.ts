@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isEndpointOfNode, parseNodeKey } from '../lib/model/cluster/node.ts';
+import { isEndpointOfNode, parseNodeKey } from '../lib/model/cluster/node-key.ts';
 
 test('an endpoint is known as its node by address and by name, IPv6 included', () => {
   const node = { name: 'pve1', ip: 'fd00::11' };

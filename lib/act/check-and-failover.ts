@@ -1,7 +1,7 @@
 /** Makes a run of check-and-failover: resume → reconcile → check → decide → failover. Cron starts one every minute. */
-import { inventoryGate, maintenanceGate, pauseGate } from '../decide/brakes.ts';
+import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
-import { withoutSurvivorGuests } from '../decide/nodes/left-alone.ts';
+import { withoutSurvivorGuests } from '../decide/nodes/two-node.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, Gate } from '../model/decision.ts';
 import {
@@ -18,21 +18,21 @@ import type { Operation } from '../model/operation.ts';
 import { executeDecisions, reportOtherOutcomes } from './run/batch.ts';
 import { busyGuests } from './operation/running.ts';
 import type { ActContext } from './operation/context.ts';
-import { checkJobCoverage } from './backup/jobs.ts';
-import { protectPreOutageBackups } from './backup/keep.ts';
+import { checkJobCoverage } from './backup/job-coverage.ts';
+import { protectPreOutageBackups } from './backup/pre-outage.ts';
 import { applyObservation } from './run/update-state.ts';
-import { regainQuorum, recordPeerPower } from './fence/alone-again.ts';
+import { regainQuorum, recordPeerPower } from './fence/regain-quorum.ts';
 import { recordHandOver } from './operation/hand-over.ts';
 import { recordAvailability } from './run/availability.ts';
-import { executeOperation, takeOverOperation } from './failover/operate.ts';
+import { executeOperation, takeOverOperation } from './failover/execute.ts';
 import type { OperationOutcome } from './operation/outcome.ts';
 import { NoQuorumError } from './operation/steps.ts';
-import { removeRedundantCopies } from './original/spare.ts';
+import { removeRedundantCopies } from './original/auto-cleanup.ts';
 import { reconcileFindings, reconcile } from './run/reconcile.ts';
 import type { ReconcileFinding } from './original/finding.ts';
 import { watchPlugs } from './fence/watch-plugs.ts';
 import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
-import { outdatedGate } from '../decide/copies/outdated.ts';
+import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { saveConfigs } from './run/save-configs.ts';
 
 /** What a clean-up at the end of a run has to respect. */

@@ -1,5 +1,5 @@
 /** Chooses the exit code of a run of check-and-failover. Pure. */
-import { isStalePause } from '../decide/brakes.ts';
+import { isStalePause } from '../decide/suspensions.ts';
 import { EXIT, type ExitCode } from '../util/errors.ts';
 import type { Decision } from '../model/decision.ts';
 import { SYSTEM_AUTHOR, type State } from '../model/state/state.ts';

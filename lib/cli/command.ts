@@ -2,7 +2,7 @@
 import type { ArgumentsCamelCase, Argv } from 'yargs';
 import type { ExitCode } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
-import type { Prompter } from './terminal/ask.ts';
+import type { Prompter } from './terminal/prompt.ts';
 
 /** Where results and progress go. It is injected, so that scenarios can run commands in one process. */
 export interface Io {

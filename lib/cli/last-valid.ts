@@ -3,13 +3,13 @@ import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { messageOf, StateError } from '../util/errors.ts';
 import { readInventoryDirectory } from '../inventory/files.ts';
-import type { OpenedInventory } from '../inventory/memo.ts';
+import type { OpenedInventory } from '../inventory/cache.ts';
 import { inventoryPrograms } from '../inventory/program-digests.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
 import { errnoOf } from '../state/durable.ts';
-import { stateLocation } from '../state/folder/place.ts';
+import { stateLocation } from '../state/directory/location.ts';
 import { isInventoryStored, storeInventory, readStoredInventory } from '../state/last-valid.ts';
 import { openState } from '../state/store.ts';
 
@@ -30,7 +30,7 @@ export function lastValidSaver(opened: OpenedInventory, folders: RunDirs): () =>
   return async () => {
     try {
       if (isInventoryStored(local, stamp)) return [];
-      const { lastValidSnapshot } = await import('../inventory/stand-in.ts');
+      const { lastValidSnapshot } = await import('../inventory/fallback.ts');
       const { files, programs } = lastValidSnapshot(opened.folder, opened.inventory);
       // Programs have changed meanwhile, so they are not those of this run. The next run notes them.
       if (inventoryStamp(opened, folders) !== stamp) return [];
@@ -65,7 +65,7 @@ export async function loadFallbackInventory(
 ): Promise<{ readonly inventory: Inventory; readonly withdrawn: boolean } | null> {
   const before = readStoredInventory(stateLocation(folders.state).local, folders.inventory);
   if (before === null) return null;
-  const { buildFallbackInventory } = await import('../inventory/stand-in.ts');
+  const { buildFallbackInventory } = await import('../inventory/fallback.ts');
   const folder = readInventoryDirectory(folders.inventory);
   const { containers } = openState(folders.state, runtime).read();
   const inventory = buildFallbackInventory({

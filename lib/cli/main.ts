@@ -3,14 +3,18 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { EXIT, messageOf, ProxwardenError, PveError, type ExitCode } from '../util/errors.ts';
 import { redact } from '../util/redact.ts';
-import { annotationCommand, problemAnnotations, escapeWorkflowCommands } from '../tell/progress/actions.ts';
+import {
+  annotationCommand,
+  problemAnnotations,
+  escapeWorkflowCommands,
+} from '../tell/progress/github-actions.ts';
 import { oneLine, printable } from '../util/text.ts';
 import type { CommandHelp, Invocation, Io, RegisteredCommand } from './command.ts';
 import { formatHelp } from './arguments/help.ts';
-import { completions } from './arguments/complete.ts';
+import { completions } from './arguments/completion.ts';
 import { shortHelp, fullHelp, type CommandGroup } from './arguments/overview.ts';
 import { toCommandFailure, printErr, printFailure } from './terminal/print.ts';
-import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage.ts';
+import { suggestFlag, toUsageError, UnknownFlagError, UsageError } from './arguments/usage-errors.ts';
 import { closestMatch, InventoryError } from '../inventory/problems.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { plainText } from '../util/text.ts';

@@ -7,11 +7,11 @@ import { isIP } from 'node:net';
 import { isLoopback, isPublic } from '../util/address.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../model/inventory/probe.ts';
-import { guestsAt } from '../model/cluster/lookup.ts';
+import { guestsAt } from '../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail, Observation, ProbeResult } from '../model/cluster/observation.ts';
 import { probeHost } from '../model/inventory/probe.ts';
 
-import type { NetworkContext } from '../model/state/outside.ts';
+import type { NetworkContext } from '../model/state/network-position.ts';
 import type { GuestState } from '../model/state/state.ts';
 
 /** A part of a whole: canaries that answer, containers that fail. */

@@ -6,10 +6,10 @@ import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inven
 import { once } from '../util/once.ts';
 import { emptyGuestState, type State } from '../model/state/state.ts';
 import { startAfterBootReason } from './health/after-boot.ts';
-import { fenceMaintenanceGate, maintenanceGate } from './brakes.ts';
+import { fenceMaintenanceGate, maintenanceGate } from './suspensions.ts';
 import { safetyGates } from './gates.ts';
 import { fail, stopAt } from './gate.ts';
-import { copiesOf } from './copies/incarnations.ts';
+import { copiesOf } from './copies/find-copies.ts';
 import { failoversWithinDay, nodeNeedingFence } from './limits.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Decision, FailoverAction, Gate } from '../model/decision.ts';
@@ -24,14 +24,14 @@ import {
   hiddenClusterGates,
   modeGate,
   allAutomaticGates,
-} from './unasked.ts';
-import { decideWithReusableCopy } from './reuse.ts';
+} from './automatic-gates.ts';
+import { decideWithReusableCopy } from './reuse-copy.ts';
 import { decideInPlace, fallbackStartReason } from './in-place.ts';
 import { serializeRestarts, errorResponsesLast } from './restart-order.ts';
-import type { DecideInput, Assessment, GuestCase } from './case.ts';
-import { outdatedAt } from '../model/cluster/outdated.ts';
-import { outdatedGate } from './copies/outdated.ts';
-import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './recovery.ts';
+import type { DecideInput, Assessment, GuestCase } from './decision-input.ts';
+import { outdatedAt } from '../model/cluster/outdated-view.ts';
+import { outdatedGate } from './copies/outdated-view.ts';
+import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-recovery.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 
 /** The guests that are not `mode: off`, by priority and name. */

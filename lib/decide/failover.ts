@@ -1,9 +1,9 @@
 /** Decides on a failover itself: source, proof, return, backup, place. Pure. */
 import { guestLabel } from '../model/cluster/guest-kind.ts';
-import { detailOf } from '../model/cluster/lookup.ts';
+import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { formatAgo } from '../util/units.ts';
 import { abandonedCopies } from './gates.ts';
-import type { GuestCase } from './case.ts';
+import type { GuestCase } from './decision-input.ts';
 import { fail } from './gate.ts';
 import { copyName } from './copies/names.ts';
 import { nextEpoch, nextVmid, vmidInOtherCluster } from './copies/next-copy.ts';
@@ -12,20 +12,20 @@ import type { BackupView } from '../model/cluster/storage.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import { homeOf } from './copies/home.ts';
-import { nodesOccupiedByGroup } from './target/keep-apart.ts';
+import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
 import { choosePlacement, type PlacementInput } from './target/placement.ts';
-import { resourceDemandOf } from './target/takes.ts';
+import { resourceDemandOf } from './target/resource-demand.ts';
 import { reserve } from './target/reservations.ts';
-import { homeTarget } from './target/way-home.ts';
+import { homeTarget } from './target/home-target.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from './target/container-issues.ts';
-import { isNodeOnline } from '../model/cluster/alive.ts';
-import { sourceGate, sourceStoppedBy } from './source.ts';
-import { backupBusyGate } from './backups/one-at-a-time.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from './target/guest-issues.ts';
+import { isNodeOnline } from '../model/cluster/node-online.ts';
+import { sourceGate, sourceStoppedBy } from './source-gate.ts';
+import { backupBusyGate } from './backups/node-busy.ts';
 import { standbyName, usableStandbys, type StandbyChoice } from './standby/choose.ts';
 import { createdAtByHostClock } from './backups/clocks.ts';
 import { knownMacs } from './backups/identity.ts';
-import { nodesUnableToRead } from './target/unreadable.ts';
+import { nodesUnableToRead } from './target/unreadable-backup.ts';
 import type { ObservedStandby } from '../model/copies/standby.ts';
 import {
   unobservedClusterGate,

@@ -1,30 +1,30 @@
 /** The gates that every automatic action has to pass before anything is looked at in detail. Pure. */
 import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
-import { apiResponds } from '../model/cluster/alive.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import { bootGate } from './nodes/booting.ts';
 import { formatAgo, formatDuration } from '../util/units.ts';
 import { knownOffline } from './health/verdict.ts';
 import { endpointDisagreement } from './nodes/disagreement.ts';
 import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
 import { isHalfRestored } from './copies/half-restored.ts';
-import { isAttempt } from './copies/incarnations.ts';
-import { detailOf } from '../model/cluster/lookup.ts';
-import { withConfirmation } from './nodes/confirmation.ts';
-import { whyNotContinueAlone } from './nodes/left-alone.ts';
-import { inspectNodeAdvice } from './nodes/say-off.ts';
+import { isAttempt } from './copies/find-copies.ts';
+import { detailOf } from '../model/cluster/guest-lookup.ts';
+import { withConfirmation } from './nodes/simulate-confirmation.ts';
+import { whyNotContinueAlone } from './nodes/two-node.ts';
+import { inspectNodeAdvice } from './nodes/power-off-advice.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
-import type { SurvivingNode } from '../model/cluster/left-alone.ts';
+import type { SurvivingNode } from '../model/cluster/two-node.ts';
 import type { Gate, Copy } from '../model/decision.ts';
 import { orphanAdvice, orphansOf, orphanText } from './copies/orphans.ts';
-import { reusableCopies } from './copies/kept.ts';
+import { reusableCopies } from './copies/reusable.ts';
 import { viewsOf } from './copies/clusters-and-vmids.ts';
 import { fail, waitGate, pass } from './gate.ts';
-import type { GuestCase } from './case.ts';
+import type { GuestCase } from './decision-input.ts';
 import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
 import { isHaStartRequested } from './nodes/ha-guard.ts';
-import { outdatedCopy } from '../model/cluster/outdated.ts';
-import { outdatedGate } from './copies/outdated.ts';
+import { outdatedCopy } from '../model/cluster/outdated-view.ts';
+import { outdatedGate } from './copies/outdated-view.ts';
 
 /** Gates for actions that nobody has asked for: the inventory's mode, errors, cooldown, limits. */
 export function automaticGates(input: GuestCase): Gate[] {

@@ -1,14 +1,14 @@
 /** Decides when a container is started again on its own node. Pure. */
 import { guestLabel } from '../model/cluster/guest-kind.ts';
-import { detailOf } from '../model/cluster/lookup.ts';
-import { apiResponds } from '../model/cluster/alive.ts';
+import { detailOf } from '../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import type { GuestState } from '../model/state/state.ts';
-import { fullStorageText } from './health/standstill.ts';
-import { unexpectedResponse } from './health/answers.ts';
+import { fullStorageText } from './health/stalled-vm.ts';
+import { unexpectedResponse } from './health/responses.ts';
 import type { Copy } from '../model/decision.ts';
 import { knownOffline } from './health/verdict.ts';
 import { asIfStopped, startObjections } from './proof/start.ts';
-import type { GuestCase } from './case.ts';
+import type { GuestCase } from './decision-input.ts';
 
 const MIN_RESTART_PAUSE_MS = 300_000;
 /** The start's own reads are closer than a poll's, and may keep finding an obstacle that the poll does not see. */

@@ -1,10 +1,10 @@
 /** Limits the number of failovers: of one container, in a run, an hour and a day. Pure. */
 import type { GuestState, State } from '../model/state/state.ts';
 import type { Gate } from '../model/decision.ts';
-import { isNodeOnline } from '../model/cluster/alive.ts';
+import { isNodeOnline } from '../model/cluster/node-online.ts';
 import { isProofSufficient, proofOf } from './proof/proof.ts';
 import { pass, fail } from './gate.ts';
-import type { GuestCase } from './case.ts';
+import type { GuestCase } from './decision-input.ts';
 import { counted } from '../util/text.ts';
 
 const HOUR_MS = 3_600_000;

@@ -3,10 +3,10 @@
  * on them. Pure.
  */
 import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
-import { detailOf } from '../model/cluster/lookup.ts';
+import { detailOf } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
 import { fail, waitGate, pass } from './gate.ts';
-import type { GuestCase } from './case.ts';
+import type { GuestCase } from './decision-input.ts';
 
 /**
  * If a backup takes longer than this while its container is down, it may hang, perhaps on a silent storage, and
@@ -42,7 +42,7 @@ export function lockGate({
       `${where} is still locked by a backup that was cut short`,
       `on ${node}, \`${guestCommand(current, 'unlock')}\``,
     );
-  // The backup ends before the container is stopped (act/backup/one-at-a-time.ts).
+  // The backup ends before the container is stopped (act/backup/backup-queue.ts).
   if (backup !== undefined && request !== undefined && request.backup === undefined)
     return pass('lock', `a backup of ${where} is being made, and waited for`);
   if (backup !== undefined) {

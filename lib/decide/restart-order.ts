@@ -6,8 +6,8 @@ import type { Decision } from '../model/decision.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import { formatAgo } from '../util/units.ts';
 import { waitGate, stopAt } from './gate.ts';
-import type { Assessment, DecideInput } from './case.ts';
-import { respondsWithError } from './health/answers.ts';
+import type { Assessment, DecideInput } from './decision-input.ts';
+import { respondsWithError } from './health/responses.ts';
 import { knownOffline } from './health/verdict.ts';
 
 /** By then a restart has stopped, started and answered, or never will. */

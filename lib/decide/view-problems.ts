@@ -2,9 +2,9 @@
 import type { Decision } from '../model/decision.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { State } from '../model/state/state.ts';
-import { clusterDownAlert, type ClusterDownInput } from './nodes/all-silent.ts';
+import { clusterDownAlert, type ClusterDownInput } from './nodes/cluster-down.ts';
 import { bootOrder, type BootOrder } from './nodes/boot-order.ts';
-import { outdatedText } from './copies/outdated.ts';
+import { outdatedText } from './copies/outdated-view.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
 const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';

@@ -1,11 +1,11 @@
 /** What the features add to each run of check-and-failover. */
-import { cleanUpInterruptedDrills } from './drill/act/clear.ts';
-import { endInterruptedRehearsals } from './rehearsal/act/put-back.ts';
-import { cleanUpInterruptedRefreshes } from './standby/act/clear.ts';
+import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
+import { endInterruptedRehearsals } from './rehearsal/act/teardown.ts';
+import { cleanUpInterruptedRefreshes } from './standby/act/cleanup.ts';
 import type { RunFeatures } from '../cli/commands/check-and-failover.ts';
 import { startDueDrill } from './drill/cli/due-drill.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
-import { runDailyCheck } from './doctor/cli/look-ahead.ts';
+import { runDailyCheck } from './doctor/cli/daily-check.ts';
 
 export const RUN_FEATURES: RunFeatures = {
   async cleanUp(context, { observation, isHeld, mayDelete }) {

@@ -7,7 +7,7 @@ import { FailedError, messageOf } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import type { HttpCall, SwitchConfig } from '../model/inventory/fence.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { digestAuthorization } from './digest.ts';
+import { digestAuthorization } from './digest-auth.ts';
 import type { PowerRead } from './switch.ts';
 import { hostIn } from '../util/url.ts';
 import { waitingFor } from '../util/waits.ts';

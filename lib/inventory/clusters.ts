@@ -1,7 +1,7 @@
 /** Puts the files together into clusters. Exactly one file of each cluster defines how its API is reached. */
 import { closestMatch, type YamlPath } from './problems.ts';
-import { wasRejected, type ParsedFile } from './parts.ts';
-import { sourceLocation, type ProblemCollector } from './report.ts';
+import { wasRejected, type ParsedFile } from './parsed-file.ts';
+import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
 import type { Cluster, Credentials, NodeConfig } from '../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../model/inventory/probe.ts';
 import {

@@ -1,7 +1,7 @@
 /** Reads the entries of protected guests. `guests:` and `containers:` mean the same, and a file may have both. */
-import type { ParsedFile } from './parts.ts';
+import type { ParsedFile } from './parsed-file.ts';
 import { formatPath, type YamlPath } from './problems.ts';
-import type { GuestInput } from './schema/container.ts';
+import type { GuestInput } from './schema/guest.ts';
 import { isJsonMap, type Json, type JsonMap } from './yaml.ts';
 
 const GUEST_KEYS = ['containers', 'guests'] as const;

@@ -1,7 +1,7 @@
 /** Finds and reads the inventory's files: only ordinary, small files directly in the folder. */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { NotAFileError, readRegularFile } from '../util/file.ts';
+import { NotAFileError, readRegularFile } from '../util/read-file.ts';
 import { printable } from '../util/text.ts';
 import type { InventoryProblem } from './problems.ts';
 

@@ -2,10 +2,10 @@
 import type { ResolvedClusters } from './clusters.ts';
 import type { ResolveContext } from './named-files.ts';
 import { entryPath } from './entries.ts';
-import type { ParsedFile } from './parts.ts';
+import type { ParsedFile } from './parsed-file.ts';
 import type { YamlPath } from './problems.ts';
-import type { HookLists } from './shared.ts';
-import type { GuestInput, Settings } from './schema/container.ts';
+import type { HookLists } from './global-settings.ts';
+import type { GuestInput, Settings } from './schema/guest.ts';
 import type { VmidClaims } from './vmids.ts';
 
 /** A place that a setting may come from. The nearest one comes first. */

@@ -1,19 +1,19 @@
 /** Loads an inventory folder. Runs nothing, needs no network and reads no secret. */
-import { resolveKeepApart } from './apart.ts';
+import { resolveKeepApart } from './keep-apart.ts';
 import { resolveClusters } from './clusters.ts';
 import type { ResolveContext } from './named-files.ts';
-import { resolveGuests } from './containers.ts';
+import { resolveGuests } from './guests.ts';
 import { inventoryDigest } from './digest.ts';
 import { readInventoryDirectory, type InventoryDirectory } from './files.ts';
-import { maskLiteralSecrets } from './literals.ts';
-import { checkDependencies } from './needs.ts';
-import { parseInventoryFile, type ParsedFile } from './parts.ts';
+import { maskLiteralSecrets } from './literal-secrets.ts';
+import { checkDependencies } from './dependencies.ts';
+import { parseInventoryFile, type ParsedFile } from './parsed-file.ts';
 import { formatProblem, InventoryError, type InventoryProblem } from './problems.ts';
 import { allowedPrograms, FileFinder, type FileLookup } from './programs.ts';
-import { nodeTypoWarnings } from './slips.ts';
-import { ProblemCollector } from './report.ts';
+import { nodeTypoWarnings } from './node-typos.ts';
+import { ProblemCollector } from './problem-collector.ts';
 import { resolveHeartbeat, resolveNotify } from './notify-resolve.ts';
-import { HookLists, resolveLimits } from './shared.ts';
+import { HookLists, resolveLimits } from './global-settings.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { VmidClaims } from './vmids.ts';
 import { MAX_YAML_NODES, readYaml, type JsonMap } from './yaml.ts';

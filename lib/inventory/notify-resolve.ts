@@ -1,8 +1,8 @@
 /** Puts the `notify:` and `heartbeat:` of all files together, and finds their programs and secrets. */
 import { resolveSecret, resolveTls, type ResolveContext } from './named-files.ts';
-import type { ParsedFile } from './parts.ts';
+import type { ParsedFile } from './parsed-file.ts';
 import type { YamlPath } from './problems.ts';
-import { sourceLocation } from './report.ts';
+import { sourceLocation } from './problem-collector.ts';
 import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../model/inventory/references.ts';
 import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../model/inventory/notify.ts';
 

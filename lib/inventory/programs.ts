@@ -26,7 +26,7 @@ export interface FileLookup {
 
 /**
  * Finds the files that an inventory names, and notes the results: if one changes, the same inventory may mean something else
- * (memo.ts).
+ * (cache.ts).
  */
 export class FileFinder {
   readonly sought: FileLookup[] = [];

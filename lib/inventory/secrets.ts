@@ -1,6 +1,6 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
 import { InputError } from '../util/errors.ts';
-import { NotAFileError, readRegularFile } from '../util/file.ts';
+import { NotAFileError, readRegularFile } from '../util/read-file.ts';
 import { registerSecret } from '../util/redact.ts';
 import { printable } from '../util/text.ts';
 import { errorCode } from './files.ts';

@@ -1,9 +1,9 @@
 /** Resolves the `nodes:` of a container: the places where it may go. */
 import { closestMatch, type YamlPath } from './problems.ts';
-import type { ParsedFile } from './parts.ts';
+import type { ParsedFile } from './parsed-file.ts';
 import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
 import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
-import { parseNodeKey } from '../model/cluster/node.ts';
+import { parseNodeKey } from '../model/cluster/node-key.ts';
 
 export function resolveTargets(
   cluster: string,

@@ -1,8 +1,8 @@
 /** Keeps names unique in the inventory, and vmids unique in their cluster, including those of future copies. */
 import { entryPath, rawGuestEntries } from './entries.ts';
-import { wasRejected, type ParsedFile } from './parts.ts';
+import { wasRejected, type ParsedFile } from './parsed-file.ts';
 import type { YamlPath } from './problems.ts';
-import { sourceLocation, type ProblemCollector } from './report.ts';
+import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
 import { isJsonMap } from './yaml.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { derivedIndex, derivedVmids, POOL_STEP } from '../model/inventory/vmid-pool.ts';

@@ -1,6 +1,6 @@
 import { serve } from './api/daemons.ts';
 import type { Checker } from './checker.ts';
-import { requestStart, requestStop } from './cluster/ha-asked.ts';
+import { requestStart, requestStop } from './cluster/ha-requests.ts';
 import type { Nodes } from './cluster/nodes.ts';
 import { parseConfigPath } from './guests/kind.ts';
 import { pct, type PctEnd } from './guests/pct.ts';

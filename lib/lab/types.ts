@@ -8,7 +8,7 @@ import type { Checker } from './checker.ts';
 import type { Kind } from './guests/kind.ts';
 import type { QuickOrder, QuickResult } from './guests/shell.ts';
 import type { ServiceSpec, WorldSpec } from './spec.ts';
-import type { SharedArchives } from './storage/shelf.ts';
+import type { SharedArchives } from './storage/shared-archives.ts';
 
 export interface LabRequest {
   readonly method: string;

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { GateName } from './gate-rules.ts';
 import { GuestKind } from './cluster/guest-kind.ts';
 import type { INTERNAL } from './internal.ts';
-import { SurvivingNode } from './cluster/left-alone.ts';
+import { SurvivingNode } from './cluster/two-node.ts';
 
 /** A copy of a container in a cluster. */
 export const Copy = z.object({

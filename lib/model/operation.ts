@@ -102,7 +102,7 @@ export const Operation = z.object({
   status: z.enum(['running', 'done', 'cancelled', 'failed', 'error']),
   reason: z.string(),
   inventory: z.string(),
-  /** The resolved inventory entry it started with (opaque here; model/inventory/resolved-container.ts reads it back). */
+  /** The resolved inventory entry it started with (opaque here; model/inventory/protected-guest-schema.ts reads it back). */
   entry: z.unknown(),
   action: FailoverAction.nullable(),
   lease: Lease,

@@ -33,7 +33,7 @@ export interface Runtime {
   ): Promise<PeerCertificateInfo>;
   /** Runs one probe, all its attempts included; never rejects except when `signal` aborts. */
   probe(spec: ProbeSpec, signal?: AbortSignal): Promise<ProbeResult>;
-  /** How many probes of a kind this machine can run at once, if that differs from the usual (prober.ts). */
+  /** How many probes of a kind this machine can run at once, if that differs from the usual (probe-pool.ts). */
   slots?(): Promise<Partial<ProbeConcurrency>>;
   /** Runs a hook: an executable with an argument array, no shell. */
   exec(request: ExecRequest): Promise<ExecResult>;

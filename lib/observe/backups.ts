@@ -1,9 +1,9 @@
 /** Lists the backups on a storage, through a living node that sees it, and reads the configs inside the newest ones. Reads only. */
-import { apiResponds } from '../model/cluster/alive.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
 import { parseDamageMark } from '../decide/backups/damaged.ts';
 import { clusterClock } from '../decide/backups/clocks.ts';
-import { backupCreatedAt } from '../decide/backups/made-at.ts';
+import { backupCreatedAt } from '../decide/backups/creation-time.ts';
 import { encryptionKeyProblem } from '../decide/backups/encryption.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { BackupView, StorageDefinition } from '../model/cluster/storage.ts';

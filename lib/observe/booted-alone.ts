@@ -3,16 +3,16 @@
  * minutes (PROXMOX.md, “Quorum”), so root asks it. Reads only.
  */
 import * as z from 'zod';
-import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../decide/alone-again.ts';
-import { newestConfigsText, outdatedConfigsText } from '../decide/nodes/left-alone.ts';
-import { SAME_BOOT_MS, type BootedAlone } from '../model/cluster/left-alone.ts';
-import { isEndpointOfNode } from '../model/cluster/node.ts';
+import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../decide/regain-quorum.ts';
+import { newestConfigsText, outdatedConfigsText } from '../decide/nodes/two-node.ts';
+import { SAME_BOOT_MS, type BootedAlone } from '../model/cluster/two-node.ts';
+import { isEndpointOfNode } from '../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import { labelWithName } from '../model/rehearsal.ts';
 import type { State } from '../model/state/state.ts';
 import { listed } from '../util/text.ts';
 import { hostIn } from '../util/url.ts';
-import { shellOutput, readAutostartGuests, type ShellReadDeps, type NodeAddress } from './ask-root.ts';
+import { shellOutput, readAutostartGuests, type ShellReadDeps, type NodeAddress } from './shell-reads.ts';
 import { addFences } from './fences.ts';
 import type { ObserveInput } from './input.ts';
 import { pingNode } from './node-ping.ts';

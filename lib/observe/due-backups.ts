@@ -1,9 +1,9 @@
 /** Lists the backups of containers in trouble, those of the copies that they were made from included. */
 import { chooseBackup } from '../decide/backups/choose.ts';
-import { backupListProblem } from '../decide/backups/fresh.ts';
+import { backupListProblem } from '../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
 import { guestForCluster } from '../decide/copies/clusters-and-vmids.ts';
-import { copiesOf } from '../decide/copies/incarnations.ts';
+import { copiesOf } from '../decide/copies/find-copies.ts';
 import type { Copy } from '../model/decision.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import type { Observation } from '../model/cluster/observation.ts';

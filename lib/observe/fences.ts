@@ -1,7 +1,7 @@
 /** Reads the fences of silent nodes, and people's words about those nodes. Reads only. */
 import { fenceDrivers, readPower } from '../fence/driver.ts';
 import type { PowerRead } from '../fence/switch.ts';
-import { parseNodeKey } from '../model/cluster/node.ts';
+import { parseNodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView, FenceStatus } from '../model/cluster/observation.ts';
 import { readWatchdog } from '../decide/nodes/watchdog.ts';
 import { confirmationStatus } from '../decide/nodes/confirmed-off.ts';

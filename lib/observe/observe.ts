@@ -1,24 +1,24 @@
 /** Reads everything that a run needs to know into one serialisable value. Never writes. */
-import type { Assessment } from '../decide/case.ts';
-import { trackedClusters } from '../decide/copies/left-inventory.ts';
+import type { Assessment } from '../decide/decision-input.ts';
+import { trackedClusters } from '../decide/copies/removed-guests.ts';
 import type { ClusterView, Observation, ProbeResult } from '../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { clustersOf } from '../decide/copies/clusters-and-vmids.ts';
-import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/resting.ts';
+import { isStoppedCacheValid, isRunningCacheValid } from '../decide/copies/read-cache.ts';
 import { withLastUpsState } from '../decide/health/battery.ts';
-import { withLastKnownMembers } from '../decide/nodes/silent-cluster.ts';
-import { unreachableForMs } from '../decide/nodes/silent-since.ts';
+import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
+import { unreachableForMs } from '../decide/nodes/unreachable-since.ts';
 import { pingNode } from './node-ping.ts';
-import { probeAll } from './prober.ts';
+import { probeAll } from './probe-pool.ts';
 import { addFences, watchdogReads } from './fences.ts';
-import { addDetails } from './additions.ts';
+import { addDetails } from './view-details.ts';
 import { addOtherNode } from './booted-alone.ts';
-import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './services.ts';
-import { markHostOnClusterNode, viewOfSurvivor } from './left-alone.ts';
-import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './silences.ts';
-import { addOfflineLineages } from './silent-configs.ts';
+import { probeUnlessNodeFailed, failedNodeOf, probeWithTimeoutCache } from './check-timeouts.ts';
+import { markHostOnClusterNode, viewOfSurvivor } from './two-node-survivor.ts';
+import { createTimeoutCache, oldestTimeoutIn, probeKey, type TimeoutCache } from './timeout-cache.ts';
+import { addOfflineLineages } from './offline-configs.ts';
 import { clusterView, type ViewDeps } from './view.ts';
-import { planDetailReads, readDetails, unresponsiveNodesOf } from './deepen.ts';
+import { planDetailReads, readDetails, unresponsiveNodesOf } from './detail-reads.ts';
 import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
 

@@ -2,7 +2,7 @@
  * Lists the volumes with the containers' vmids on the nodes' storages. Runs only on request: it takes a call per node, storage
  * and vmid.
  */
-import { apiResponds } from '../model/cluster/alive.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
 import { assess } from '../decide/decide.ts';
 import type { Observation } from '../model/cluster/observation.ts';
@@ -13,9 +13,9 @@ import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { PveReads } from '../pve/api.ts';
 import type { State } from '../model/state/state.ts';
-import { addDetails } from './additions.ts';
+import { addDetails } from './view-details.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { allCopies } from '../decide/copies/incarnations.ts';
+import { allCopies } from '../decide/copies/find-copies.ts';
 import { nextEpoch } from '../decide/copies/next-copy.ts';
 import { guestLabel, type GuestKind } from '../model/cluster/guest-kind.ts';
 import { vmidOfEpoch } from '../model/inventory/vmid-pool.ts';

@@ -1,12 +1,12 @@
 /** Marks the views that lack a current copy which the state has recorded. Reads only. */
-import { findOutdatedEntries } from '../decide/copies/outdated.ts';
+import { findOutdatedEntries } from '../decide/copies/outdated-view.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
-import { apiResponds } from '../model/cluster/alive.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
 import type { Copy } from '../model/decision.ts';
 import { diskContent, isTask } from '../model/cluster/guest-kind.ts';
-import { guestsAt } from '../model/cluster/lookup.ts';
+import { guestsAt } from '../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
-import type { OutdatedEntry } from '../model/cluster/outdated.ts';
+import type { OutdatedEntry } from '../model/cluster/outdated-view.ts';
 import { isSuccessStatus } from '../pve/replies/guest.ts';
 import type { ObserveInput } from './input.ts';
 import { areDisksHidden } from './old-disks.ts';

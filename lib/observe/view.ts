@@ -10,10 +10,10 @@ import type { Runtime } from '../model/runtime.ts';
 import { isNoResponse } from '../pve/http/failure.ts';
 import { firstQuorate } from '../pve/quorate.ts';
 import { pingNode } from './node-ping.ts';
-import { createTimeoutCache, type TimeoutCache } from './silences.ts';
+import { createTimeoutCache, type TimeoutCache } from './timeout-cache.ts';
 import { readHaState, readLrms } from './ha-view.ts';
-import { isEndpointOfNode } from '../model/cluster/node.ts';
-import { EMPTY_VIEW } from '../model/cluster/unseen.ts';
+import { isEndpointOfNode } from '../model/cluster/node-key.ts';
+import { EMPTY_VIEW } from '../model/cluster/empty-view.ts';
 import { groupBy } from '../util/lists.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 

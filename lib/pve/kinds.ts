@@ -4,7 +4,7 @@ import type { PveApi } from './api.ts';
 import { getCall } from './calls.ts';
 import { resourcesFrom } from './resources/cluster.ts';
 import { isConfigMissing } from './http/failure.ts';
-import type { EndpointRotation } from './http/rotation.ts';
+import type { EndpointRotation } from './http/endpoint-rotation.ts';
 import { ResourcesReply } from './replies/schemas.ts';
 import type { CallOptions } from './http/transport.ts';
 

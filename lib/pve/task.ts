@@ -7,7 +7,7 @@ import { isSuccessStatus } from './replies/guest.ts';
 import { missingPrivilegeText } from './http/messages.ts';
 import { rootCauseLine, failureLine } from './replies/task-log.ts';
 import { parseUpid } from './replies/upid.ts';
-import { explainPveError } from './http/words.ts';
+import { explainPveError } from './http/error-explanations.ts';
 import { waitingFor } from '../util/waits.ts';
 
 /**

@@ -8,12 +8,12 @@ import {
   installHoldCommand,
   removeHoldCommand,
 } from '../model/cluster/boot-hold.ts';
-import { QDEVICE_STOPPED_MARKER, SAME_BOOT_MS } from '../model/cluster/left-alone.ts';
+import { QDEVICE_STOPPED_MARKER, SAME_BOOT_MS } from '../model/cluster/two-node.ts';
 import { ONBOOT_MARK } from '../model/copies/onboot-note.ts';
 import type { ShellCommand } from '../model/runtime.ts';
 import { DRILL_POOL } from '../model/cluster/roles.ts';
-import { CHECK_CONTAINER_SCRIPT, askArguments } from './ask-copy.ts';
-import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './ask-vm.ts';
+import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts';
+import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
 
 /** How long pct is watched for a refusal; a restore that goes on has forked its worker by then. */
 const WATCH_SECONDS = 2;

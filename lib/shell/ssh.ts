@@ -3,7 +3,7 @@
  * It runs the scripts of scripts.ts.
  */
 import { hostname } from 'node:os';
-import { readRegularFile } from '../util/file.ts';
+import { readRegularFile } from '../util/read-file.ts';
 import type { ShellConfig } from '../model/inventory/inventory.ts';
 import type { ShellRequest, ShellResult } from '../model/runtime.ts';
 import { shellQuote, sh, type CommandResult } from '../system/sh.ts';

@@ -7,7 +7,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { StateError } from '../util/errors.ts';
-import { createSubdirectory } from '../util/folder.ts';
+import { createSubdirectory } from '../util/directory.ts';
 import { DurableJson, errnoOf, fileFailure, removeStaleTempFiles } from './durable.ts';
 
 const DAY_MS = 86_400_000;

@@ -8,11 +8,11 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import type { SyncAdapter } from 'lowdb';
 import type * as z from 'zod';
 import { StandbyError, StateError } from '../util/errors.ts';
-import { readRegularFile } from '../util/file.ts';
-import { syncDirectory } from '../util/folder.ts';
+import { readRegularFile } from '../util/read-file.ts';
+import { syncDirectory } from '../util/directory.ts';
 import { plainText } from '../util/text.ts';
-import { replaceFile } from '../util/write.ts';
-import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './folder/pmxcfs.ts';
+import { replaceFile } from '../util/write-file.ts';
+import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 
 /** File system errors in words that people understand, and the next step. */

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '../util/clock.ts';
-import { syncDirectory } from '../util/folder.ts';
+import { syncDirectory } from '../util/directory.ts';
 import { errnoOf, fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { EventRecord } from '../model/operation.ts';

@@ -5,7 +5,7 @@ import { StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { DurableJson, fileFailure, readText } from './durable.ts';
 import { Operation } from '../model/operation.ts';
-import { createSubdirectory } from '../util/folder.ts';
+import { createSubdirectory } from '../util/directory.ts';
 
 export function journalFile(path: string): DurableJson<Operation> {
   return new DurableJson(path, {

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { DurableJson, readHead } from './durable.ts';
-import { stateLocation } from './folder/place.ts';
+import { stateLocation } from './directory/location.ts';
 
 const LastValidFile = z.object({
   version: z.literal(1),
@@ -22,7 +22,7 @@ export type StoredInventory = Omit<z.infer<typeof LastValidFile>, 'version'>;
 const HEAD = /^\{"version":1,"stamp":"([0-9a-f]{64})"/;
 const HEAD_BYTES = 96;
 
-/** `local`: the folder for files that other runners don't need (folder/place.ts). */
+/** `local`: the folder for files that other runners don't need (directory/location.ts). */
 function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>> {
   return new DurableJson(join(local, 'last-valid.json'), {
     schema: LastValidFile,

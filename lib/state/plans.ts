@@ -5,7 +5,7 @@ import { Plan } from '../model/decision.ts';
 import { BlockedError, InputError, StateError } from '../util/errors.ts';
 import { plainText } from '../util/text.ts';
 import { DurableJson, errnoOf, fileFailure } from './durable.ts';
-import { createSubdirectory } from '../util/folder.ts';
+import { createSubdirectory } from '../util/directory.ts';
 
 /** An id becomes a file name. */
 const PLAN_ID = /^[0-9a-z]{4,64}$/;

@@ -5,7 +5,7 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { createDirectory } from '../util/folder.ts';
+import { createDirectory } from '../util/directory.ts';
 import { fileFailure, readText, writeDurable } from './durable.ts';
 import type { StateStore } from './store.ts';
 

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import type { Clock } from '../util/clock.ts';
 import { Standby } from '../model/copies/standby.ts';
 import { DurableJson } from './durable.ts';
-import { stateLocation } from './folder/place.ts';
+import { stateLocation } from './directory/location.ts';
 import { withLockSync } from './lock/lock.ts';
 
 const StoredStandby = Standby.extend({

@@ -4,20 +4,20 @@ import { join, resolve } from 'node:path';
 import { LowSync } from 'lowdb';
 import type { Clock } from '../util/clock.ts';
 import { InputError, StateError } from '../util/errors.ts';
-import { isOnClusterFs } from './folder/pmxcfs.ts';
+import { isOnClusterFs } from './directory/pmxcfs.ts';
 import { DurableJson, errnoOf, fileFailure, deepFreeze, removeStaleTempFiles } from './durable.ts';
 import { openKinds } from './kinds.ts';
 import { withLock } from './lock/lock.ts';
-import { assertQuorum } from './folder/members.ts';
+import { assertQuorum } from './directory/members.ts';
 import { emptyState, SYSTEM_AUTHOR, State } from '../model/state/state.ts';
-import { becomeOwner } from './folder/owner.ts';
-import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './folder/place.ts';
-import { createDirectory } from '../util/folder.ts';
+import { becomeOwner } from './directory/owner.ts';
+import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './directory/location.ts';
+import { createDirectory } from '../util/directory.ts';
 
 export interface StateStore {
   /** Absolute path of the state folder. */
   readonly dir: string;
-  /** The folder for files that other runners don't need (place.ts). */
+  /** The folder for files that other runners don't need (state/directory/location.ts). */
   readonly local: string;
   /** Throws InputError when the folder's file system is known to be unsafe for a state. */
   assertSupported(): void;

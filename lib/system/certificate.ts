@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { TLSSocket, type ConnectionOptions } from 'node:tls';
 import { InputError, messageOf } from '../util/errors.ts';
-import { readRegularFile } from '../util/file.ts';
+import { readRegularFile } from '../util/read-file.ts';
 import type { Tls } from '../model/inventory/references.ts';
 
 /** In bytes. A bundle of all existing roots has a quarter of that. */

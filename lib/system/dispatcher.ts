@@ -11,7 +11,7 @@ import type { Tls } from '../model/inventory/references.ts';
 import { once } from '../util/once.ts';
 import { beginWait } from '../util/waits.ts';
 import { certificateOptions, fingerprintMismatch } from './certificate.ts';
-import { limitConnections } from './few-connections.ts';
+import { limitConnections } from './limit-connections.ts';
 
 /** The options of a connection. The time limit includes a slow name server. */
 const CONNECT = {

@@ -9,10 +9,10 @@ import { readSecret } from '../inventory/secrets.ts';
 import type { MonitorEndpoint } from '../model/inventory/references.ts';
 import { redact } from '../util/redact.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from '../state/beats.ts';
+import { writeHeartbeatRecord, readHeartbeatRecord, type HeartbeatRecord } from '../state/heartbeat.ts';
 import { withCertificateHint } from '../system/certificate.ts';
 import { waitingFor } from '../util/waits.ts';
-import { errorInResponse } from './refusal.ts';
+import { errorInResponse } from './response-errors.ts';
 
 const TIMEOUT_MS = 5_000;
 /** healthchecks.io stores this much of a body. */

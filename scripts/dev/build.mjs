@@ -9,7 +9,7 @@ import { licencesOf } from './licences.mjs';
 import { undici } from './undici/plugin.mjs';
 import { yargs } from './yargs/plugin.mjs';
 
-/** In its place comes the digest of all chunks: what one build keeps for its next run is no other's (memo.ts). */
+/** In its place comes the digest of all chunks: what one build keeps for its next run is no other's (cache.ts). */
 const BUILD_PLACE = 'build'.padEnd(64, '-');
 
 /**

@@ -5,7 +5,7 @@ import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { isolatedCheckFailure, toIsolatedCheck } from '../../lib/features/drill/decide/questions.ts';
+import { isolatedCheckFailure, toIsolatedCheck } from '../../lib/features/drill/decide/isolated-checks.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { scratchFolder } from '../scratch.ts';

@@ -8,9 +8,9 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { isolatedCheckFailure } from '../../lib/features/drill/decide/questions.ts';
+import { isolatedCheckFailure } from '../../lib/features/drill/decide/isolated-checks.ts';
 import type { InGuestProbe } from '../../lib/model/runtime.ts';
-import { adjacentAddress } from '../../lib/shell/ask-vm.ts';
+import { adjacentAddress } from '../../lib/shell/check-vm-copy.ts';
 import { scriptOf } from '../../lib/shell/scripts.ts';
 import { scratchFolder } from '../scratch.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { executeDecisions } from '../../lib/act/run/batch.ts';
-import { beginOperation } from '../../lib/act/failover/operate.ts';
+import { beginOperation } from '../../lib/act/failover/execute.ts';
 import { actionOf } from '../../lib/act/failover/failover.ts';
 import { QueuedError, acquireRestoreSlot } from '../../lib/act/operation/restore-slot.ts';
 import type { Decision } from '../../lib/model/decision.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
+import { executeOperation, takeOverOperation } from '../../lib/act/failover/execute.ts';
 import { LockedError, StateError } from '../../lib/util/errors.ts';
 import { count } from '../contract/count.ts';
 import { BrokenDisk, CALLS, CODES, type Call, type Fault } from '../state/broken-disk.ts';

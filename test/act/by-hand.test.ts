@@ -1,9 +1,9 @@
 /** Interrupts a backup or a restore by hand, and checks what goes on in PVE, what is stopped, and what the journal says. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { backUpNow } from '../../lib/act/backup/by-hand.ts';
-import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
-import { restoreManually } from '../../lib/act/copy/by-hand.ts';
+import { backUpNow } from '../../lib/act/backup/manual-backup.ts';
+import { executeOperation, takeOverOperation } from '../../lib/act/failover/execute.ts';
+import { restoreManually } from '../../lib/act/copy/manual-restore.ts';
 import { FailedError, PveError } from '../../lib/util/errors.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { backupOf } from '../decide/parts.ts';

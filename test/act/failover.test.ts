@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { parseLineage, RETIRED_TAG } from '../../lib/model/copies/lineage.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import { MAC, MINUTE } from '../decide/parts.ts';
-import { beginOperation, executeOperation } from '../../lib/act/failover/operate.ts';
-import { createOperation } from '../../lib/act/operation/new.ts';
+import { beginOperation, executeOperation } from '../../lib/act/failover/execute.ts';
+import { createOperation } from '../../lib/act/operation/create.ts';
 import { ActBench, SPEC } from './bench.ts';
 import { BACKUP, refusal } from './cluster.ts';
 

@@ -1,9 +1,9 @@
 /** Tests how people confirm that a node is off, and switch it by hand. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { powerOffManually, powerOnManually } from '../../lib/act/fence/by-hand.ts';
+import { powerOffManually, powerOnManually } from '../../lib/act/fence/manual-power.ts';
 import { createSshFence } from '../../lib/act/fence/ssh.ts';
-import { confirmNodeOff } from '../../lib/act/fence/word.ts';
+import { confirmNodeOff } from '../../lib/act/fence/confirm.ts';
 import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
 import type { ShellResult } from '../../lib/model/runtime.ts';
 import { HOUR, MINUTE } from '../decide/parts.ts';

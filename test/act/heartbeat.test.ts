@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runStep } from '../../lib/act/operation/steps.ts';
-import { takeOverOperation } from '../../lib/act/failover/operate.ts';
+import { takeOverOperation } from '../../lib/act/failover/execute.ts';
 import { openOperations, type OperationStore } from '../../lib/state/operations.ts';
 import type { Owner } from '../../lib/state/lock/owner.ts';
 import { MINUTE } from '../decide/parts.ts';

@@ -1,8 +1,8 @@
 /** Tests that the last backup from before an outage is protected, even if other things can't be asked. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { protectPreOutageBackups } from '../../lib/act/backup/keep.ts';
-import { observeGuestFresh } from '../../lib/act/operation/observe-closely.ts';
+import { protectPreOutageBackups } from '../../lib/act/backup/pre-outage.ts';
+import { observeGuestFresh } from '../../lib/act/operation/observe-fresh.ts';
 import { ActBench } from './bench.ts';
 import { BACKUP } from './cluster.ts';
 

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { disableOnbootByShell } from '../../lib/act/copy/kept-off.ts';
-import { restoreOnbootByShell } from '../../lib/act/original/onboot-back.ts';
+import { disableOnbootByShell } from '../../lib/act/copy/onboot-by-shell.ts';
+import { restoreOnbootByShell } from '../../lib/act/original/restore-onboot.ts';
 import type { OperationContext } from '../../lib/act/operation/steps.ts';
 import type { StepRecord } from '../../lib/model/operation.ts';
 import { at, MINUTE } from '../decide/parts.ts';

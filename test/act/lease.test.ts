@@ -1,10 +1,10 @@
 /** Tests a lease that somebody else has taken over, and one that is still ours. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backUpNow } from '../../lib/act/backup/by-hand.ts';
+import { backUpNow } from '../../lib/act/backup/manual-backup.ts';
 import { clearHandOver, recordHandOver } from '../../lib/act/operation/hand-over.ts';
 import { setConfig } from '../../lib/act/operation/read-back.ts';
-import { executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
+import { executeOperation, takeOverOperation } from '../../lib/act/failover/execute.ts';
 import { runTask } from '../../lib/act/operation/task.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import { openOperations, type OperationStore } from '../../lib/state/operations.ts';

@@ -20,7 +20,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rootShell } from '../../lib/shell/ssh.ts';
 import { Bench, WORLD } from '../lab/world.ts';
-import { QDEVICE_STOPPED_MARKER } from '../../lib/model/cluster/left-alone.ts';
+import { QDEVICE_STOPPED_MARKER } from '../../lib/model/cluster/two-node.ts';
 import type { ShellCommand, ShellRequest, ShellResult } from '../../lib/model/runtime.ts';
 
 const SSHD = ['/usr/sbin/sshd', '/usr/local/sbin/sshd'].find((path) => existsSync(path));

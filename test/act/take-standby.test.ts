@@ -8,7 +8,7 @@ import {
   StandbyUnusableError,
   startsStandby,
   promoteStandby,
-} from '../../lib/act/copy/take-standby.ts';
+} from '../../lib/act/copy/promote-standby.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import type { FailoverAction } from '../../lib/model/decision.ts';
 import { formatLineage, parseLineage } from '../../lib/model/copies/lineage.ts';

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { completions } from '../../lib/cli/arguments/complete.ts';
+import { completions } from '../../lib/cli/arguments/completion.ts';
 import { COMMAND, proxwarden } from '../e2e/stage.ts';
 
 const HELP = `Positionals:

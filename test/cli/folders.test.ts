@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { inventoryDir, stateDir } from '../../lib/cli/folders.ts';
-import { installWrapper, removeWrapper } from '../../lib/features/setup/install/command.ts';
-import { installedDirs } from '../../lib/system/service-places.ts';
-import { serviceFiles, type ServiceConfig } from '../../lib/features/setup/install/texts.ts';
+import { inventoryDir, stateDir } from '../../lib/cli/directories.ts';
+import { installWrapper, removeWrapper } from '../../lib/features/setup/install/wrapper.ts';
+import { installedDirs } from '../../lib/system/service-paths.ts';
+import { serviceFiles, type ServiceConfig } from '../../lib/features/setup/install/service-files.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 
 test('the inventory here, else that of the system, and each with its state', (t) => {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RunResult } from '../../lib/act/check-and-failover.ts';
-import { QuickPoller } from '../../lib/cli/run/glances.ts';
+import { QuickPoller } from '../../lib/cli/run/quick-poll.ts';
 import { EXIT } from '../../lib/util/errors.ts';
-import { lastPollAt } from '../../lib/state/glanced.ts';
+import { lastPollAt } from '../../lib/state/last-poll.ts';
 import { ActBench } from '../act/bench.ts';
 import { NOW, probeOf } from '../decide/parts.ts';
 import { world } from '../decide/world.ts';

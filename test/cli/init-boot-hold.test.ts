@@ -1,7 +1,7 @@
 /** A first `init` offers the boot hold, and `uninstall --cluster` names the command that removes it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runDiagnosis } from '../../lib/features/doctor/cli/examine.ts';
+import { runDiagnosis } from '../../lib/features/doctor/cli/diagnose.ts';
 import { offerBootHold } from '../../lib/features/setup/cli/init/boot-hold.ts';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../lib/features/setup/cli/uninstall-cluster.ts';

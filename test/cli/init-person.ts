@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
-import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import type { InitContext, InitFlags } from '../../lib/features/setup/cli/init/types.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { TOKEN } from './init-cluster.ts';

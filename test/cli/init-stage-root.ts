@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import type { InitFlags } from '../../lib/features/setup/cli/init/types.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import { createPveClient } from '../../lib/pve/client.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import { init, type InitResult } from '../../lib/features/setup/cli/init/init.ts';
 import type { InitFlags } from '../../lib/features/setup/cli/init/types.ts';
 import { FailedError, InputError, PveError } from '../../lib/util/errors.ts';

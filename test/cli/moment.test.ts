@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseEndTime } from '../../lib/cli/arguments/until.ts';
+import { parseEndTime } from '../../lib/cli/arguments/end-time.ts';
 import { operatorName } from '../../lib/cli/user-name.ts';
 import { HOUR, MINUTE, NOW } from '../decide/parts.ts';
 

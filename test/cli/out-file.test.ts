@@ -16,8 +16,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { writeOutputFile } from '../../lib/cli/terminal/out-file.ts';
-import { createFile } from '../../lib/util/write.ts';
+import { writeOutputFile } from '../../lib/cli/terminal/output-file.ts';
+import { createFile } from '../../lib/util/write-file.ts';
 import { mountTmpfs, scratchFolder } from '../scratch.ts';
 
 const notRoot = process.getuid?.() === 0 ? false : 'this is not root';

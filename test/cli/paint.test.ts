@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { colorize, supportsColor } from '../../lib/cli/terminal/paint.ts';
+import { colorize, supportsColor } from '../../lib/cli/terminal/color.ts';
 
 test('words of trouble are coloured, in tables, gates and messages; what is well and JSON stay as they are', () => {
   assert.equal(colorize('dns  unhealthy  3/3'), 'dns  \u001B[31munhealthy\u001B[39m  3/3');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clusterDownAlert } from '../../lib/decide/nodes/all-silent.ts';
+import { clusterDownAlert } from '../../lib/decide/nodes/cluster-down.ts';
 import { MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';
 

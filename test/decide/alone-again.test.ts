@@ -10,9 +10,9 @@ import {
   whyNotRegainQuorum,
   type PeerPoll,
   type RegainQuorumInput,
-} from '../../lib/decide/alone-again.ts';
-import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
-import type { BootedAlone, OffSince } from '../../lib/model/cluster/left-alone.ts';
+} from '../../lib/decide/regain-quorum.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/verified-fences.ts';
+import type { BootedAlone, OffSince } from '../../lib/model/cluster/two-node.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { HOUR, identityOf, copyOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { World } from './world.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guestsAt } from '../../lib/model/cluster/lookup.ts';
+import { guestsAt } from '../../lib/model/cluster/guest-lookup.ts';
 import type { GuestView } from '../../lib/model/cluster/observation.ts';
 import { fc } from '../seeded.ts';
 

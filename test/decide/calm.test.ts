@@ -5,7 +5,7 @@ import {
   whyBackgroundWorkWaits,
   whyNodeCannotRestore,
   type BackgroundWorkInput,
-} from '../../lib/features/drill/decide/calm.ts';
+} from '../../lib/features/drill/decide/background-work.ts';
 import type { Operation } from '../../lib/model/operation.ts';
 import { NOW } from './parts.ts';
 import { operation } from './times/journals.ts';

@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { lineageClaims } from '../../lib/decide/copies/trusted-lines.ts';
-import { trackedGuests } from '../../lib/decide/copies/left-inventory.ts';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { lineageClaims } from '../../lib/decide/copies/trusted-lineage.ts';
+import { trackedGuests } from '../../lib/decide/copies/removed-guests.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
 import { PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { detailOf, guestOf, copyOf, lineOf, MAC } from './parts.ts';

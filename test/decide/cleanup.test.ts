@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { chooseBackup } from '../../lib/decide/backups/choose.ts';
 import { CLEANUP_AFTER_MS, cleanupPlan, removableEntries } from '../../lib/decide/leftovers/cleanup.ts';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
 import type { GuestDetail } from '../../lib/model/cluster/observation.ts';
 import type { Verdict } from '../../lib/model/decision.ts';

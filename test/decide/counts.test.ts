@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { updateCounts } from '../../lib/decide/health/counts.ts';
 import type { Verdict } from '../../lib/model/decision.ts';
 import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
-import { appendRunTime, rarePollingProblem } from '../../lib/decide/health/pace.ts';
+import { appendRunTime, rarePollingProblem } from '../../lib/decide/health/poll-rate.ts';
 import { containerOf, MINUTE, NOW, type ContainerPatch } from './parts.ts';
 import { fc } from '../seeded.ts';
 

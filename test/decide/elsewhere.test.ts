@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import type { ClusterView } from '../../lib/model/cluster/observation.ts';
-import { withLastKnownMembers } from '../../lib/decide/nodes/silent-cluster.ts';
+import { withLastKnownMembers } from '../../lib/decide/nodes/unreachable-cluster.ts';
 import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from './parts.ts';
 import { World } from './world.ts';

@@ -2,7 +2,7 @@ import { lowestEpochOf } from '../../lib/decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../lib/model/inventory/vmid-pool.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { copyKey, parseCopyKey } from '../../lib/decide/copies/names.ts';
 import { PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { emptyGuestState } from '../../lib/model/state/state.ts';

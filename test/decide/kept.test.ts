@@ -1,7 +1,7 @@
 /** Tests a copy that a failover has restored and kept, since its original was back before the start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { whyNoLongerReusable } from '../../lib/decide/copies/kept.ts';
+import { whyNoLongerReusable } from '../../lib/decide/copies/reusable.ts';
 import { startProblems } from '../../lib/decide/proof/start.ts';
 import type { Copy } from '../../lib/model/decision.ts';
 import { at, backupOf, lineOf, MINUTE, NOW } from './parts.ts';

@@ -5,9 +5,9 @@ import {
   whyNotContinueAlone,
   whyNeverLowerVotes,
   type SurvivorFacts,
-} from '../../lib/decide/nodes/left-alone.ts';
+} from '../../lib/decide/nodes/two-node.ts';
 import { emptyState, type State } from '../../lib/model/state/state.ts';
-import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/verified-fences.ts';
 import { HTTP_FENCE } from './node-parts.ts';
 import { containerOf, HOUR, identityOf, MINUTE, NOW, probeOf } from './parts.ts';
 import { world, type World } from './world.ts';

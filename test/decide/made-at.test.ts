@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backupCreatedAt } from '../../lib/decide/backups/made-at.ts';
+import { backupCreatedAt } from '../../lib/decide/backups/creation-time.ts';
 import { backupOf, HOUR } from './parts.ts';
 import { world } from './world.ts';
 

@@ -1,7 +1,7 @@
-/** Tests whose trouble it is when a container needs another one, or may need it (lib/decide/needs.ts). */
+/** Tests whose trouble it is when a container needs another one, or may need it (lib/decide/dependencies.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dependsOn } from '../../lib/decide/needs.ts';
+import { dependsOn } from '../../lib/decide/dependencies.ts';
 import type { Decision } from '../../lib/model/decision.ts';
 import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { containerOf, MINUTE, NOW } from './parts.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { lowestEpochOf, nextEpoch, freeVmidCount } from '../../lib/decide/copies/next-copy.ts';
 import { derivedVmids, poolSize, vmidOfEpoch } from '../../lib/model/inventory/vmid-pool.ts';
 import { containerOf } from './parts.ts';

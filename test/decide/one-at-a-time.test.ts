@@ -1,4 +1,4 @@
-/** A node makes one backup at a time (lib/decide/backups/one-at-a-time.ts). */
+/** A node makes one backup at a time (lib/decide/backups/node-busy.ts). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MINUTE, NOW } from './parts.ts';

@@ -1,7 +1,7 @@
 /** Tests copies that run without a config: how they are found, and when one may be ended. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { orphanStopProblem, orphanAdvice, orphansOf, orphanPolicy } from '../../lib/decide/copies/orphans.ts';
 import { guestOf } from './parts.ts';
 import { world, type World } from './world.ts';

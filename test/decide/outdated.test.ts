@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
-import { nodesThatMissedFailover, findOutdatedEntries } from '../../lib/decide/copies/outdated.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
+import { nodesThatMissedFailover, findOutdatedEntries } from '../../lib/decide/copies/outdated-view.ts';
 import { emptyGuestState } from '../../lib/model/state/state.ts';
 import { HOUR, copyOf, NOW } from './parts.ts';
 import { World } from './world.ts';

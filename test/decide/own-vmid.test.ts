@@ -1,7 +1,7 @@
 /** Tests a container that has come home and has its own vmid again, as a later copy. Nothing may take that copy for the original. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
 import { RETIRED_TAG, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { backupOf, lineOf, MINUTE, NOW } from './parts.ts';

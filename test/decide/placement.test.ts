@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { capacityProblem } from '../../lib/features/drill/decide/test-copy.ts';
 import { existingReservations } from '../../lib/decide/target/reservations.ts';
 import type { ArchivedConfig } from '../../lib/model/cluster/guest-config.ts';
-import { resourceDemandOf } from '../../lib/decide/target/takes.ts';
+import { resourceDemandOf } from '../../lib/decide/target/resource-demand.ts';
 import { choosePlacement, type Placement, type PlacementInput } from '../../lib/decide/target/placement.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from './parts.ts';
 import { dueWorld, world, type World } from './world.ts';

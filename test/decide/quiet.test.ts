@@ -1,7 +1,7 @@
 /** After which runs it is enough to ask the services, for the rest of the minute. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nextUsefulPollMs, guestsIfAllHealthy } from '../../lib/decide/health/quiet.ts';
+import { nextUsefulPollMs, guestsIfAllHealthy } from '../../lib/decide/health/next-poll.ts';
 import { NOW } from './parts.ts';
 import { world, type World } from './world.ts';
 

@@ -8,7 +8,7 @@ import {
   whyRestoreWaits,
   pendingCopyOf,
 } from '../../lib/decide/target/restore-slots.ts';
-import type { PendingCopy } from '../../lib/model/copies/under-way.ts';
+import type { PendingCopy } from '../../lib/model/copies/pending-copy.ts';
 import { GIB, HOUR, MINUTE, NOW } from './parts.ts';
 import { dueWorld, world, type World } from './world.ts';
 

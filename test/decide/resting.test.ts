@@ -1,7 +1,7 @@
 /** Tests when a copy need not be read again: only while the lists, which every run reads, show no change. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isStoppedCacheValid, isRunningCacheValid } from '../../lib/decide/copies/resting.ts';
+import { isStoppedCacheValid, isRunningCacheValid } from '../../lib/decide/copies/read-cache.ts';
 import type { GuestView, NodeView } from '../../lib/model/cluster/observation.ts';
 import type { HaEntry } from '../../lib/model/cluster/ha.ts';
 import type { CachedCopy } from '../../lib/model/state/state.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ArchivedConfig, Bridge, Mount } from '../../lib/model/cluster/guest-config.ts';
-import { guestIssues, restoreTarget } from '../../lib/decide/target/container-issues.ts';
+import { guestIssues, restoreTarget } from '../../lib/decide/target/guest-issues.ts';
 import type { RestoreTarget } from '../../lib/decide/target/issue.ts';
 import { targetIssues } from '../../lib/decide/target/node-issues.ts';
 import { explicitMounts } from '../../lib/decide/target/mounts.ts';

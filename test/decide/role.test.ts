@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { DRILL_TAG, drillDescription } from '../../lib/model/copies/drill.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../lib/model/copies/lineage.ts';
 import { REHEARSAL_GUEST_NAME } from '../../lib/model/rehearsal.ts';
-import { parseGuestNotes, roleOf, type GuestRole } from '../../lib/model/copies/role.ts';
+import { parseGuestNotes, roleOf, type GuestRole } from '../../lib/model/copies/guest-role.ts';
 import { formatStandby, STANDBY_TAG } from '../../lib/model/copies/standby.ts';
 import { lineOf } from './parts.ts';
 import { seenStandby } from './standby-parts.ts';

@@ -1,7 +1,7 @@
 /** Tests `identity: same-vmid`: its conditions, its obstacles, and how a copy is told from its original. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
 import { copyKey } from '../../lib/decide/copies/names.ts';
 import { proofOf } from '../../lib/decide/proof/proof.ts';
 import { configMoveObstacles } from '../../lib/decide/copies/same-vmid.ts';

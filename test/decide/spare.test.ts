@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copiesOf } from '../../lib/decide/copies/incarnations.ts';
-import { dataNotInBackup, whyNotRedundant, type RedundancyInput } from '../../lib/decide/leftovers/spare.ts';
+import { copiesOf } from '../../lib/decide/copies/find-copies.ts';
+import {
+  dataNotInBackup,
+  whyNotRedundant,
+  type RedundancyInput,
+} from '../../lib/decide/leftovers/redundant-copies.ts';
 import type { ClusterView } from '../../lib/model/cluster/observation.ts';
 import { archivedOf, backupOf, configOf, detailOf, NOW } from './parts.ts';
 import { world, type World } from './world.ts';

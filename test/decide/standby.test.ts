@@ -4,9 +4,9 @@ import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { composeDescription, parseLineage, withoutLineage } from '../../lib/model/copies/lineage.ts';
 import { standbyCopyOf } from '../../lib/features/standby/decide/copy.ts';
 import { dueForRefresh, hasUnwantedStandbys } from '../../lib/features/standby/decide/due.ts';
-import { standbyModification } from '../../lib/decide/standby/kept.ts';
+import { standbyModification } from '../../lib/decide/standby/modified.ts';
 import { blockerFromObservation, standbyOverview, standbyText } from '../../lib/decide/standby/overview.ts';
-import { UNKNOWN_PRIVILEGES } from '../../lib/decide/target/container-issues.ts';
+import { UNKNOWN_PRIVILEGES } from '../../lib/decide/target/guest-issues.ts';
 import type { KnownStandby } from '../../lib/state/standbys.ts';
 import {
   formatStandby,

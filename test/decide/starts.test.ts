@@ -1,7 +1,7 @@
 /** Tests that a container gets its usual time after a start. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startGraceLeftMs, updateStartHistory, usualStartMs } from '../../lib/decide/health/starts.ts';
+import { startGraceLeftMs, updateStartHistory, usualStartMs } from '../../lib/decide/health/start-times.ts';
 import { emptyGuestState, type GuestState } from '../../lib/model/state/state.ts';
 import { MINUTE, NOW } from './parts.ts';
 

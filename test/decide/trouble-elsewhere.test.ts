@@ -1,7 +1,7 @@
 /** Tests a service whose own page answers while its check of something else fails. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { externalFailure } from '../../lib/decide/elsewhere.ts';
+import { externalFailure } from '../../lib/decide/external-failure.ts';
 import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../lib/model/inventory/probe.ts';
 import { emptyGuestState, type State } from '../../lib/model/state/state.ts';

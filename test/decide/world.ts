@@ -9,7 +9,7 @@ import type {
   Observation,
 } from '../../lib/model/cluster/observation.ts';
 import type { Decision, FailoverRequest } from '../../lib/model/decision.ts';
-import type { PendingCopy } from '../../lib/model/copies/under-way.ts';
+import type { PendingCopy } from '../../lib/model/copies/pending-copy.ts';
 import type { ProtectedGuest, Inventory, Limits } from '../../lib/model/inventory/inventory.ts';
 import type { FenceConfig } from '../../lib/model/inventory/fence.ts';
 import { emptyGuestState, emptyState, type GuestState, type State } from '../../lib/model/state/state.ts';

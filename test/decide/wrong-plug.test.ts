@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { recordFenceVerified, fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
+import { recordFenceVerified, fenceFingerprint } from '../../lib/decide/nodes/verified-fences.ts';
 import {
   wrongPlugAlarm,
   fenceDoubt,

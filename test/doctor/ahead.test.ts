@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { earlyWarnings } from '../../lib/features/doctor/decide/ahead.ts';
+import { earlyWarnings } from '../../lib/features/doctor/decide/early-warnings.ts';
 import type { DoctorFinding } from '../../lib/features/doctor/decide/facts.ts';
 
 const certificate = (name: string): DoctorFinding => ({

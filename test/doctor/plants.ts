@@ -5,7 +5,7 @@ import type { FindingId } from '../../lib/features/doctor/decide/facts.ts';
 import type { ContainerSpec, StorageSpec } from '../../lib/lab/spec.ts';
 import type { LabResponse } from '../../lib/lab/types.ts';
 import { HOLD_INSTALLED } from '../../lib/model/cluster/boot-hold.ts';
-import { fenceFingerprint } from '../../lib/decide/nodes/takes-down.ts';
+import { fenceFingerprint } from '../../lib/decide/nodes/verified-fences.ts';
 import type { Trap } from '../scenarios/harness/staged-lab.ts';
 import { healthyInventory, healthyWorld, print, type Patient } from './clinic.ts';
 

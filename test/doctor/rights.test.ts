@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { heldAt } from '../../lib/model/cluster/privileges.ts';
-import { mappingPath } from '../../lib/model/cluster/mappings.ts';
+import { mappingPath } from '../../lib/model/cluster/resource-mappings.ts';
 import { visit, type Patient } from './clinic.ts';
 
 /** Recorded answers: 14-misc-client-facts, "scoped ACLs: permissions". */

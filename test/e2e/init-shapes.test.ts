@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { labUp } from '../../lib/lab/control/control.ts';
 import { writeExample } from '../../lib/lab/control/inventory.ts';
-import { topologyFlags, DEFAULT_TOPOLOGY, type Topology } from '../../lib/lab/control/shape.ts';
+import { topologyFlags, DEFAULT_TOPOLOGY, type Topology } from '../../lib/lab/control/topology.ts';
 import { freeBase } from '../lab/sockets.ts';
 import { inProcess } from './in-process.ts';
 import { told, type Ran } from './stage.ts';

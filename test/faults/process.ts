@@ -7,7 +7,7 @@ import { writeSync } from 'node:fs';
 import * as z from 'zod';
 import { Socket } from 'node:net';
 import { abortReason, type Clock } from '../../lib/util/clock.ts';
-import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import { main } from '../../lib/cli/main.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import { FailedError } from '../../lib/util/errors.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createHttpFence } from '../../lib/fence/http.ts';
 import { runHooks } from '../../lib/act/operation/hooks.ts';
-import { executeOperation } from '../../lib/act/failover/operate.ts';
+import { executeOperation } from '../../lib/act/failover/execute.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { main } from '../../lib/cli/main.ts';
 import { formatLineage, parseLineage } from '../../lib/model/copies/lineage.ts';

@@ -10,7 +10,7 @@ import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { main } from '../../lib/cli/main.ts';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { StoredGuest } from '../../lib/model/inventory/resolved-container.ts';
+import { StoredGuest } from '../../lib/model/inventory/protected-guest-schema.ts';
 import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';

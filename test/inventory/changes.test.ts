@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { protectionChanges, type InventoryChange } from '../../lib/inventory/changes.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { programDigests } from '../../lib/inventory/program-digests.ts';
-import { changesMarkdown, changesSummary, changesText } from '../../lib/tell/views/changes.ts';
+import { changesMarkdown, changesSummary, changesText } from '../../lib/tell/views/inventory-changes.ts';
 import { folder } from './folder.ts';
 
 const HOME = `

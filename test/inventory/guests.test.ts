@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { withHomeNode } from '../../lib/inventory/record-home.ts';
+import { withHomeNode } from '../../lib/inventory/edit-home.ts';
 import { container, folder, HEAD, linesOf } from './folder.ts';
 
 test('guests and containers mean the same, also both in one file', (t) => {

@@ -14,7 +14,7 @@ import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { openCachedInventory, type InventoryCacheOptions } from '../../lib/inventory/memo.ts';
+import { openCachedInventory, type InventoryCacheOptions } from '../../lib/inventory/cache.ts';
 import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import { folder } from './folder.ts';
 import { FULL, HOOKS, LAB } from './full.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
 import { InventoryError, loadInventory } from '../../lib/inventory/load.ts';
-import { StoredGuest } from '../../lib/model/inventory/resolved-container.ts';
+import { StoredGuest } from '../../lib/model/inventory/protected-guest-schema.ts';
 import type { ProtectedGuest } from '../../lib/model/inventory/inventory.ts';
 import { folder } from './folder.ts';
 import { fc } from '../seeded.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withHomeNode } from '../../lib/inventory/record-home.ts';
+import { withHomeNode } from '../../lib/inventory/edit-home.ts';
 
 test('a home is written beside the vmid, or in place of the old one, and nothing else changes', () => {
   const around = (entry: string): string =>

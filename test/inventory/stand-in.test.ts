@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { readInventoryDirectory } from '../../lib/inventory/files.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
-import { lastValidSnapshot, buildFallbackInventory } from '../../lib/inventory/stand-in.ts';
+import { lastValidSnapshot, buildFallbackInventory } from '../../lib/inventory/fallback.ts';
 import { storeInventory, readStoredInventory } from '../../lib/state/last-valid.ts';
 import type { Inventory } from '../../lib/model/inventory/inventory.ts';
 import { container, folder, HEAD } from './folder.ts';

@@ -16,8 +16,8 @@ import {
   topologyFromFlags,
   DEFAULT_TOPOLOGY,
   type Topology,
-} from '../../lib/lab/control/shape.ts';
-import { openLabs } from '../../lib/lab/neighbours.ts';
+} from '../../lib/lab/control/topology.ts';
+import { openLabs } from '../../lib/lab/multi-lab.ts';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
 import { temporaryFolder } from './sockets.ts';
 import { countingHex } from './world.ts';

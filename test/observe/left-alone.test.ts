@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { partitionProblems } from '../../lib/observe/left-alone.ts';
+import { partitionProblems } from '../../lib/observe/two-node-survivor.ts';
 import { World } from '../decide/world.ts';
 
 test('nodes that all answer and each have only themselves: the network between them is to be looked at', () => {

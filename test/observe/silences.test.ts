@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/lab/virtual-clock.ts';
-import { createTimeoutCache } from '../../lib/observe/silences.ts';
+import { createTimeoutCache } from '../../lib/observe/timeout-cache.ts';
 
 /** An API that answers within 5 ms, or is silent for three seconds. */
 function open() {

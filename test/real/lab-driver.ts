@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Prompter } from '../../lib/cli/terminal/ask.ts';
+import type { Prompter } from '../../lib/cli/terminal/prompt.ts';
 import { labDispatcher } from '../../lib/lab/dispatcher.ts';
 import type { WorldSpec } from '../../lib/lab/spec.ts';
 import type { LabRequest, LabResponse } from '../../lib/lab/types.ts';

@@ -1,7 +1,7 @@
 /** The rules that never break (lib/README.md, “The rules that never break”), 7 and 8: each test fails when its rule is broken. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { beginOperation, executeOperation } from '../../lib/act/failover/operate.ts';
+import { beginOperation, executeOperation } from '../../lib/act/failover/execute.ts';
 import { LabUnreachable } from '../../lib/lab/types.ts';
 import { ActBench } from '../act/bench.ts';
 import { refusal } from '../act/cluster.ts';

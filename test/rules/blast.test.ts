@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { applyObservation } from '../../lib/act/run/update-state.ts';
-import * as operate from '../../lib/act/failover/operate.ts';
+import * as operate from '../../lib/act/failover/execute.ts';
 import { DeferredError, StateError } from '../../lib/util/errors.ts';
 import { whyNotFence } from '../../lib/decide/nodes/may-fence.ts';
 import { ActBench, SPEC } from '../act/bench.ts';
@@ -87,7 +87,7 @@ test('rule 4, no quorum, no act: when no view is quorate nothing is written', as
   const refused = await bench.decide(PLANNED);
   assert.equal(refused.kind, 'blocked');
   assert.equal(refused.gates.find((g) => g.gate === 'quorum')?.ok, false);
-  const { beginOperation, executeOperation } = await import('../../lib/act/failover/operate.ts');
+  const { beginOperation, executeOperation } = await import('../../lib/act/failover/execute.ts');
   const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   await bench.run(executeOperation(bench.context, op));
   assert.deepEqual([bench.pve.writes, bench.pve.astray], [[], []]);
@@ -296,17 +296,17 @@ test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by 
   const rehearsal = 'lib/features/rehearsal/act/steps.ts';
   const command = 'lib/features/rehearsal/cli/rehearse.ts';
   assert.deepEqual(sourcesWith('powerOnByHand'), [
-    'lib/act/fence/by-hand.ts',
+    'lib/act/fence/manual-power.ts',
     rehearsal,
     'lib/cli/commands/fence.ts',
   ]);
   assert.deepEqual(sourcesWith('powerSwitches'), [
-    'lib/act/fence/by-hand.ts',
+    'lib/act/fence/manual-power.ts',
     'lib/act/fence/overview.ts',
     rehearsal,
     'lib/fence/driver.ts',
   ]);
-  assert.deepEqual(sourcesWith('fence/by-hand.ts'), [rehearsal, 'lib/cli/commands/fence.ts']);
+  assert.deepEqual(sourcesWith('fence/manual-power.ts'), [rehearsal, 'lib/cli/commands/fence.ts']);
   assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts']);
   assert.deepEqual(sourcesWith('features/rehearsal/act/rehearse.ts'), [command]);
   assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);

@@ -181,7 +181,7 @@ test('rule 1, never two: an operation older than two hours is not gone on with',
   op.action = actionOf();
   bench.context.operations.save(op);
   await bench.clock.advance(121 * MINUTE);
-  const { executeOperation } = await import('../../lib/act/failover/operate.ts');
+  const { executeOperation } = await import('../../lib/act/failover/execute.ts');
   assert.equal((await bench.run(executeOperation(bench.context, op))).status, 'error');
   assert.deepEqual(bench.pve.writes, []);
 });

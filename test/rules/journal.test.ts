@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { beginOperation, executeOperation, takeOverOperation } from '../../lib/act/failover/operate.ts';
+import { beginOperation, executeOperation, takeOverOperation } from '../../lib/act/failover/execute.ts';
 import { PveError } from '../../lib/util/errors.ts';
 import { LabUnreachable } from '../../lib/lab/types.ts';
 import type { Event } from '../../lib/model/events.ts';

@@ -14,7 +14,7 @@ import { explainDecision } from '../../lib/tell/progress/format.ts';
 import { createAgentFence } from '../../lib/fence/agent.ts';
 import { html } from '../../lib/features/report/tell/html.ts';
 import { reportMetrics } from '../../lib/features/report/tell/prometheus.ts';
-import { createReporter } from '../../lib/tell/progress/teller.ts';
+import { createReporter } from '../../lib/tell/progress/reporter.ts';
 import { ActBench } from '../act/bench.ts';
 import { refusal } from '../act/cluster.ts';
 import { PLUG_CONFIG } from '../act/plug.ts';

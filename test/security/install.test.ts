@@ -19,12 +19,12 @@ import { test, type TestContext } from 'node:test';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { InputError } from '../../lib/util/errors.ts';
 import { ensureReadAccess, ensureWriteAccess } from '../../lib/features/setup/install/access.ts';
-import { withManagedHeader } from '../../lib/features/setup/install/marked.ts';
+import { withManagedHeader } from '../../lib/features/setup/install/managed-files.ts';
 import {
   pathHiddenByPrivateTmp,
   serviceFiles,
   type ServiceConfig,
-} from '../../lib/features/setup/install/texts.ts';
+} from '../../lib/features/setup/install/service-files.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { told, until } from '../e2e/stage.ts';
 import { script, tempFolder } from '../observe/probe-helpers.ts';

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/util/clock.ts';
 import type { DrillResult } from '../../lib/model/copies/drill.ts';
-import { recordDrillResult, readDrillResults } from '../../lib/state/drilled.ts';
+import { recordDrillResult, readDrillResults } from '../../lib/state/drill-results.ts';
 import { openState } from '../../lib/state/store.ts';
 import { scratchFolder } from '../scratch.ts';
 

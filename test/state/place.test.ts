@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { fileSystemSupportOf, type FileSystemSupport } from '../../lib/state/folder/file-system.ts';
-import { mountOf } from '../../lib/state/folder/mounts.ts';
-import { stateLocation } from '../../lib/state/folder/place.ts';
+import { fileSystemSupportOf, type FileSystemSupport } from '../../lib/state/directory/file-system.ts';
+import { mountOf } from '../../lib/state/directory/mounts.ts';
+import { stateLocation } from '../../lib/state/directory/location.ts';
 import { scratch } from './children.ts';
 
 const root = scratch();

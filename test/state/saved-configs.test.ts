@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { configFileText } from '../../lib/pve/replies/config-file.ts';
 import { configFromText } from '../../lib/pve/replies/parse.ts';
-import { stateLocation } from '../../lib/state/folder/place.ts';
+import { stateLocation } from '../../lib/state/directory/location.ts';
 import { removeConfigs, saveConfig, savedConfig, savedDigest } from '../../lib/state/saved-configs.ts';
 import { scratchFolder } from '../scratch.ts';
 

@@ -9,7 +9,7 @@ import { describe, test } from 'node:test';
 import * as z from 'zod';
 import { StateError } from '../../lib/util/errors.ts';
 import type { Observation } from '../../lib/model/cluster/observation.ts';
-import { StoredGuest } from '../../lib/model/inventory/resolved-container.ts';
+import { StoredGuest } from '../../lib/model/inventory/protected-guest-schema.ts';
 import { appendEvents, readEvents } from '../../lib/state/events.ts';
 import { readObservation, writeObservation } from '../../lib/state/observation.ts';
 import { openOperations } from '../../lib/state/operations.ts';

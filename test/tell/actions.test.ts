@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { main } from '../../lib/cli/main.ts';
-import { escapeWorkflowCommands } from '../../lib/tell/progress/actions.ts';
+import { escapeWorkflowCommands } from '../../lib/tell/progress/github-actions.ts';
 import type { Event } from '../../lib/model/events.ts';
-import { createReporter } from '../../lib/tell/progress/teller.ts';
+import { createReporter } from '../../lib/tell/progress/reporter.ts';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
 import { NOW } from '../decide/parts.ts';

@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Event } from '../../lib/model/events.ts';
-import { createReporter } from '../../lib/tell/progress/teller.ts';
+import { createReporter } from '../../lib/tell/progress/reporter.ts';
 
 interface Story {
   readonly events: readonly Event[];

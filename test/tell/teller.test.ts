@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Event } from '../../lib/model/events.ts';
-import { createReporter, type ReporterOptions } from '../../lib/tell/progress/teller.ts';
+import { createReporter, type ReporterOptions } from '../../lib/tell/progress/reporter.ts';
 import { NOW } from '../decide/parts.ts';
 import { EVENTS, IDLE } from './events.ts';
 

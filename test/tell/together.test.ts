@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { groupDetails } from '../../lib/tell/progress/together.ts';
+import { groupDetails } from '../../lib/tell/progress/group-messages.ts';
 
 /** The common advice for several needs. */
 function nexts(texts: Readonly<Record<string, string>>): string[] {

@@ -8,7 +8,7 @@ import { rootShell } from '../../lib/shell/ssh.ts';
 import { main } from '../../lib/cli/main.ts';
 import { endpointDispatcher } from '../../lib/system/dispatcher.ts';
 import { ProxwardenError } from '../../lib/util/errors.ts';
-import { managedFileStatus } from '../../lib/features/setup/install/marked.ts';
+import { managedFileStatus } from '../../lib/features/setup/install/managed-files.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { readSecret } from '../../lib/inventory/secrets.ts';
 import { readRunFile } from '../../lib/lab/control/runfile.ts';

@@ -60,37 +60,37 @@ const deadline = (limit: string, ...tests: readonly string[]): Listed => ({
 });
 
 const WAITS: Readonly<Record<string, Listed>> = {
-  'lib/act/backup/one-at-a-time.ts': poll('three hours', SCENARIOS),
-  'lib/act/copy/patience.ts': poll(
+  'lib/act/backup/backup-queue.ts': poll('three hours', SCENARIOS),
+  'lib/act/copy/wait-for-evidence.ts': poll(
     'none while it is proven that nothing else runs: each run goes on',
     SCENARIOS,
   ),
   'lib/act/copy/start-gate.ts': poll('twelve seconds', SCENARIOS),
   'lib/act/copy/verify.ts': poll('the container’s verify time', 'act/failover.test.ts'),
-  'lib/features/drill/act/answer.ts': poll('the verify time, two minutes at least', SCENARIOS),
-  'lib/features/drill/act/ask-agent.ts': poll('twenty seconds for each program', SCENARIOS),
+  'lib/features/drill/act/wait-for-checks.ts': poll('the verify time, two minutes at least', SCENARIOS),
+  'lib/features/drill/act/agent-check.ts': poll('twenty seconds for each program', SCENARIOS),
   'lib/act/operation/config-lock.ts': poll('75 seconds', SCENARIOS),
   'lib/features/drill/act/drill.ts': poll('ten seconds', SCENARIOS),
-  'lib/features/drill/act/keep.ts': poll('what --keep says', SCENARIOS),
-  'lib/features/drill/act/give-way.ts': {
+  'lib/features/drill/act/keep-for-inspection.ts': poll('what --keep says', SCENARIOS),
+  'lib/features/drill/act/yield-to-failover.ts': {
     limit: 'as long as the restore beside it',
     stop: 'ends with that restore',
     tests: [SCENARIOS],
   },
-  'lib/features/rehearsal/act/own.ts': poll('a quarter of an hour', SCENARIOS),
-  'lib/features/rehearsal/act/put-back.ts': poll('a minute', SCENARIOS),
+  'lib/features/rehearsal/act/isolated-failover.ts': poll('a quarter of an hour', SCENARIOS),
+  'lib/features/rehearsal/act/teardown.ts': poll('a minute', SCENARIOS),
   'lib/features/rehearsal/act/steps.ts': poll('30 s for a list, half an hour for a node', SCENARIOS),
   'lib/act/failover/in-place.ts': poll('three seconds', SCENARIOS),
   'lib/act/fence/watch-plugs.ts': poll('15 s between two readings of a plug', SCENARIOS),
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
-  'lib/act/fence/by-hand.ts': poll('15 s for the silence of what is off', 'act/fence-by-hand.test.ts'),
+  'lib/act/fence/manual-power.ts': poll('15 s for the silence of what is off', 'act/fence-by-hand.test.ts'),
   'lib/act/fence/switch-power.ts': poll(
     '30 s for a switch, 4 min for a shutdown',
     'act/fence.test.ts',
     'act/fence-by-hand.test.ts',
   ),
   'lib/fence/plug.ts': deadline('the fence’s timeout', PEERS),
-  'lib/act/fence/one-try.ts': poll(
+  'lib/act/fence/shared-attempt.ts': poll(
     'two minutes for each driver of the one that is at it',
     'act/fence.test.ts',
   ),
@@ -100,7 +100,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'ends with that work',
     tests: [STEPS],
   },
-  'lib/act/operation/pool-watch.ts': {
+  'lib/act/operation/free-space-watch.ts': {
     limit: 'as long as the restore that it watches',
     stop: 'ends with the wait for that restore',
     tests: [SCENARIOS],
@@ -110,11 +110,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'act/run-task.test.ts',
   ),
   'lib/act/copy/pct.ts': poll('until the task is listed, some seconds', 'act/pct.test.ts'),
-  'lib/act/original/at-work.ts': poll('the container’s rebootGrace', SCENARIOS),
+  'lib/act/original/busy-vm.ts': poll('the container’s rebootGrace', SCENARIOS),
   'lib/act/original/returned.ts': poll('a start under way, a minute or so', 'act/reconcile.test.ts'),
-  'lib/act/copy/needs.ts': poll('half an hour', SCENARIOS),
+  'lib/act/copy/dependencies.ts': poll('half an hour', SCENARIOS),
   'lib/act/copy/start-order.ts': poll('ten minutes', SCENARIOS),
-  'lib/act/operation/wake-up.ts': poll(
+  'lib/act/operation/slot-signal.ts': poll(
     'as long as operations of this run go on; an hour for a turn',
     'act/batch.test.ts',
   ),
@@ -125,16 +125,16 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'q, Ctrl-C, the signal',
     tests: ['e2e/watch.test.ts'],
   },
-  'lib/cli/terminal/ask.ts': {
+  'lib/cli/terminal/prompt.ts': {
     limit: 'none: a person thinks',
     stop: 'the signal, Ctrl-C, the end of the input',
     tests: ['e2e/init.test.ts'],
   },
   'lib/cli/run/handover.ts': poll('two minutes', 'e2e/story.test.ts'),
-  'lib/features/setup/cli/init/alone.ts': regular,
-  'lib/features/setup/cli/init/auto.ts': regular,
+  'lib/features/setup/cli/init/standalone-nodes.ts': regular,
+  'lib/features/setup/cli/init/enable-auto.ts': regular,
   'lib/features/setup/cli/init/trust.ts': regular,
-  'lib/features/doctor/cli/trial.ts': regular,
+  'lib/features/doctor/cli/trial-week.ts': regular,
   'lib/util/clock.ts': { limit: 'is the limit', stop: 'rejects with its reason', tests: ['clock.test.ts'] },
   'lib/system/detach.ts': {
     limit: 'the start of a process',
@@ -142,7 +142,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     tests: ['e2e/story.test.ts'],
   },
   'lib/system/certificate.ts': regular,
-  'lib/system/few-connections.ts': {
+  'lib/system/limit-connections.ts': {
     limit: '100 ms, then the request is sent',
     stop: 'the call’s signal',
     tests: ['few-connections.test.ts'],
@@ -163,12 +163,12 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'SIGKILL',
     tests: ['sh.test.ts', PEERS],
   },
-  'lib/util/file.ts': regular,
-  'lib/features/setup/install/command.ts': ofRoot,
-  'lib/features/setup/install/marked.ts': regular,
-  'lib/system/service-places.ts': ofRoot,
+  'lib/util/read-file.ts': regular,
+  'lib/features/setup/install/wrapper.ts': ofRoot,
+  'lib/features/setup/install/managed-files.ts': regular,
+  'lib/system/service-paths.ts': ofRoot,
   'lib/inventory/files.ts': regular,
-  'lib/util/remember.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts'] },
+  'lib/util/cache-file.ts': { ...regular, tests: [FILES, 'inventory/memo.test.ts'] },
   'lib/inventory/program-digests.ts': {
     limit: 'programs that were found to be regular files',
     stop: 'over at once',
@@ -184,7 +184,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/observe/certificate.ts': deadline('5 s', PEERS),
   'lib/observe/probe.ts': deadline('the check’s timeout, for each attempt', PEERS),
   'lib/observe/probes/dns.ts': deadline('the check’s timeout', PEERS),
-  'lib/observe/prober.ts': {
+  'lib/observe/probe-pool.ts': {
     limit: 'a tenth of a second, as long as probes wait for a slot',
     stop: 'over soon',
     tests: ['observe/prober.test.ts'],
@@ -199,8 +199,11 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/observe/probes/tcp.ts': deadline('the check’s timeout', PEERS),
   'lib/observe/probes/ups.ts': deadline('the canary’s timeout', 'observe/ups.test.ts'),
-  'lib/observe/services.ts': deadline('the check’s timeout, or until its node is known to be dead', PEERS),
-  'lib/observe/silences.ts': {
+  'lib/observe/check-timeouts.ts': deadline(
+    'the check’s timeout, or until its node is known to be dead',
+    PEERS,
+  ),
+  'lib/observe/timeout-cache.ts': {
     limit: 'what it asks has a deadline; what was silent just now is given 0.2 s',
     stop: 'the look ends, and all questions with it',
     tests: ['observe/silences.test.ts'],
@@ -219,8 +222,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
     stop: 'over soon',
     tests: ['state/lock.test.ts'],
   },
-  'lib/state/folder/mounts.ts': kernel,
-  'lib/state/folder/pmxcfs.ts': {
+  'lib/state/directory/mounts.ts': kernel,
+  'lib/state/directory/pmxcfs.ts': {
     limit: 'ten times to the end of a file; pmxcfs reads on while it holds writes up',
     stop: 'over at once',
     tests: [SCENARIOS],
@@ -228,7 +231,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/state/lock/owner.ts': kernel,
   'lib/tell/heartbeat.ts': deadline('5 s', PEERS),
   'lib/tell/notify/deliver.ts': deadline('10 s', PEERS),
-  'lib/tell/notify/late.ts': poll('a minute', SCENARIOS),
+  'lib/tell/notify/delayed-notices.ts': poll('a minute', SCENARIOS),
   'lib/tell/notify/mail.ts': deadline('10 s', PEERS),
   'lib/util/undici.ts': { limit: 'those of its users', stop: 'theirs', tests: [PEERS] },
   'lib/lab/cli/demo.ts': poll('a minute in all', 'e2e/interrupt.test.ts'),

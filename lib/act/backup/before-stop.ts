@@ -1,9 +1,9 @@
 /** Tries whether a container's backup would be accepted, before the living container is stopped to be backed up and moved. */
 import type { FailoverAction } from '../../model/decision.ts';
 import { rethrowUnlessStepFailed } from '../../util/errors.ts';
-import { withLastBackupAdvice } from './last-backup.ts';
+import { withLastBackupAdvice } from './last-backup-advice.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
-import { pbsAcceptsBackups } from './server-takes.ts';
+import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
 
 /**

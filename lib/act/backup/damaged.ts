@@ -11,9 +11,9 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
-import { diagnoseReadFailure } from './broken-off.ts';
+import { diagnoseReadFailure } from './restore-read-errors.ts';
 import { removeBackupProtection, protectBackup } from './protect.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 

@@ -1,5 +1,5 @@
 /** Lists all backups of a container on its backup storage, of any copy, with the configs inside. Reads only. */
-import { lineagesAt } from '../../model/cluster/lookup.ts';
+import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
@@ -11,8 +11,8 @@ import { FailedError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { readBackupStorage } from '../../observe/backups.ts';
 import type { ActContext } from '../operation/context.ts';
-import { findCurrentCopy } from '../operation/current.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { findCurrentCopy } from '../operation/current-copy.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 export interface GuestBackups {
   readonly current: Copy;

@@ -10,7 +10,7 @@ import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { GuestBackups } from './list.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { removeEach, type RemovalResult } from '../operation/one-by-one.ts';
+import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 
 /** Removing even a large file is quick, and a backup server only forgets a name. */
 const REMOVAL_LIMIT_MS = 10 * 60_000;

@@ -3,7 +3,7 @@
  * only later, or the storage was silent at the end, the backup is still protected when nobody needs it any more.
  */
 import type { BackupChoice } from '../../decide/backups/choose.ts';
-import { isRecoveredAndBackedUp } from '../../decide/backups/keep.ts';
+import { isRecoveredAndBackedUp } from '../../decide/backups/pre-outage.ts';
 import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -12,7 +12,7 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { stillProtectedBackups, removeBackupProtection } from './protect.ts';
 import type { ActContext } from '../operation/context.ts';
-import { beginManualOperation, endManualOperation } from '../operation/interrupted.ts';
+import { beginManualOperation, endManualOperation } from '../operation/manual-operation.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 

@@ -10,7 +10,7 @@ import { listBackupsViaNodes } from '../../observe/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { createdArchive } from '../../pve/task.ts';
-import { pbsAcceptsBackups } from './server-takes.ts';
+import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';

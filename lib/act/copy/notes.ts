@@ -4,7 +4,7 @@ import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '../../model/copies/lineage.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import type { AttemptCopy } from './copy.ts';
+import type { AttemptCopy } from './restore-once.ts';
 
 /** The tags that a copy keeps from its original, and ours. */
 export function copyTags(previous: readonly string[]): string[] {
@@ -13,7 +13,7 @@ export function copyTags(previous: readonly string[]): string[] {
 
 interface LineageMark {
   readonly phase: Lineage['phase'];
-  /** The copy is given up, and waits (kept.ts). */
+  /** The copy is given up, and waits (reusable.ts). */
   readonly kept?: boolean;
 }
 

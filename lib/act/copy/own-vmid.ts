@@ -7,19 +7,19 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { homeOf } from '../../decide/copies/home.ts';
-import { copiesOf } from '../../decide/copies/incarnations.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { pass } from '../../decide/gate.ts';
 import { haEntryObstacle, whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { guestsAt } from '../../model/cluster/lookup.ts';
+import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, OwnVmid } from '../../model/decision.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { OperationContext } from '../operation/steps.ts';
-import { whyMayHoldUniqueData } from './why-kept.ts';
+import { whyMayHoldUniqueData } from './unique-data.ts';
 
 /** Whether a move to `to` leads to the container's own vmid, with a gate that gives the reason. Null: nobody would expect that. */
 export async function decideOwnVmid(

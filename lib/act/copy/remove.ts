@@ -14,9 +14,9 @@ import { startedSinceRestore } from '../../pve/replies/guest.ts';
 import { setConfig } from '../operation/read-back.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { runTask, type TaskRequest } from '../operation/task.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from './copy.ts';
-import { isTaskRunning } from './cut-short.ts';
-import { runDiscardCommand } from './half-made.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { isTaskRunning } from './interrupted-restore.ts';
+import { runDiscardCommand } from './partial-copy.ts';
 import { keepAsPlaceholder } from './placeholder.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
 import { markCopyRemoved } from '../../model/phase.ts';
@@ -97,7 +97,7 @@ export async function removeUnstarted(
 
 /**
  * Deletes the remains of a virtual machine whose restore broke off. They have no lock, so a token may do it; only root can
- * delete locked remains (half-made.ts). If the restore's worker was killed, disks remain as well, which no config names and
+ * delete locked remains (partial-copy.ts). If the restore's worker was killed, disks remain as well, which no config names and
  * only root can delete.
  */
 export async function removePartialVm(

@@ -1,10 +1,10 @@
 /** Makes the restore call, after a last look at what would be lost. */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/container-issues.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/guest-issues.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { explicitMounts } from '../../decide/target/mounts.ts';
 import { BlockedError } from '../../util/errors.ts';
-import { isHostUsbDevice } from '../../model/cluster/mappings.ts';
+import { isHostUsbDevice } from '../../model/cluster/resource-mappings.ts';
 import type { RestoreRequest } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/http/failure.ts';
 import type { OperationContext } from '../operation/steps.ts';

@@ -4,8 +4,8 @@ import { PveError } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { prepareRestoreRetry } from '../backup/damaged.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
-import { readCopy, restoreOnce, type AttemptCopy } from './copy.ts';
-import { isInterruptedRestore } from './cut-short.ts';
+import { readCopy, restoreOnce, type AttemptCopy } from './restore-once.ts';
+import { isInterruptedRestore } from './interrupted-restore.ts';
 import { keepPartialAsPlaceholder } from './placeholder.ts';
 import { hasOwnVmid, removePartialVm } from './remove.ts';
 

@@ -21,8 +21,8 @@ import { BlockedError, FailedError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
-import { addOnbootOff } from './kept-off.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { addOnbootOff } from './onboot-by-shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
 /** How often to check whether another runner's copy runs, or is gone. */

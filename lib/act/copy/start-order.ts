@@ -3,13 +3,13 @@
  * hold this order over all processes, like the turns of restores.
  */
 import { lowestEpochOf } from '../../decide/copies/next-copy.ts';
-import { dependsOn } from '../../decide/needs.ts';
+import { dependsOn } from '../../decide/dependencies.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
-import { DEPENDENCY_WAIT_STEP } from './needs.ts';
+import { DEPENDENCY_WAIT_STEP } from './dependencies.ts';
 import {
   holdsQueuePosition,
   waitForSlotChange,

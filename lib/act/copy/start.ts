@@ -13,13 +13,13 @@ import {
 import type { PveApi } from '../../pve/api.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { markVerified, requestStart, withdrawStart } from '../../model/phase.ts';
-import { isCopyOfOperation, readCopy, type AttemptCopy } from './copy.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
 import { copyNotes } from './notes.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { waitForDependencies } from './needs.ts';
+import { waitForDependencies } from './dependencies.ts';
 import { runTask } from '../operation/task.ts';
-import { retryUntilEvidence } from './patience.ts';
+import { retryUntilEvidence } from './wait-for-evidence.ts';
 import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 
 /**

@@ -1,15 +1,15 @@
 /** Checks whether the copy serves people, by asking from outside as they do. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { anyServiceResponse } from '../../decide/health/answers.ts';
-import { usualStartMs } from '../../decide/health/starts.ts';
+import { anyServiceResponse } from '../../decide/health/responses.ts';
+import { usualStartMs } from '../../decide/health/start-times.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/only-runs.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
-import { probeAll } from '../../observe/prober.ts';
+import { probeAll } from '../../observe/probe-pool.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { progressOf } from '../operation/progress.ts';
-import type { AttemptCopy } from './copy.ts';
+import type { AttemptCopy } from './restore-once.ts';
 import { estimatorFromJournals } from '../operation/journals.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { UnexpectedResponseError } from '../operation/outcome.ts';

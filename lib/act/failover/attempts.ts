@@ -14,9 +14,9 @@ import {
 import type { Operation } from '../../model/operation.ts';
 import { closeAttempt, failAttempt, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { formatDuration } from '../../util/units.ts';
-import type { AttemptCopy } from '../copy/copy.ts';
+import type { AttemptCopy } from '../copy/restore-once.ts';
 import { restoreCopy } from '../copy/restore.ts';
-import { removeConflictingCopy, adoptReusableCopy } from '../copy/kept.ts';
+import { removeConflictingCopy, adoptReusableCopy } from '../copy/reusable.ts';
 import { startCopy, takeOverStopped } from '../copy/start.ts';
 import { verifyCopy } from '../copy/verify.ts';
 import {
@@ -30,10 +30,10 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../operat
 import { movedConfigText } from '../original/move-config.ts';
 import { acquiresSlotLater, acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { preflight, recheckTarget } from './preflight.ts';
-import { StandbyUnusableError, startsStandby, promoteStandby } from '../copy/take-standby.ts';
-import { isAbandoned, copiesAbandonedBy } from '../copy/left.ts';
+import { StandbyUnusableError, startsStandby, promoteStandby } from '../copy/promote-standby.ts';
+import { isAbandoned, copiesAbandonedBy } from '../copy/abandoned.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
-import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './undo.ts';
+import { fenceUnreachableTarget, mayPowerOff, withdrawCopy, rollBack } from './rollback.ts';
 
 /** The steps of one attempt on one target. */
 export function attemptSteps(

@@ -4,7 +4,7 @@
  * undone, as long as the copy's start has not been asked for.
  */
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
-import { suspensionGate } from '../../decide/brakes.ts';
+import { suspensionGate } from '../../decide/suspensions.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { guardName } from '../../decide/nodes/ha-guard.ts';
@@ -16,10 +16,10 @@ import { fenceNode } from '../fence/fence.ts';
 import { lowerVotes } from '../fence/lower-votes.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { attemptSteps, copyOfAttempt, firstCopy, runAttempts } from './attempts.ts';
-import { asAttempt, isAbandoned, recordAttempt } from '../copy/left.ts';
-import { finalSteps, runFinalSteps } from '../copy/last-steps.ts';
+import { asAttempt, isAbandoned, recordAttempt } from '../copy/abandoned.ts';
+import { finalSteps, runFinalSteps } from '../copy/final-steps.ts';
 import { recordServiceUp } from '../operation/end.ts';
-import { waitForBackupSlot } from '../backup/one-at-a-time.ts';
+import { waitForBackupSlot } from '../backup/backup-queue.ts';
 import { protectBackup } from '../backup/protect.ts';
 import { CancelledError, causeToError, type OperationOutcome } from '../operation/outcome.ts';
 import { checkConfigMovable, moveConfig } from '../original/move-config.ts';
@@ -29,14 +29,14 @@ import { keepStoppedSteps } from '../original/returned.ts';
 import { takeOverGuard } from '../original/ha-guard.ts';
 import { pauseWithoutQuorum } from './quorum.ts';
 import { preflight } from './preflight.ts';
-import { proveOtherCopiesOff } from '../original/prove.ts';
+import { proveOtherCopiesOff } from '../original/prove-off.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
-import { protectStandbyBackup, startsStandby } from '../copy/take-standby.ts';
-import { rollBack } from './undo.ts';
+import { protectStandbyBackup, startsStandby } from '../copy/promote-standby.ts';
+import { rollBack } from './rollback.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { acquireRestoreSlot } from '../operation/restore-slot.ts';
-import { parseNodeKey } from '../../model/cluster/node.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 

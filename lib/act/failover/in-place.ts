@@ -1,10 +1,10 @@
 /** Starts a container again on its node, if it stopped by itself or its service hangs. This is tried once; then a failover follows. */
 import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { fullStorageText } from '../../decide/health/standstill.ts';
-import { suspensionGate } from '../../decide/brakes.ts';
+import { fullStorageText } from '../../decide/health/stalled-vm.ts';
+import { suspensionGate } from '../../decide/suspensions.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
-import { hasOnlyStatusCheck } from '../../model/inventory/only-runs.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Copy } from '../../model/decision.ts';
 import { FailedError, messageOf, PveError, isResumable } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -12,10 +12,10 @@ import { phaseOf } from '../../model/phase.ts';
 import { verifyCopy } from '../copy/verify.ts';
 import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
-import { waitForDependencies } from '../copy/needs.ts';
+import { waitForDependencies } from '../copy/dependencies.ts';
 import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start-order.ts';
 import { runTask } from '../operation/task.ts';
-import { blockOlderCopies } from '../original/silent-copies.ts';
+import { blockOlderCopies } from '../original/unreachable-copies.ts';
 import { stopSource } from '../original/source.ts';
 import { gatedStart, stopGate, type StartGateInput } from '../copy/start-gate.ts';
 

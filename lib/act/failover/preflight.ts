@@ -10,13 +10,13 @@ import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vm
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
-import { prestartChecks } from '../../observe/services.ts';
+import { prestartChecks } from '../../observe/check-timeouts.ts';
 import { clusterView } from '../../observe/view.ts';
 import { busyGuests, reservationsOfOthers } from '../operation/running.ts';
-import type { AttemptCopy } from '../copy/copy.ts';
+import type { AttemptCopy } from '../copy/restore-once.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { CancelledError } from '../operation/outcome.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 /**
  * Decides again from fresh reads. Throws Cancelled when nothing needs to be done any more, and BlockedError when a gate fails

@@ -1,18 +1,18 @@
 /** Powers a node off, and believes that only after a status read confirms it. Rule 5 is checked right before. */
-import { nodeInMaintenance } from '../../decide/brakes.ts';
+import { nodeInMaintenance } from '../../decide/suspensions.ts';
 import { whyNotFence } from '../../decide/nodes/may-fence.ts';
 import { fenceDoubt } from '../../decide/nodes/wrong-plug.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
 import { BlockedError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { FenceDriver } from '../../fence/switch.ts';
-import { repeatUnansweredChecks } from '../../observe/services.ts';
-import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './one-try.ts';
-import { fencesOf } from '../../model/cluster/node.ts';
+import { repeatUnansweredChecks } from '../../observe/check-timeouts.ts';
+import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './shared-attempt.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
 import { switchPower } from './switch-power.ts';
 
 const SLOW_MS = 1_000;

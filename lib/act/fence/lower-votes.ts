@@ -1,12 +1,12 @@
 /** Makes the last of two nodes writable. This is done only while the other one is proven off, by fresh reads. */
-import { whyNotContinueAlone } from '../../decide/nodes/left-alone.ts';
+import { whyNotContinueAlone } from '../../decide/nodes/two-node.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
-import { proofText } from '../../decide/proof/words.ts';
+import { proofText } from '../../decide/proof/proof-text.ts';
 import { BlockedError, FailedError, PveError } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
-import type { SurvivingNode } from '../../model/cluster/left-alone.ts';
+import type { SurvivingNode } from '../../model/cluster/two-node.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 

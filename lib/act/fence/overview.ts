@@ -11,8 +11,8 @@ import { formatAgo, formatUntil } from '../../util/units.ts';
 import { powerSwitches, readPower } from '../../fence/driver.ts';
 import { createPveFence } from './pve.ts';
 import { createSshFence } from './ssh.ts';
-import type { NodeRef, ConfirmContext } from './word.ts';
-import { fencesOf } from '../../model/cluster/node.ts';
+import type { NodeRef, ConfirmContext } from './confirm.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
 
 export interface FenceRow extends NodeRef {
   readonly driver: string;

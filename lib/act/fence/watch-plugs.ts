@@ -6,7 +6,7 @@ import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { fencesOf } from '../../model/cluster/node.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from '../operation/context.ts';
 

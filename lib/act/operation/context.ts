@@ -1,11 +1,11 @@
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { PveApi } from '../../pve/api.ts';
-import type { TimeoutCache } from '../../observe/silences.ts';
+import type { TimeoutCache } from '../../observe/timeout-cache.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { OperationStore } from '../../state/operations.ts';
 import type { StateStore } from '../../state/store.ts';
 import type { Reporter } from '../../model/events.ts';
-import type { SlotSignal } from './wake-up.ts';
+import type { SlotSignal } from './slot-signal.ts';
 
 /** The tools of all code that changes the world. */
 export interface ActContext {

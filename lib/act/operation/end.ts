@@ -1,6 +1,6 @@
 /** Writes the end of an operation into the state: where the container lives now, and whether the next runs may go on. */
 import { storedKind } from '../../model/cluster/guest-kind.ts';
-import { stoppedCopyKey } from '../../decide/health/stopped-by-hand.ts';
+import { stoppedCopyKey } from '../../decide/health/manual-stop.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
 import type { Copy } from '../../model/decision.ts';

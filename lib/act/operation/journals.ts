@@ -2,7 +2,7 @@
 import { FailedError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
-import { createEstimator, type DurationEstimator } from '../../decide/times/expected.ts';
+import { createEstimator, type DurationEstimator } from '../../decide/times/estimates.ts';
 import { openOperations, type OperationStore } from '../../state/operations.ts';
 import type { ActContext } from './context.ts';
 

@@ -3,7 +3,7 @@
  * A failover does the steps before its restore while others restore, and then waits here.
  */
 import * as z from 'zod';
-import { suspensionGate } from '../../decide/brakes.ts';
+import { suspensionGate } from '../../decide/suspensions.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import {
   whyPreparationWaits,

@@ -1,9 +1,9 @@
 /** Finds operations under way, here or in other processes, by their journals. */
-import { nodesOccupiedByGroup } from '../../decide/target/keep-apart.ts';
+import { nodesOccupiedByGroup } from '../../decide/target/anti-affinity.ts';
 import type { PlacementInput } from '../../decide/target/placement.ts';
 import { existingReservations } from '../../decide/target/reservations.ts';
 import { pendingCopyOf } from '../../decide/target/restore-slots.ts';
-import type { PendingCopy } from '../../model/copies/under-way.ts';
+import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';

@@ -14,14 +14,14 @@ import type { PveApi, TaskListEntry } from '../../pve/api.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { waitForTask } from '../../pve/task.ts';
 import { taskName, type StepRecord, type TaskRecord } from '../../model/operation.ts';
-import { withFreeSpaceWatch } from './pool-watch.ts';
+import { withFreeSpaceWatch } from './free-space-watch.ts';
 import { progressOf } from './progress.ts';
-import type { ArchiveTask } from '../../decide/times/expected.ts';
+import type { ArchiveTask } from '../../decide/times/estimates.ts';
 import { estimatorFromJournals } from './journals.ts';
 import { retryWhileConfigLocked } from './config-lock.ts';
 import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
-import { watchBackupStorage } from './storage-watch.ts';
+import { watchBackupStorage } from './backup-storage-watch.ts';
 
 /** A task may take as long as a restore of a large container. The journal's own limit on operations is two hours. */
 const TASK_LIMIT_MS = 4 * 3_600_000;

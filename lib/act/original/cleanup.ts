@@ -19,9 +19,9 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { removeCopy } from '../copy/remove.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { removeEach, type RemovalResult } from '../operation/one-by-one.ts';
+import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 interface CleanupStrategy {
   readonly reason: string;

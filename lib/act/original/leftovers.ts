@@ -1,6 +1,6 @@
 /** Finds the remains of ended operations: copies that were never started, and guards of a copy that is current. */
 import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { attemptOf, type Copies } from '../../decide/copies/incarnations.ts';
+import { attemptOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { copyName, copyKey } from '../../decide/copies/names.ts';
 import { isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
@@ -11,17 +11,17 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { removeUnstarted } from '../copy/remove.ts';
-import { removedNodeFinding, partialRestoreFinding } from './remains.ts';
+import { removedNodeFinding, partialRestoreFinding } from './partial-restores.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { runReconcileOperation } from '../operation/small.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import { removeGuard } from './ha-guard.ts';
-import { restoreOnbootByApi } from './onboot-back.ts';
+import { restoreOnbootByApi } from './restore-onboot.ts';
 import { moveConfigBack } from './move-config.ts';
-import { detailOf, detailOfCopy } from '../../model/cluster/lookup.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { unretire } from './retire.ts';
 import type { ReconcileFinding } from './finding.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 
 /** A restored copy that was never started. If its operation has ended here, the copy is deleted; otherwise people are told. */
 export function unstartedCopyFinding(

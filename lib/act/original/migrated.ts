@@ -5,11 +5,11 @@ import { FailedError } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatLineage, parseLineage, withLineage } from '../../model/copies/lineage.ts';
-import { guestsAt } from '../../model/cluster/lookup.ts';
+import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { setConfig } from '../operation/read-back.ts';
-import { runReconcileOperation } from '../operation/small.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 

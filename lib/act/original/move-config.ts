@@ -14,11 +14,11 @@ import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
 import type { Operation } from '../../model/operation.ts';
-import { addDetails } from '../../observe/additions.ts';
+import { addDetails } from '../../observe/view-details.ts';
 import { clusterView } from '../../observe/view.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { pollForEffect } from '../operation/read-back.ts';
-import { proveOtherCopiesOff } from './prove.ts';
+import { proveOtherCopiesOff } from './prove-off.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 
 /** The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`. */

@@ -3,8 +3,8 @@
  * through the API.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { nodeInMaintenance } from '../../decide/brakes.ts';
-import { copiesOf, type Copies } from '../../decide/copies/incarnations.ts';
+import { nodeInMaintenance } from '../../decide/suspensions.ts';
+import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import {
   orphanStopProblem,
@@ -20,11 +20,11 @@ import type { PveApi } from '../../pve/api.ts';
 import { formatAgo } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { runReconcileOperation } from '../operation/small.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import { pollForEffect, writeAndVerify } from '../operation/read-back.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 /** A reboot takes a node some 20 s down and as long up again (PROXMOX.md, “A node dies”). For this long no other one is asked for. */
 const REBOOT_MS = 180_000;

@@ -1,22 +1,22 @@
 /**
  * Makes sure that an original cannot start again by itself: sets onboot=0. If its node is dead, a root shell writes that
- * (kept-off.ts); if there is none, an inert HA guard is set (ha-guard.ts).
+ * (onboot-by-shell.ts); if there is none, an inert HA guard is set (ha-guard.ts).
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
-import { copiesOf } from '../../decide/copies/incarnations.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isGuardInPlace } from '../../decide/nodes/ha-guard.ts';
-import { decideRetirement } from '../../decide/proof/return.ts';
+import { decideRetirement } from '../../decide/proof/autostart-block.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { ActContext } from '../operation/context.ts';
 import { setGuard } from './ha-guard.ts';
-import { disableOnbootByShell } from '../copy/kept-off.ts';
+import { disableOnbootByShell } from '../copy/onboot-by-shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { setConfig, setTags } from '../operation/read-back.ts';
-import { observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 
 /**

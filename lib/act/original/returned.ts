@@ -1,7 +1,7 @@
 /** Handles an older copy whose node is back: it is kept down, and loses its guard once it stays down by itself. */
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
-import type { Copies } from '../../decide/copies/incarnations.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import type { Copies } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -10,17 +10,17 @@ import { findGuard, type GuardParts } from '../../decide/nodes/ha-guard.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
-import { armedNodes, disarmWatchdog } from '../fence/stand-down.ts';
+import { armedNodes, disarmWatchdog } from '../fence/disarm-watchdog.ts';
 import { removeGuard } from './ha-guard.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
-import { runReconcileOperation } from '../operation/small.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { retireOnline } from './retire.ts';
 import { stopSource } from './source.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { isHaStartRequested } from '../../decide/nodes/ha-guard.ts';
-import { outdatedCopy } from '../../model/cluster/outdated.ts';
-import { runsWithoutConfig } from '../../decide/copies/outdated.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 const STARTING_MS = 30_000;

@@ -9,22 +9,22 @@ import {
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { prestartChecks } from '../../observe/services.ts';
+import { prestartChecks } from '../../observe/check-timeouts.ts';
 import { ensureBackupPossible } from '../backup/before-stop.ts';
-import { assertBackupSlotFree, isBackupBusyError } from '../backup/one-at-a-time.ts';
+import { assertBackupSlotFree, isBackupBusyError } from '../backup/backup-queue.ts';
 import { createBackup } from '../backup/vzdump.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { waitUntilVmIdle } from './at-work.ts';
+import { waitUntilVmIdle } from './busy-vm.ts';
 import { unretire } from './retire.ts';
 import { runTask } from '../operation/task.ts';
 import { gatedStart, stopGate } from '../copy/start-gate.ts';
 import { probeOnce } from '../copy/verify.ts';
-import { anyServiceResponse } from '../../decide/health/answers.ts';
-import { fullStorageText } from '../../decide/health/standstill.ts';
-import { blockOlderCopies } from './silent-copies.ts';
-import { reinstateOriginal } from './back.ts';
-import { withLastBackupAdvice } from '../backup/last-backup.ts';
+import { anyServiceResponse } from '../../decide/health/responses.ts';
+import { fullStorageText } from '../../decide/health/stalled-vm.ts';
+import { blockOlderCopies } from './unreachable-copies.ts';
+import { reinstateOriginal } from './reinstate.ts';
+import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
 
 /** How long the guest's system has to shut down. A virtual machine may run more, and may be installing updates. */
 const SHUTDOWN_SECONDS = { lxc: 60, qemu: 180 } as const;

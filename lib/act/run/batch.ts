@@ -7,7 +7,7 @@ import { LockedError, messageOf } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
-import { beginOperation } from '../failover/operate.ts';
+import { beginOperation } from '../failover/execute.ts';
 import { QueuedError, waitForSlotChange, whyQueued } from '../operation/restore-slot.ts';
 
 interface DueAction {

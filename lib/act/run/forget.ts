@@ -1,7 +1,7 @@
 /** Forgets a container that has left the inventory, when a person says so. */
 import { haSid } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
-import { trackedGuests } from '../../decide/copies/left-inventory.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import { trackedGuests } from '../../decide/copies/removed-guests.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';

@@ -6,7 +6,7 @@
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
-import { copiesOf, isAttempt, type Copies } from '../../decide/copies/incarnations.ts';
+import { copiesOf, isAttempt, type Copies } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { assess } from '../../decide/decide.ts';
 import {
@@ -14,7 +14,7 @@ import {
   trackedGuests,
   isProvenCopy,
   type TrackedGuest,
-} from '../../decide/copies/left-inventory.ts';
+} from '../../decide/copies/removed-guests.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { orphansOf, findOrphans } from '../../decide/copies/orphans.ts';
@@ -22,12 +22,12 @@ import { BlockedError, LockedError, messageOf } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
-import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ActContext } from '../operation/context.ts';
 import { staleLockFinding } from '../original/backup-lock.ts';
-import { missingOnbootFinding } from '../original/onboot.ts';
-import { copiesThatMayTakeOver, keptStoppedFinding } from '../original/half-copy.ts';
-import { reusableCopyFinding } from '../original/kept-copy.ts';
+import { missingOnbootFinding } from '../original/missing-onboot.ts';
+import { copiesThatMayTakeOver, keptStoppedFinding } from '../original/unreachable-partial-copy.ts';
+import { reusableCopyFinding } from '../original/reusable-copy.ts';
 import {
   movedConfigFinding,
   leftoverGuardFinding,
@@ -39,7 +39,7 @@ import { migrationFindings } from '../original/migrated.ts';
 import { orphanFinding } from '../original/orphans.ts';
 import { returnedCopyFinding } from '../original/returned.ts';
 import type { ReconcileFinding } from '../original/finding.ts';
-import { outdatedGate } from '../../decide/copies/outdated.ts';
+import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 
 /** Lists everything that has to be reconciled. It reads nothing new; `--dry-run` prints the list. */
 export function reconcileFindings(

@@ -1,10 +1,10 @@
 /** Decides on a person's request, from a fresh look. */
 import { assess, decide } from '../../decide/decide.ts';
-import type { Assessment } from '../../decide/case.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
 import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import { decideBatch, guestsDownOn } from '../../decide/several.ts';
+import { decideBatch, guestsDownOn } from '../../decide/batch-request.ts';
 import type { Decision, Gate, FailoverRequest } from '../../model/decision.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
@@ -12,11 +12,11 @@ import type { State } from '../../model/state/state.ts';
 import { busyGuests } from '../operation/running.ts';
 import type { ActContext } from '../operation/context.ts';
 import { withDroppedSettings } from '../../decide/copies/dropped-settings.ts';
-import { copiesOf } from '../../decide/copies/incarnations.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { decideOwnVmid } from '../copy/own-vmid.ts';
 import { applyObservation } from './update-state.ts';
 import { observe } from '../../observe/observe.ts';
-import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-closely.ts';
+import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
 import { stopAt } from '../../decide/gate.ts';
 
 /** The decision on a request. Throws InputError for a container that is `mode: off`. */

@@ -1,11 +1,11 @@
 /** Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every database. */
 import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../util/errors.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
-import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import { outdatedCopy } from '../../model/cluster/outdated.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { configFileText } from '../../pve/replies/config-file.ts';
 import { saveConfig, savedDigest } from '../../state/saved-configs.ts';
 import type { ActContext } from '../operation/context.ts';

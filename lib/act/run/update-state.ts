@@ -1,23 +1,23 @@
 /** Writes the results of an observation into the state, as counts and caches, and tells people about transitions. */
 import { assess } from '../../decide/decide.ts';
-import type { Assessment } from '../../decide/case.ts';
-import { trackedGuests, vanishedGuests } from '../../decide/copies/left-inventory.ts';
-import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/brakes.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
+import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
 import { updateOnBatteryTimes } from '../../decide/health/battery.ts';
 import { internetCanaryNames } from '../../decide/canaries.ts';
-import { externalFailure } from '../../decide/elsewhere.ts';
+import { externalFailure } from '../../decide/external-failure.ts';
 import { updateCounts, isStopReminderDue } from '../../decide/health/counts.ts';
 import { failureKind } from '../../decide/health/grace.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
-import { appendRunTime } from '../../decide/health/pace.ts';
-import { hasConnectivity } from '../../decide/health/sight.ts';
-import { runningSince, updateStartHistory } from '../../decide/health/starts.ts';
-import { hasFailedDependency } from '../../decide/needs.ts';
+import { appendRunTime } from '../../decide/health/poll-rate.ts';
+import { hasConnectivity } from '../../decide/health/connectivity.ts';
+import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
+import { hasFailedDependency } from '../../decide/dependencies.ts';
 import { updateWatchdogs } from '../../decide/nodes/watchdog.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { recordNodeStops } from '../../decide/nodes/shutdown.ts';
-import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/silent-since.ts';
-import { isUnreachableStandalone } from '../../decide/nodes/silent-cluster.ts';
+import { recordReachability, recordUnreachableStandalone } from '../../decide/nodes/unreachable-since.ts';
+import { isUnreachableStandalone } from '../../decide/nodes/unreachable-cluster.ts';
 import { hasViewProblems } from '../../decide/view-problems.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -25,10 +25,15 @@ import { emptyGuestState, type State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
-import { recordNetworkPosition } from './outside.ts';
-import { updateKnownNodes, recordMissedFailovers, lastQuorumOf, cacheCopyFacts } from './remember.ts';
-import { reportGuestChanges, reportKindChange, remindStillStopped } from './tell-container.ts';
-import { outdatedCopy } from '../../model/cluster/outdated.ts';
+import { recordNetworkPosition } from './network-position.ts';
+import {
+  updateKnownNodes,
+  recordMissedFailovers,
+  lastQuorumOf,
+  cacheCopyFacts,
+} from './cache-observation.ts';
+import { reportGuestChanges, reportKindChange, remindStillStopped } from './report-guest.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 
 /** People are told of trouble with a whole view after this time. */
 const INCONCLUSIVE_ALERT_MS = 600_000;

@@ -2,10 +2,10 @@
 import { refuseBusy } from '../../act/operation/running.ts';
 import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
-import { resolveNode } from '../../act/fence/word.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
+import { resolveNode } from '../../act/fence/confirm.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { requireGuest, openInventoryOrFallback, openSession } from '../session.ts';
-import { resetCounts } from '../../decide/brakes.ts';
+import { resetCounts } from '../../decide/suspensions.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { Copy } from '../../model/decision.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';

@@ -1,5 +1,5 @@
 /** `proxwarden backup`: creates, lists, prunes and protects backups. */
-import { backUpNow, describeBackup } from '../../act/backup/by-hand.ts';
+import { backUpNow, describeBackup } from '../../act/backup/manual-backup.ts';
 import { listGuestBackups } from '../../act/backup/list.ts';
 import { quorateApi } from '../../act/operation/steps.ts';
 import { setProtection } from '../../act/operation/read-back.ts';
@@ -22,7 +22,7 @@ import {
 } from '../../tell/views/backup-table.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatSize } from '../../util/units.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 const ACTIONS = ['create', 'list', 'prune', 'protect', 'unprotect'];
 

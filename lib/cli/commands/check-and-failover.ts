@@ -1,10 +1,10 @@
 /** `proxwarden check-and-failover`: makes one run or a series of runs, and reports the results. */
 import { copyProofs } from '../../decide/copy-proofs.ts';
-import { rarePollingProblem } from '../../decide/health/pace.ts';
-import { nextUsefulPollMs } from '../../decide/health/quiet.ts';
+import { rarePollingProblem } from '../../decide/health/poll-rate.ts';
+import { nextUsefulPollMs } from '../../decide/health/next-poll.ts';
 import { runOnce, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState, exitCodeOf } from '../../act/exit-code.ts';
-import { QuickPoller } from '../run/glances.ts';
+import { QuickPoller } from '../run/quick-poll.ts';
 import {
   repeatRuns,
   parseSchedule,
@@ -14,9 +14,9 @@ import {
 } from '../run/repeat.ts';
 import type { Invocation } from '../command.ts';
 import { toCommandFailure, printFailure, printOut, printWarnings } from '../terminal/print.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 import { runDirsOf, selectGuests, openSession, openEffectiveInventory, type Session } from '../session.ts';
-import { notifyInventoryWithdrawn } from '../run/tell-withdrawn.ts';
+import { notifyInventoryWithdrawn } from '../run/notify-withdrawn.ts';
 import { InventoryError } from '../../inventory/problems.ts';
 import { inventoryAlerts, protectionSummary } from '../../tell/notify/broken-inventory.ts';
 import { handOver } from '../run/handover.ts';
@@ -26,14 +26,14 @@ import type { Operation } from '../../model/operation.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
-import { stateLocation } from '../../state/folder/place.ts';
+import { stateLocation } from '../../state/directory/location.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import {
   hostOf,
   sendAlerts,
   sendInventoryAlerts,
   recoverOperationNotices,
-} from '../../tell/notify/tell-needs.ts';
+} from '../../tell/notify/send-alerts.ts';
 import { healthText, statusRows } from '../../tell/views/status-table.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stoppingGate } from '../../decide/gate.ts';

@@ -13,7 +13,7 @@ import { pauseLines } from '../../tell/views/brakes.ts';
 import { statusList, statusRows } from '../../tell/views/status-table.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface CheckArgs extends CommonArgs {
   readonly names: readonly string[];

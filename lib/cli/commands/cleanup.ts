@@ -1,6 +1,6 @@
 /** `proxwarden cleanup`: deletes retired copies after a confirmation. */
 import { deleteSupersededCopies, planManualCleanup } from '../../act/original/cleanup.ts';
-import { terminalPrompter } from '../terminal/ask.ts';
+import { terminalPrompter } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { printOut } from '../terminal/print.ts';
@@ -9,7 +9,7 @@ import { removableEntries } from '../../decide/leftovers/cleanup.ts';
 import { BlockedError, EXIT, FailedError, InputError, type ExitCode } from '../../util/errors.ts';
 import { cleanupRows, cleanupText } from '../../tell/views/cleanup.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface CleanupArgs extends CommonArgs {
   readonly dryRun: boolean;

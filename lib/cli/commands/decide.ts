@@ -4,7 +4,7 @@ import { viewProblems } from '../../decide/view-problems.ts';
 import type { Invocation } from '../command.ts';
 import { planLine } from '../move/move.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { decide } from '../../decide/decide.ts';

@@ -2,14 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { busyGuests } from '../../act/operation/running.ts';
 import type { Invocation } from '../command.ts';
-import { writeOutputFile } from '../terminal/out-file.ts';
+import { writeOutputFile } from '../terminal/output-file.ts';
 import { printOut } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { assess } from '../../decide/decide.ts';
 import { displacedGuests, type DisplacedGuest } from '../../decide/copies/home.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
-import { withHomeNode } from '../../inventory/record-home.ts';
+import { withHomeNode } from '../../inventory/edit-home.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { freshObservation } from '../../state/observation.ts';
 import { openOperations } from '../../state/operations.ts';

@@ -5,13 +5,13 @@ import type { Invocation } from '../command.ts';
 import { moveGuest, type MoveArgs } from '../move/move.ts';
 import { moveSeveral } from '../move/move-several.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
-import { UsageError } from '../arguments/usage.ts';
+import { UsageError } from '../arguments/usage-errors.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { listed } from '../../util/text.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface FailbackArgs extends CommonArgs {
   readonly dryRun: boolean;

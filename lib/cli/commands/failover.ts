@@ -4,9 +4,9 @@ import type { Invocation } from '../command.ts';
 import { decideWithConfirmation, type ConfirmArgs } from '../move/confirm-off.ts';
 import { finishAndPrint, moveGuest, type MoveArgs } from '../move/move.ts';
 import { moveSeveral } from '../move/move-several.ts';
-import { decisionsFromPlan, saveDryRunPlan } from '../move/planned.ts';
+import { decisionsFromPlan, saveDryRunPlan } from '../move/saved-plans.ts';
 import { printOut } from '../terminal/print.ts';
-import { UsageError } from '../arguments/usage.ts';
+import { UsageError } from '../arguments/usage-errors.ts';
 import { refuseBusy } from '../../act/operation/running.ts';
 import { takeOverWhenFree } from '../run/handover.ts';
 import { requireGuest, openSession, type Session } from '../session.ts';
@@ -14,12 +14,12 @@ import type { FailoverRequest } from '../../model/decision.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { parseNodeKey } from '../../model/cluster/node.ts';
-import { resolveNodeKey } from '../../decide/brake-begin.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { resolveNodeKey } from '../../decide/begin-suspension.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface FailoverArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -1,7 +1,7 @@
 /** `proxwarden fence`: reads, tests and switches fences, and records that a node is off. */
-import { powerOffManually, powerOnManually } from '../../act/fence/by-hand.ts';
+import { powerOffManually, powerOnManually } from '../../act/fence/manual-power.ts';
 import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
-import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/word.ts';
+import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/confirm.ts';
 import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
@@ -9,7 +9,7 @@ import { openSession, type Session } from '../session.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { table } from '../../tell/formats/tables.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface FenceArgs extends CommonArgs {
   readonly dryRun: boolean;

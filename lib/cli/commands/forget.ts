@@ -6,7 +6,7 @@ import { printOut } from '../terminal/print.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { forgottenText } from '../../tell/views/forget.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface ForgetArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -1,7 +1,7 @@
 /** `proxwarden history`: prints past operations from their journals. */
 import type { Invocation } from '../command.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import { openOperations } from '../../state/operations.ts';
 import { openState } from '../../state/store.ts';

@@ -1,13 +1,13 @@
 /** `proxwarden maintenance`: begins, lists and ends the maintenance of guests and nodes. */
-import { parseEndTime } from '../arguments/until.ts';
+import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
-import { recordEvents } from '../record.ts';
+import { recordEvents } from '../event-log.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { requireGuest, openInventoryOrFallback } from '../session.ts';
-import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/brake-begin.ts';
-import { endMaintenance } from '../../decide/brakes.ts';
+import { mergeSuspensions, offlineForMs, resolveNodeKey } from '../../decide/begin-suspension.ts';
+import { endMaintenance } from '../../decide/suspensions.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import { lastObservation } from '../../state/observation.ts';

@@ -1,7 +1,7 @@
 /** `proxwarden notify`: sends a test message, or lists the messages that wait. */
 import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
 import { openInventory } from '../session.ts';
 import { EXIT, InputError, messageOf, type ExitCode } from '../../util/errors.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';

@@ -1,12 +1,12 @@
 /** `proxwarden pause`: stops all automatic actions. */
-import { parseEndTime } from '../arguments/until.ts';
+import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
-import { recordEvents } from '../record.ts';
+import { recordEvents } from '../event-log.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
-import { mergeSuspensions } from '../../decide/brake-begin.ts';
-import { pauseText } from '../../decide/brakes.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
+import { mergeSuspensions } from '../../decide/begin-suspension.ts';
+import { pauseText } from '../../decide/suspensions.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Suspension } from '../../model/state/state.ts';
 import { openOperations } from '../../state/operations.ts';

@@ -13,7 +13,7 @@ import { readOldDisks } from '../../observe/old-disks.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { diskLines } from '../../tell/views/old-disks.ts';
 import { oneLine } from '../../util/text.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface ReconcileArgs extends CommonArgs {
   readonly dryRun: boolean;

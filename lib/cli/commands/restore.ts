@@ -1,13 +1,13 @@
 /** `proxwarden restore`: restores a backup to a node on request. */
-import { restoreManually } from '../../act/copy/by-hand.ts';
-import { planRestore } from '../../act/copy/plan-by-hand.ts';
+import { restoreManually } from '../../act/copy/manual-restore.ts';
+import { planRestore } from '../../act/copy/plan-manual-restore.ts';
 import { printOut } from '../terminal/print.ts';
 import type { Invocation } from '../command.ts';
 import { requireGuest, openSession } from '../session.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import type { CommonArgs } from '../folders.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface RestoreArgs extends CommonArgs {
   readonly dryRun: boolean;

@@ -8,8 +8,8 @@ import { toJson } from '../../tell/formats/json.ts';
 import { nodeTable } from '../../tell/views/node-table.ts';
 import { lastRunText, statusNotes, statusWarnings, withoutReasons } from '../../tell/views/status-text.ts';
 import { statusList } from '../../tell/views/status-table.ts';
-import { requiredActionLines } from '../../tell/views/waiting.ts';
-import type { CommonArgs } from '../folders.ts';
+import { requiredActionLines } from '../../tell/views/action-required.ts';
+import type { CommonArgs } from '../directories.ts';
 
 interface StatusArgs extends CommonArgs {
   readonly names: readonly string[];

@@ -1,10 +1,10 @@
 /** `proxwarden unpause`: ends a pause. */
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
-import { recordEvents } from '../record.ts';
+import { recordEvents } from '../event-log.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { stateDir, type CommonArgs } from '../folders.ts';
-import { endPause } from '../../decide/brakes.ts';
+import { stateDir, type CommonArgs } from '../directories.ts';
+import { endPause } from '../../decide/suspensions.ts';
 import { EXIT, type ExitCode } from '../../util/errors.ts';
 import type { Suspension } from '../../model/state/state.ts';
 import { openState } from '../../state/store.ts';

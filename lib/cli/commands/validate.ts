@@ -1,7 +1,7 @@
 /** `proxwarden validate`: checks the inventory offline, or compares two versions of it. */
 import type { Invocation } from '../command.ts';
 import { printOut, printWarnings } from '../terminal/print.ts';
-import { inventoryDir, stateDir, type CommonArgs } from '../folders.ts';
+import { inventoryDir, stateDir, type CommonArgs } from '../directories.ts';
 import { vmLimitations } from '../../decide/target/vm-issues.ts';
 import { EXIT, InputError, ProxwardenError, type ExitCode } from '../../util/errors.ts';
 import { counted, listed } from '../../util/text.ts';
@@ -9,12 +9,12 @@ import { protectionChanges } from '../../inventory/changes.ts';
 import { loadInventory } from '../../inventory/load.ts';
 import { programDigests } from '../../inventory/program-digests.ts';
 import { inventoryJsonSchema } from '../../inventory/schema/file.ts';
-import { readInventoryVersion } from '../../inventory/version.ts';
+import { readInventoryVersion } from '../../inventory/git-version.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/only-runs.ts';
-import { stateLocation } from '../../state/folder/place.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
+import { stateLocation } from '../../state/directory/location.ts';
 import { virtualMachines } from '../../state/kinds.ts';
-import { changesMarkdown, changesText } from '../../tell/views/changes.ts';
+import { changesMarkdown, changesText } from '../../tell/views/inventory-changes.ts';
 import { toJson } from '../../tell/formats/json.ts';
 
 interface ValidateArgs extends CommonArgs {

@@ -1,11 +1,11 @@
 /** Lets `failover` take an operator's confirmation that a node is powered off, where only that proof is missing. */
-import { confirmNodeOff, confirmationText } from '../../act/fence/word.ts';
+import { confirmNodeOff, confirmationText } from '../../act/fence/confirm.ts';
 import { InputError } from '../../util/errors.ts';
 import type { Decision } from '../../model/decision.ts';
-import { parseNodeKey } from '../../model/cluster/node.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { listed } from '../../util/text.ts';
-import { prompterFor } from '../terminal/ask.ts';
+import { prompterFor } from '../terminal/prompt.ts';
 import type { Session } from '../session.ts';
 import { operatorName } from '../user-name.ts';
 

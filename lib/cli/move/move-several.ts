@@ -1,7 +1,7 @@
 /** Runs `failover` for several containers: one plan, one question, and a result for each. */
 import { executeDecisions } from '../../act/run/batch.ts';
-import { checkJobCoverage } from '../../act/backup/jobs.ts';
-import { executeOperation } from '../../act/failover/operate.ts';
+import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
+import { executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import {
   BlockedError,
@@ -15,7 +15,7 @@ import type { Decision, Plan } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { decisionLine } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
-import { nextSteps, reasonsOf } from '../../tell/progress/together.ts';
+import { nextSteps, reasonsOf } from '../../tell/progress/group-messages.ts';
 import { guestNoun } from '../../model/cluster/guest-kind.ts';
 import { counted, listed } from '../../util/text.ts';
 import { confirmAtTerminal, planLine, type MoveArgs } from './move.ts';

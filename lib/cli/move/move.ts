@@ -1,9 +1,9 @@
 /** The common parts of commands that move one container at a person's request. */
-import { terminalPrompter } from '../terminal/ask.ts';
+import { terminalPrompter } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
-import { checkJobCoverage } from '../../act/backup/jobs.ts';
-import { assertDone, beginOperation, executeOperation } from '../../act/failover/operate.ts';
+import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
+import { assertDone, beginOperation, executeOperation } from '../../act/failover/execute.ts';
 import type { OperationOutcome } from '../../act/operation/outcome.ts';
 import type { Decision, Plan } from '../../model/decision.ts';
 import { BlockedError, EXIT, InputError, type ExitCode } from '../../util/errors.ts';

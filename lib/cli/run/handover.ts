@@ -1,10 +1,10 @@
 /** Passes an operation from one process to another: `--detach` starts the second while the first still owns it. */
-import { takeOverOperation } from '../../act/failover/operate.ts';
+import { takeOverOperation } from '../../act/failover/execute.ts';
 import type { ActContext } from '../../act/operation/context.ts';
 import { LockedError, messageOf } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Invocation } from '../command.ts';
-import { type CommonArgs, directoryFlags } from '../folders.ts';
+import { type CommonArgs, directoryFlags } from '../directories.ts';
 
 /** Set for a process that has to take over an operation from its parent. */
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';

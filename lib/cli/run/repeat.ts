@@ -9,7 +9,7 @@ import {
 } from '../../util/errors.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { waitingFor } from '../../util/waits.ts';
-import { parseDurationFlag } from '../arguments/until.ts';
+import { parseDurationFlag } from '../arguments/end-time.ts';
 
 const MAX_DURATION_MS = 3_600_000;
 

@@ -8,7 +8,7 @@ import { wrapLines } from '../../tell/formats/wrap.ts';
 import { printable } from '../../util/text.ts';
 import { reserveTerminal } from '../../util/waits.ts';
 import type { Invocation } from '../command.ts';
-import { colorize, supportsColor } from './paint.ts';
+import { colorize, supportsColor } from './color.ts';
 import { toCommandFailure } from './print.ts';
 
 const REFRESH_MS = 1000;

@@ -1,8 +1,8 @@
 /** Finds out which copy of a container a backup was made of, by the config inside it. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { outdatedCopy } from '../../model/cluster/outdated.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';

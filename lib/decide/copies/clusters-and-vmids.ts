@@ -6,7 +6,7 @@ import type { Copy } from '../../model/decision.ts';
 import { volidOnStorage } from '../../model/cluster/volid.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
-import { parseNodeKey } from '../../model/cluster/node.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 
 /** The container's home cluster, those of its targets, and the one where it was last known to be. Each once, the home first. */
 export function clustersOf(

@@ -6,10 +6,10 @@ import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { configPath, guestLabel, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { detailOfCopy } from '../../model/cluster/lookup.ts';
-import { isHostUsbDevice } from '../../model/cluster/mappings.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isHostUsbDevice } from '../../model/cluster/resource-mappings.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
-import type { Copies } from './incarnations.ts';
+import type { Copies } from './find-copies.ts';
 
 interface Setting {
   readonly key: string;

@@ -1,8 +1,8 @@
 /** Finds where a container belongs, and whether it should go back there now. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { lineageClaims } from './trusted-lines.ts';
+import { lineageClaims } from './trusted-lineage.ts';
 import { fail, pass } from '../gate.ts';
-import type { Copies } from './incarnations.ts';
+import type { Copies } from './find-copies.ts';
 import { copyKey, parseCopyKey } from './names.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';

@@ -10,9 +10,9 @@ import type { Copy } from '../../model/decision.ts';
 import { guestLabel, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
-import { guestsAt } from '../../model/cluster/lookup.ts';
+import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import { isSameKind } from './kind.ts';
+import { isSameKind } from './kind-change.ts';
 
 interface Migration {
   readonly from: string;

@@ -3,13 +3,13 @@
  * other. Pure.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/lookup.ts';
+import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { epochsAfter, poolIndex, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { copyVmids, isCopyVmid } from './clusters-and-vmids.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 
 type GuestsView = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
 

@@ -6,7 +6,7 @@
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { GuestView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isSameLocation } from './clusters-and-vmids.ts';

@@ -9,7 +9,7 @@ import {
   guestsAt,
   guestsInVmidFamily,
   lineagesAt,
-} from '../../model/cluster/lookup.ts';
+} from '../../model/cluster/guest-lookup.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -22,7 +22,7 @@ import {
 } from './clusters-and-vmids.ts';
 import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { parseCopyKey } from './names.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 
 /** The inventory and the lineage lines must speak of the same vmid, and nobody else's line may have taken it over. */
 export function driftProblems(

@@ -1,6 +1,6 @@
 /** The start that PVE's autostart would make, where the inventory leaves it to ProxWarden (autostart: proxwarden). Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Observation } from '../../model/cluster/observation.ts';

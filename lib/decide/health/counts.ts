@@ -2,11 +2,11 @@
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Streak } from '../../model/state/streak.ts';
-import { recordedManualStop, stoppedCopyKey } from './stopped-by-hand.ts';
-import { resetCounts } from '../brakes.ts';
+import { recordedManualStop, stoppedCopyKey } from './manual-stop.ts';
+import { resetCounts } from '../suspensions.ts';
 import { graceLeftMs, isStable, nextStreak } from './grace.ts';
-import { startGraceLeftMs } from './starts.ts';
-import { countLifetimeMs } from './pace.ts';
+import { startGraceLeftMs } from './start-times.ts';
+import { countLifetimeMs } from './poll-rate.ts';
 import type { Verdict } from '../../model/decision.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 
@@ -15,14 +15,14 @@ interface CountContext {
   readonly held?: boolean;
   /** How the container fails. Default: it runs. */
   readonly failing?: Streak['kind'];
-  /** When the latest runs were, this one not included (epoch ms, see pace.ts). */
+  /** When the latest runs were, this one not included (epoch ms, see poll-rate.ts). */
   readonly runs?: readonly number[];
 }
 
 /**
  * Returns the record after one more run. A count moves at most once in half an interval. Runs that are inconclusive
  * or find the container stopped by hand move nothing. The count starts anew after a clock that went back, or after a
- * gap longer than three intervals and than three runs usually take (pace.ts).
+ * gap longer than three intervals and than three runs usually take (poll-rate.ts).
  */
 export function updateCounts(
   previous: GuestState,

@@ -5,7 +5,7 @@
  */
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { detailOf, guestsAt } from '../../model/cluster/lookup.ts';
+import { detailOf, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { Streak } from '../../model/state/streak.ts';

@@ -7,13 +7,13 @@ import { isTask } from '../../model/cluster/guest-kind.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { detailOf, guestsAt } from '../../model/cluster/lookup.ts';
+import { detailOf, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Outage } from '../../model/state/outage.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
-import { respondsWithError } from './answers.ts';
-import { countLifetimeMs } from './pace.ts';
+import { respondsWithError } from './responses.ts';
+import { countLifetimeMs } from './poll-rate.ts';
 
 const HOUR_MS = 3_600_000;
 /** People are told after this many outages, with this much time in all, within an hour. */

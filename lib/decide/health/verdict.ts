@@ -1,14 +1,14 @@
 /** Gives the verdict of one run on one container. Pure. Rule 3: one observer's trouble is never enough. */
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/only-runs.ts';
-import type { NetworkContext } from '../../model/state/outside.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
+import type { NetworkContext } from '../../model/state/network-position.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
-import { detailOf, detailOfCopy, guestsAt } from '../../model/cluster/lookup.ts';
+import { detailOf, detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import { respondingGuestOn } from '../nodes/signs-of-life.ts';
-import { stallReason } from './standstill.ts';
-import { recordedManualStop, manualStopReason } from './stopped-by-hand.ts';
+import { stallReason } from './stalled-vm.ts';
+import { recordedManualStop, manualStopReason } from './manual-stop.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
@@ -19,9 +19,9 @@ import {
   visibleClusterFilter,
   type Ratio,
 } from '../canaries.ts';
-import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/silent-cluster.ts';
-import { independentlyFailing } from './own-failure.ts';
-import { outdatedCopy } from '../../model/cluster/outdated.ts';
+import { isOnlyUnresponsiveNode, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
+import { independentlyFailing } from './independent-failures.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';
@@ -36,7 +36,7 @@ export interface HostNetworkHealth {
   readonly hasCanaries: boolean;
   /** Most containers on nodes that are not known to be offline fail together, and nothing shows that it is their own fault. */
   readonly massFailure: boolean;
-  /** Containers whose failure is their own, however many fail (own-failure.ts). */
+  /** Containers whose failure is their own, however many fail (independent-failures.ts). */
   readonly byThemselves: ReadonlySet<string>;
   readonly onLiveNodes: Ratio;
   /** Something that still answers although the API of the stand-alone node is silent. */

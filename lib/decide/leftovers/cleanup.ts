@@ -4,21 +4,21 @@
  */
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { fail, pass } from '../gate.ts';
 import type { Mount } from '../../model/cluster/guest-config.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
-import { tookOverFrom, type Copies } from '../copies/incarnations.ts';
+import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
 import { lineageMatchesGuest, isRetired } from '../../model/copies/lineage.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { proofOf } from '../proof/proof.ts';
 import { macMismatch } from '../backups/identity.ts';
-import { allCopies } from '../copies/incarnations.ts';
+import { allCopies } from '../copies/find-copies.ts';
 
 /** How long the current copy must have lived. */
 export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;

@@ -1,10 +1,10 @@
 /** Lists disks that originals and earlier copies have left. Nothing here deletes them. Pure. */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { Copies } from '../copies/incarnations.ts';
+import type { Copies } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Volume } from '../../model/cluster/storage.ts';
-import { allCopies } from '../copies/incarnations.ts';
+import { allCopies } from '../copies/find-copies.ts';
 
 export interface OldDisk {
   readonly container: string;

@@ -5,8 +5,8 @@
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
-import { nodesThatMissedFailover } from '../copies/outdated.ts';
-import { poweredNodes } from './silent-since.ts';
+import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
+import { poweredNodes } from './unreachable-since.ts';
 
 export interface BootOrder {
   readonly text: string;

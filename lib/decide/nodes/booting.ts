@@ -5,16 +5,16 @@
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import { findOffReading } from '../../model/inventory/fence.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import { waitGate } from '../gate.ts';
-import type { GuestCase } from '../case.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
-import { powerOffAdvice } from './say-off.ts';
+import type { GuestCase } from '../decision-input.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { powerOffAdvice } from './power-off-advice.ts';
 
 /** A node may be configured to wait this long before it starts its containers (`startall-onboot-delay`). No task shows that. */
 const ONBOOT_DELAY_MAX_MS = 300_000;

@@ -6,7 +6,7 @@ import { haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { Copy } from '../../model/decision.ts';
-import { isEndpointOfNode } from '../../model/cluster/node.ts';
+import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 
 /** Name of the restricted HA group that holds only the dead node: 8.x. */
 export function guardGroup(node: string): string {

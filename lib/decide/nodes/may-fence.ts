@@ -3,12 +3,12 @@ import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
 import { endpointDisagreement } from './disagreement.ts';
-import { whyNotContinueAlone } from './left-alone.ts';
+import { whyNotContinueAlone } from './two-node.ts';
 import { respondingGuestOn } from './signs-of-life.ts';
 import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
-import { fencesOf } from '../../model/cluster/node.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
 
 /** Why a node may not be powered off automatically, or null when it may. */
 export function whyNotFence(

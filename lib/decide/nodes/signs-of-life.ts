@@ -1,11 +1,11 @@
 /** Finds signs of life on a node that is believed dead: a container there whose service answers. Pure. */
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { lineageClaims } from '../copies/trusted-lines.ts';
+import { lineageClaims } from '../copies/trusted-lineage.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
-import { roleInView } from '../../model/copies/role.ts';
+import { roleInView } from '../../model/copies/guest-role.ts';
 
 /** A container on `node` that answers, with its probe; null: all of them are silent, or answer from elsewhere. */
 export function respondingGuestOn(

@@ -4,7 +4,7 @@
  */
 import { canPowerOn } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
-import { fencesOf } from '../../model/cluster/node.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 
 /** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */

@@ -4,7 +4,7 @@
  * The same applies to a fence that reported “off” while its node responded. Pure.
  */
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { parseNodeKey } from '../../model/cluster/node.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 

@@ -1,8 +1,8 @@
 /** Predicts what the start gate will say about a copy that `restore --start` has not restored yet. Pure. */
-import { apiResponds } from '../../model/cluster/alive.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/lookup.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { hasGuardComment } from '../nodes/ha-guard.ts';
 import { startObjections, type StartInput } from './start.ts';

@@ -2,7 +2,7 @@
 import { guestLabel, haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { respondingGuestOn } from '../nodes/signs-of-life.ts';
 import type {
@@ -15,10 +15,10 @@ import type {
 import type { Copy } from '../../model/decision.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
 import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
-import { unreachableForMs } from '../nodes/silent-since.ts';
+import { unreachableForMs } from '../nodes/unreachable-since.ts';
 import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
-import { fencesOf } from '../../model/cluster/node.ts';
-import { hasNoConfig } from '../copies/outdated.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import { hasNoConfig } from '../copies/outdated-view.ts';
 
 /** A read that is older than this proves nothing at the moment of a start. */
 export const MAX_READ_AGE_MS = 10_000;

@@ -3,10 +3,10 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
-import { withFenceDoubt } from './doubt.ts';
+import { withFenceDoubt } from './fence-doubt.ts';
 import { evidenceOf, MAX_READ_AGE_MS, type Evidence, type ProofInput } from './evidence.ts';
 import type { Proof, ProofLevel } from '../../model/decision.ts';
-import { inspectNodeAdvice } from '../nodes/say-off.ts';
+import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 
 /**

@@ -4,22 +4,22 @@
  */
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { targetLabel, isSameLocation, viewsOf } from '../copies/clusters-and-vmids.ts';
-import { copiesOf, isAttempt, isUnstarted } from '../copies/incarnations.ts';
+import { copiesOf, isAttempt, isUnstarted } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
 import { orphansOf } from '../copies/orphans.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
-import { unreachableClusterProblems } from './hidden-clusters.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { unreachableClusterProblems } from './unreachable-clusters.ts';
 import { MAX_READ_AGE_MS, isFresh } from './evidence.ts';
 import { isContradicted, isProofSufficient, proofOf, stepsToRaiseProof } from './proof.ts';
-import { insufficientProofText } from './words.ts';
-import { decideRetirement } from './return.ts';
-import { allCopies } from '../copies/incarnations.ts';
-import { outdatedAt } from '../../model/cluster/outdated.ts';
+import { insufficientProofText } from './proof-text.ts';
+import { decideRetirement } from './autostart-block.ts';
+import { allCopies } from '../copies/find-copies.ts';
+import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 
 export interface PlannedStart {
   readonly guest: ProtectedGuest;

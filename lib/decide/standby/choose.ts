@@ -1,6 +1,6 @@
 /** Finds the standbys that a failover can start instead of restoring a backup, and says why not the others. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';
@@ -8,8 +8,8 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import { macMismatch } from '../backups/identity.ts';
 import { copyName } from '../copies/names.ts';
-import { apiResponds } from '../../model/cluster/alive.ts';
-import { standbyModification } from './kept.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { standbyModification } from './modified.ts';
 
 export interface StandbyChoice {
   /** Usable standbys, the one with the newest data first. */

@@ -1,7 +1,7 @@
 /** Sums up the standbys of each container. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { guestsAt } from '../../model/cluster/lookup.ts';
+import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';

@@ -1,21 +1,21 @@
 /** Chooses the node for a copy, and says why not the others. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
-import { nodeInMaintenance } from '../brakes.ts';
+import { nodeInMaintenance } from '../suspensions.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { antiAffinityConflict, type OccupiedNode } from './keep-apart.ts';
+import { antiAffinityConflict, type OccupiedNode } from './anti-affinity.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { clustersOf, guestForCluster, isSameLocation } from '../copies/clusters-and-vmids.ts';
-import type { Reservations } from '../../model/copies/under-way.ts';
+import type { Reservations } from '../../model/copies/pending-copy.ts';
 import { diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
-import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './container-issues.ts';
+import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
 import { targetIssues } from './node-issues.ts';
-import { requiredBytesOn, resourceDemandOf, usedMemory } from './takes.ts';
+import { requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 import { sameClusterLimitation } from './vm-issues.ts';
-import type { HomeTarget } from './way-home.ts';
+import type { HomeTarget } from './home-target.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 
 export interface PlacementInput {

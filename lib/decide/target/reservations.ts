@@ -2,13 +2,13 @@
  * Counts room on nodes and storages that is reserved for copies, beyond the visible use: for decisions of this run, for
  * operations under way, and for copies that have run for so short a time that they don't use all of it yet. Pure.
  */
-import { detailOf } from '../../model/cluster/lookup.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import type { ResourceDemand } from '../../model/decision.ts';
-import type { Reservations, PendingCopy } from '../../model/copies/under-way.ts';
-import { roleInView } from '../../model/copies/role.ts';
+import type { Reservations, PendingCopy } from '../../model/copies/pending-copy.ts';
+import { roleInView } from '../../model/copies/guest-role.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
 const SETTLED_MS = 3_600_000;

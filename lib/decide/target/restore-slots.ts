@@ -2,7 +2,7 @@
 import type { Limits, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import type { PendingCopy } from '../../model/copies/under-way.ts';
+import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 
 /** The parts of a journal that are needed for this. */
 type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'action'> & {

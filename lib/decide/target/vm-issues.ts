@@ -4,7 +4,7 @@
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { mappingPath, RANDOM_DEVICE } from '../../model/cluster/mappings.ts';
+import { mappingPath, RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
 import { listed } from '../../util/text.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';

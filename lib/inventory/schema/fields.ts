@@ -7,7 +7,7 @@ import { parseHttpUrl } from '../addresses.ts';
 import type { HttpCall } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
 
-/** Writes a message of the schema: the problem and the correction. `splitMessage` in issues.ts takes it apart. */
+/** Writes a message of the schema: the problem and the correction. `splitMessage` in schema-issues.ts takes it apart. */
 export function issueMessage(message: string, fix: string): string {
   return `${message}\n${fix}`;
 }

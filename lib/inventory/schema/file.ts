@@ -10,7 +10,7 @@ import * as f from './fields.ts';
 import { shell } from './restore.ts';
 import { tls } from '../tls.ts';
 import { heartbeat, notify } from './notify.ts';
-import { hooks, defaults, guest } from './container.ts';
+import { hooks, defaults, guest } from './guest.ts';
 
 const endpoint = z
   .string()

@@ -1,4 +1,4 @@
-import { reportOf } from '../cluster/between.ts';
+import { reportOf } from '../cluster/reachability.ts';
 import { isShared } from '../storage/types.ts';
 import { guestResource, nodeUsage } from '../guests/view.ts';
 import { parameterError } from './http.ts';

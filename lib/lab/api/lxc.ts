@@ -5,7 +5,7 @@ import { checkCreate, privilegeOf, storedNet } from '../guests/create.ts';
 import { guestStatus } from '../guests/view.ts';
 import { interfaces } from '../guests/interfaces.ts';
 import { spawnReboot, spawnShutdown } from '../guests/power.ts';
-import { requestStart, requestStop } from '../cluster/ha-asked.ts';
+import { requestStart, requestStop } from '../cluster/ha-requests.ts';
 import { managedAs } from '../cluster/ha-service.ts';
 import {
   asApiResult,

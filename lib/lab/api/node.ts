@@ -1,4 +1,4 @@
-import { machinesOf } from '../guests/machines.ts';
+import { machinesOf } from '../guests/machine-types.ts';
 import { nodeUsage } from '../guests/view.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { Call, Route } from './route.ts';

@@ -3,7 +3,7 @@ import { changedConfig } from '../guests/config.ts';
 import { storedVmNet } from '../guests/create-vm.ts';
 import type { Waiter } from '../guests/config-locks.ts';
 import { demandTags } from '../guests/tags.ts';
-import { demandKey } from '../guests/vm-rights.ts';
+import { demandKey } from '../guests/vm-privileges.ts';
 import {
   asApiResult,
   changesOf,

@@ -1,4 +1,4 @@
-import { requestStart, requestStop } from '../cluster/ha-asked.ts';
+import { requestStart, requestStop } from '../cluster/ha-requests.ts';
 import { managedAs } from '../cluster/ha-service.ts';
 import { CALL } from '../guests/config-locks.ts';
 import { configForApi, parseConfig } from '../guests/config.ts';

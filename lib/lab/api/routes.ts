@@ -4,7 +4,7 @@ import { accountRoutes } from './accounts.ts';
 import type { Caller } from './auth.ts';
 import type { Route } from './route.ts';
 import { majorOf, namesIn } from '../release.ts';
-import { reach } from '../cluster/between.ts';
+import { reach } from '../cluster/reachability.ts';
 import { agentRoutes } from './agent.ts';
 import { backupJobRoutes } from './backup-jobs.ts';
 import { clusterRoutes } from './cluster.ts';

@@ -8,7 +8,7 @@ import { printOut } from '../../cli/terminal/print.ts';
 import { EXIT, FailedError, type ExitCode } from '../../util/errors.ts';
 import { programIn } from '../control/greeting.ts';
 import { writeExample } from '../control/inventory.ts';
-import { DEFAULT_TOPOLOGY } from '../control/shape.ts';
+import { DEFAULT_TOPOLOGY } from '../control/topology.ts';
 import type { RunningLab } from '../control/control.ts';
 import { openOperations } from '../../state/operations.ts';
 import { table } from '../../tell/formats/tables.ts';

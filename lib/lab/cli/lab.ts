@@ -10,12 +10,12 @@ import { greeting } from '../control/greeting.ts';
 import { labSettingsFor, type LabSettings } from '../control/inventory.ts';
 import { LAB_VERBS, type LabReport } from '../control/protocol.ts';
 import { labDirectory, labOf, readRunFile, refuseSecondLab } from '../control/runfile.ts';
-import { topologyFromFlags } from '../control/shape.ts';
+import { topologyFromFlags } from '../control/topology.ts';
 import { table } from '../../tell/formats/tables.ts';
-import { createDirectory } from '../../util/folder.ts';
+import { createDirectory } from '../../util/directory.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { formatStamp } from '../../util/units.ts';
-import type { CommonArgs } from '../../cli/folders.ts';
+import type { CommonArgs } from '../../cli/directories.ts';
 
 export const ACTIONS = ['up', 'status', 'down', ...LAB_VERBS] as const;
 export const EXAMPLE = 'inventory/example';

@@ -4,7 +4,7 @@ import { KINDS } from '../guests/kind.ts';
 import { majorOf } from '../release.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
-import { requestStart } from './ha-asked.ts';
+import { requestStart } from './ha-requests.ts';
 
 /** How often `startall` and the boot hold check for quorum, and how long the hold needs it without a break, in milliseconds. */
 const TIMES = { poll: 1_000, hold: 15_000 } as const;

@@ -1,4 +1,4 @@
-import { reportOf } from './between.ts';
+import { reportOf } from './reachability.ts';
 import { guestFigures, nodeUsage } from '../guests/view.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';

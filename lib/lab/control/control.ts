@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { systemClock, type Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
-import { createDirectory } from '../../util/folder.ts';
+import { createDirectory } from '../../util/directory.ts';
 import { labCertificate } from '../sockets/certificate.ts';
 import { startControl } from './endpoint.ts';
 import type { LabReport } from './protocol.ts';
@@ -16,8 +16,8 @@ import {
   nodeAddress,
   sshPort,
 } from './example.ts';
-import { openLabs } from '../neighbours.ts';
-import { DEFAULT_TOPOLOGY, type Topology } from './shape.ts';
+import { openLabs } from '../multi-lab.ts';
+import { DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 import { startPlugs } from '../sockets/plugs.ts';
 import { writeSsh } from './ssh-program.ts';
 import {

@@ -14,7 +14,7 @@ import {
   nodeNames,
   DEFAULT_TOPOLOGY,
   type Topology,
-} from './shape.ts';
+} from './topology.ts';
 
 const HOST = '127.0.0.1';
 /** In the order of the inventory file. */

@@ -2,7 +2,7 @@
 import { InputError } from '../../util/errors.ts';
 import { DRILL_POOL, grantsFor, privilegesOf } from '../../model/cluster/roles.ts';
 import type { ContainerSpec, ServiceSpec, StorageSpec, VmSpec, WorldSpec } from '../spec.ts';
-import { nodeNames, DEFAULT_TOPOLOGY, type Topology } from './shape.ts';
+import { nodeNames, DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 
 /** The loopback ports of the example. All follow from one base. */
 export interface ExamplePorts {

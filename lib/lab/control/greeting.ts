@@ -6,7 +6,7 @@ import { DEFAULT_PVE, type Major } from '../release.ts';
 import { EXAMPLE_PASSWORD, examplePorts } from './example.ts';
 import type { LabSettings } from './inventory.ts';
 import { labDirectory, practiceDirectory } from './runfile.ts';
-import { describeTopology, isPair, type Topology } from './shape.ts';
+import { describeTopology, isPair, type Topology } from './topology.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 

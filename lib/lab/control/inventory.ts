@@ -2,10 +2,10 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { InputError, messageOf } from '../../util/errors.ts';
-import { createDirectory } from '../../util/folder.ts';
+import { createDirectory } from '../../util/directory.ts';
 import { exampleInventory } from './example-inventory.ts';
 import { examplePorts, FIRST_API } from './example.ts';
-import { topologyFlags, nodeNames, topologyIn, DEFAULT_TOPOLOGY, type Topology } from './shape.ts';
+import { topologyFlags, nodeNames, topologyIn, DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 
 const LAB_TOKEN = 'file:.lab/token';
 const PORT_BASE = 18_000;

@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { InputError, LockedError, messageOf } from '../../util/errors.ts';
-import { readRegularFile } from '../../util/file.ts';
+import { readRegularFile } from '../../util/read-file.ts';
 
 export const RunFile = z.object({
   pid: z.number().int().positive(),

@@ -5,10 +5,10 @@ import type { World } from '../world.ts';
 import { changedConfig, netKeys, type GuestConfig } from './config.ts';
 import { checkArchiveAccess, demandBridges, normalised, takenBy } from './create.ts';
 import { configPath } from './kind.ts';
-import { poolPrivilegesFor } from './pool-rights.ts';
+import { poolPrivilegesFor } from './pool-privileges.ts';
 import { demandTags } from './tags.ts';
 import { isDrive } from './vm-disks.ts';
-import { demandKey } from './vm-rights.ts';
+import { demandKey } from './vm-privileges.ts';
 
 /** A checked request to restore a VM, from a POST to …/qemu with an archive. */
 export interface RestoreVmRequest {

@@ -4,7 +4,7 @@ import { changedConfig, formatNet, netKeys, parseConfig, parseProperties } from 
 import type { GuestConfig } from './config.ts';
 import { ApiError, denied, parameterError } from '../api/http.ts';
 import { KINDS } from './kind.ts';
-import { poolPrivilegesFor } from './pool-rights.ts';
+import { poolPrivilegesFor } from './pool-privileges.ts';
 import { checkGivenMounts, givenMounts } from './restore-disks.ts';
 import { demandTags } from './tags.ts';
 import type { Params } from '../api/params.ts';

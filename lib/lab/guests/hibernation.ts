@@ -4,7 +4,7 @@ import { TaskFailure } from '../tasks.ts';
 import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { changedConfig, type GuestConfig } from './config.ts';
-import type { Place } from './runner.ts';
+import type { Place } from './power-driver.ts';
 
 const SAVING_MS = 4_000;
 

@@ -8,10 +8,10 @@ import type { World } from '../world.ts';
 import type { GuestConfig } from './config.ts';
 import { demandBridges, normalised, takenBy } from './create.ts';
 import { NOT_CONFIG, storedVmNet } from './create-vm.ts';
-import { poolPrivilegesFor } from './pool-rights.ts';
+import { poolPrivilegesFor } from './pool-privileges.ts';
 import { demandTags } from './tags.ts';
 import { isDrive } from './vm-disks.ts';
-import { demandKey } from './vm-rights.ts';
+import { demandKey } from './vm-privileges.ts';
 
 const MAKING_MS = 500;
 const NEW_DISK = /^([^:/\s]+):(\d+(?:\.\d+)?)$/;

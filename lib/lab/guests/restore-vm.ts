@@ -14,7 +14,7 @@ import type { GuestConfig } from './config.ts';
 import { restoredVmConfig, type RestoreVmRequest } from './create-vm.ts';
 import { spawnStart } from './power.ts';
 import { bootDisk, disksOf, drivesOf, isCdrom, isCloudInit, volumeIn } from './vm-disks.ts';
-import { deviceProblem } from './vm-rights.ts';
+import { deviceProblem } from './vm-privileges.ts';
 import { readSnapshot } from './pbs-images.ts';
 import { readFile, type Source } from './vma.ts';
 

@@ -1,6 +1,6 @@
 /** Starts and stops a container inside a worker, with Proxmox's checks and timing. */
 import { parseProperties, type GuestConfig } from './config.ts';
-import { demandBridgesHere, endShutdowns, type PowerDriver } from './runner.ts';
+import { demandBridgesHere, endShutdowns, type PowerDriver } from './power-driver.ts';
 import { TaskFailure } from '../tasks.ts';
 
 /** Measured on the genuine cluster, in milliseconds. */

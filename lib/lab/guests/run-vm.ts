@@ -1,8 +1,8 @@
 /** Starts and stops a virtual machine inside a worker. Measured on 9.2; the texts are Proxmox's. */
 import { withPending, type GuestConfig } from './config.ts';
 import { withoutState } from './hibernation.ts';
-import { demandMachine } from './machines.ts';
-import { demandBridgesHere, endShutdowns, type PowerDriver } from './runner.ts';
+import { demandMachine } from './machine-types.ts';
+import { demandBridgesHere, endShutdowns, type PowerDriver } from './power-driver.ts';
 import { drivesOf, isCloudInit, volumeIn } from './vm-disks.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { World } from '../world.ts';

@@ -215,7 +215,7 @@ function withOnboot(text: string, { onboot, note }: Extract<QuickOrder, { kind: 
   ].join('\n');
 }
 
-/** The answer in the format of lib/shell/ask-copy.ts. */
+/** The answer in the format of lib/shell/check-container-copy.ts. */
 function answerOf(ask: InGuestProbe, services: readonly ServiceSpec[]): string {
   if (ask.how === 'exec') return `closed there is no ${ask.path}`;
   if (ask.how === 'ping') return 'open';

@@ -1,6 +1,6 @@
 /** A virtual machine in its node's list, and the further fields of status/current. Measured on 9.2. */
 import { parseConfig, parseProperties } from './config.ts';
-import { newestMachine, qemuOf } from './machines.ts';
+import { newestMachine, qemuOf } from './machine-types.ts';
 import type { LabCopy } from './copy.ts';
 import { guestFigures, NO_PRESSURE } from './view.ts';
 import { majorOf } from '../release.ts';

@@ -6,7 +6,7 @@ import { ApiError } from '../api/http.ts';
 import { BackupServers, repository } from './backup-server.ts';
 import type { Kind } from '../guests/kind.ts';
 import { type ChunkTrouble } from './pbs.ts';
-import { asSeen, type SharedArchives } from './shelf.ts';
+import { asSeen, type SharedArchives } from './shared-archives.ts';
 import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts';
 
 /** The content of a disk besides bytes: the identity of its container, and the services of that container. */

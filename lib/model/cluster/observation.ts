@@ -4,14 +4,14 @@
  */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
-import { BootedAlone, SurvivingNode } from './left-alone.ts';
+import { BootedAlone, SurvivingNode } from './two-node.ts';
 import { Bridge } from './guest-config.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { ObservedStandby } from '../copies/standby.ts';
 import { StorageView, BackupView } from './storage.ts';
 import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
-import { GuestView, GuestDetail } from './guest-seen.ts';
-import { OutdatedEntry } from './outdated.ts';
+import { GuestView, GuestDetail } from './guest-view.ts';
+import { OutdatedEntry } from './outdated-view.ts';
 
 export { GuestView, GuestDetail };
 

@@ -1,15 +1,15 @@
 /** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
 import { GuestKind } from '../cluster/guest-kind.ts';
 import * as z from 'zod';
-import { AbandonedCopy } from '../copies/attempt.ts';
+import { AbandonedCopy } from '../copies/abandoned-copy.ts';
 import { plainText } from '../../util/text.ts';
 import { Copy, Verdict } from '../decision.ts';
-import { OffSince } from '../cluster/left-alone.ts';
+import { OffSince } from '../cluster/two-node.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { Outage } from './outage.ts';
-import { MissedBy } from '../cluster/outdated.ts';
-import { NetworkPosition } from './outside.ts';
-import { StartHistory } from './starts.ts';
+import { MissedBy } from '../cluster/outdated-view.ts';
+import { NetworkPosition } from './network-position.ts';
+import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
 
 export { emptyGuestState, emptyState, SYSTEM_AUTHOR } from './empty-state.ts';
@@ -148,7 +148,7 @@ const REASON_MAX = 300;
 /** Text that can't look like a line of ours, whatever it contained when it was written. */
 export const Reason = z.string().overwrite((text) => plainText(text, REASON_MAX));
 
-/** A person's order to do nothing. It holds as long as it is in the state; decide/brakes.ts says when it is removed. */
+/** A person's order to do nothing. It holds as long as it is in the state; decide/suspensions.ts says when it is removed. */
 export const Suspension = z.object({
   since: z.number(),
   /** null: until a person ends it. */
@@ -205,7 +205,7 @@ export const State = z.object({
   lastSeenOnline: z.record(z.string(), z.number()),
   /** By canary: when its UPS last said that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
-  /** By cluster whose canaries are all on the internet: whether the cluster proves that the local network works (act/run/outside.ts). */
+  /** By cluster whose canaries are all on the internet: whether the cluster proves that the local network works (act/run/network-position.ts). */
   outside: z.record(z.string(), NetworkPosition).optional(),
   /** Canaries whose names led to the internet when a name server last answered. */
   namesOutside: z.array(z.string()).optional(),
@@ -262,7 +262,7 @@ export const State = z.object({
   failoversOff: z.array(z.object({ at: z.number(), container: z.string(), node: z.string() })).optional(),
   /**
    * By name: the resolved entries (as in a journal) of containers that have been failed over. They are kept when the inventory
-   * no longer names them: see decide/copies/left-inventory.ts.
+   * no longer names them: see decide/copies/removed-guests.ts.
    */
   followed: z.record(z.string(), z.unknown()).default({}),
   /** By name: containers for which a person has typed `forget`, with their highest epoch at that time. */

@@ -3,7 +3,7 @@ import type { Outcome } from '../../util/errors.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import { DRILL_POOL, grantCommand, privilegesOf } from '../../model/cluster/roles.ts';
 import { isPeerCertificateError, outcomeOfStatus, type FailureKind } from './failure.ts';
-import { explainPveError } from './words.ts';
+import { explainPveError } from './error-explanations.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 
 export interface ErrorResponse {

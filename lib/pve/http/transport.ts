@@ -15,7 +15,7 @@ import { Envelope, ErrorBody } from '../replies/schemas.ts';
 import { redact } from '../../util/redact.ts';
 import { formatDuration } from '../../util/units.ts';
 import { plainText } from '../../util/text.ts';
-import { onRequestStartHook } from './watch.ts';
+import { onRequestStartHook } from './request-start.ts';
 import { waitingFor } from '../../util/waits.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 

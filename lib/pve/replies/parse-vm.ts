@@ -1,7 +1,7 @@
 /** Reads the parts of a virtual machine's config that can make a restore fail. */
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
-import { RANDOM_DEVICE } from '../../model/cluster/mappings.ts';
+import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
 import type { GuestConfig } from './parse.ts';
 import { isOn } from './scalars.ts';
 

@@ -9,7 +9,7 @@ import { getCall, path } from '../calls.ts';
 import { taskEntries } from '../replies/guest.ts';
 import { UsersReply } from '../replies/inspect-schemas.ts';
 import { listOf, omitted } from '../replies/reply.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { flag, number, text } from '../replies/scalars.ts';
 import { TasksReply } from '../replies/schemas.ts';
 import type { Call, CallOptions } from '../http/transport.ts';

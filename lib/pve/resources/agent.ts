@@ -7,7 +7,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestPath } from '../calls.ts';
 import { RequestError } from '../http/failure.ts';
 import { lenient, omitted } from '../replies/reply.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { flag, text, integer } from '../replies/scalars.ts';
 import type { Call, CallOptions } from '../http/transport.ts';
 

@@ -11,7 +11,7 @@ import { guestDetailFrom, lastPowerTask, standbyFrom, runningStartTask } from '.
 import type { GuestKindCache } from '../kinds.ts';
 import { configFacts, configFromReply, configFromText, netLines } from '../replies/parse.ts';
 import { diskBytesOf, isStoppedForBackup, isBackupOnlyQemu, standstillOf } from '../qemu.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { ConfigReply, ExtractedConfigReply, GuestStatusReply } from '../replies/schemas.ts';
 import type { CallOptions } from '../http/transport.ts';
 

@@ -4,7 +4,7 @@ import type { PveApi } from '../api.ts';
 import type { CallOptions, Call } from '../http/transport.ts';
 import * as calls from '../ha-calls.ts';
 import { getCall } from '../calls.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import {
   HaGroupsReply,
   HaManagerReply,

@@ -10,7 +10,7 @@ import { getCall, guestPath, path } from '../calls.ts';
 import { locationOf } from '../replies/location.ts';
 import * as schemas from '../replies/inspect-schemas.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 
 /** How many tasks are read. A job saves all its guests in one task; ProxWarden, and a person, use one for each guest. */
 const BACKUP_TASKS_MAX = 10;

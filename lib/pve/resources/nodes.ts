@@ -5,7 +5,7 @@ import type { PveApi } from '../api.ts';
 import { getCall, path, powerNodeCall } from '../calls.ts';
 import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
 import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from '../http/failure.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import {
   ClusterStatusReply,
   HaStatusReply,

@@ -4,7 +4,7 @@ import { PowerTask } from '../../model/cluster/observation.ts';
 import type { PveApi, TaskListEntry } from '../api.ts';
 import { getCall, path } from '../calls.ts';
 import { isSuccessStatus, taskEntries } from '../replies/guest.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { TasksReply } from '../replies/schemas.ts';
 
 const NODE_TASKS_MAX = 10;

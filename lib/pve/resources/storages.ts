@@ -4,7 +4,7 @@ import { isVolid } from '../../model/cluster/volid.ts';
 import type { PveApi } from '../api.ts';
 import { deleteBackupCall, getCall, noteCall, path, protectCall } from '../calls.ts';
 import { backupViews, taskEntries } from '../replies/guest.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import {
   ContentReply,
   DeletedReply,

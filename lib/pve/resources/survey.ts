@@ -12,7 +12,7 @@ import {
   type Network,
 } from '../replies/parse.ts';
 import { lenient, listOf, omitted, partialListOf } from '../replies/reply.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { ClusterStatusReply, ConfigReply } from '../replies/schemas.ts';
 import { text } from '../replies/scalars.ts';
 

@@ -4,7 +4,7 @@ import { InputError } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
 import { getCall, path, stopTaskCall } from '../calls.ts';
 import { taskEntries } from '../replies/guest.ts';
-import type { EndpointRotation } from '../http/rotation.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { TaskLogReply, TasksReply, TaskStatusReply } from '../replies/schemas.ts';
 import { parseUpid } from '../replies/upid.ts';
 

@@ -4,11 +4,11 @@
  */
 import type { Clock } from '../../util/clock.ts';
 import { messageOf, StateError } from '../../util/errors.ts';
-import { isOnClusterFs } from '../folder/pmxcfs.ts';
+import { isOnClusterFs } from '../directory/pmxcfs.ts';
 import { clusterLock } from './cluster-lock.ts';
 import { ticketLock } from './ticket-lock.ts';
 import { beginWait, refreshWaitLine } from '../../util/waits.ts';
-import type { Lock, HeldLock } from './held.ts';
+import type { Lock, HeldLock } from './types.ts';
 
 export interface LockOptions {
   readonly clock: Clock;

@@ -18,9 +18,9 @@
  */
 import { join } from 'node:path';
 import { LockedError, StateError } from '../../util/errors.ts';
-import { createSubdirectory } from '../../util/folder.ts';
+import { createSubdirectory } from '../../util/directory.ts';
 import { fileFailure } from '../durable.ts';
-import type { BusyLock, HeldLock, Lock } from './held.ts';
+import type { BusyLock, HeldLock, Lock } from './types.ts';
 import { describeOwner, livenessOf, sameOwner, thisProcess } from './owner.ts';
 import {
   highestTicket,

@@ -9,10 +9,10 @@ import { redact } from '../../util/redact.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { withCertificateHint } from '../../system/certificate.ts';
 import { plainText } from '../../util/text.ts';
-import { errorInResponse } from '../refusal.ts';
+import { errorInResponse } from '../response-errors.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
-import { httpRequestOf, type HttpRequest } from './services.ts';
+import { httpRequestOf, type HttpRequest } from './http-requests.ts';
 
 /** A slower service counts as unreachable, and the message waits in the outbox. */
 const TIMEOUT_MS = 10_000;

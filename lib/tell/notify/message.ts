@@ -1,6 +1,6 @@
 /** Writes one message, and adapts it to each service. Pure. */
 import { formatStamp } from '../../util/units.ts';
-import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../progress/together.ts';
+import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../progress/group-messages.ts';
 import type { Notice } from './notices.ts';
 import { getOwn } from '../../util/lists.ts';
 

@@ -1,6 +1,6 @@
 /** The alert for a failed node whose guests wait for an operator: `pve1 is down (3 guests)`. Pure. */
 import type { NodeDown } from '../../decide/node-down.ts';
-import { mayHaveWrittenUntil } from '../../decide/nodes/silent-since.ts';
+import { mayHaveWrittenUntil } from '../../decide/nodes/unreachable-since.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import { counted } from '../../util/text.ts';

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import type { Clock } from '../../util/clock.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import { Notice } from './notices.ts';
-import { isOnClusterFs } from '../../state/folder/pmxcfs.ts';
+import { isOnClusterFs } from '../../state/directory/pmxcfs.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withLockSync } from '../../state/lock/lock.ts';
 

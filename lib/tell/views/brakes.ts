@@ -1,5 +1,5 @@
 /** Describes people's brakes: for `status`, for every run, for `maintenance list`. Pure. */
-import { pauseText, suspensionEndText } from '../../decide/brakes.ts';
+import { pauseText, suspensionEndText } from '../../decide/suspensions.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';

@@ -1,6 +1,6 @@
 /** Describes the nodes for `status` and `report`, from the state and the last observation. Pure. */
-import { maintenanceGate, nodeInMaintenance } from '../../decide/brakes.ts';
-import { showsSignOfLife } from '../../decide/nodes/silent-since.ts';
+import { maintenanceGate, nodeInMaintenance } from '../../decide/suspensions.ts';
+import { showsSignOfLife } from '../../decide/nodes/unreachable-since.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { fenceContradiction, findOffReading } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';

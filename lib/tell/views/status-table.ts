@@ -1,6 +1,6 @@
 /** The table of `check`, `status` and the demo: one line per container. Pure. */
-import { maintenanceGate } from '../../decide/brakes.ts';
-import { remainingText } from '../../decide/times/expected.ts';
+import { maintenanceGate } from '../../decide/suspensions.ts';
+import { remainingText } from '../../decide/times/estimates.ts';
 import { failoversWithinDay } from '../../decide/limits.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { storedKind, guestNoun } from '../../model/cluster/guest-kind.ts';

@@ -5,13 +5,13 @@ import type { DrillHistory } from '../../model/copies/drill.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import type { Operation } from '../../model/operation.ts';
-import { parseNodeKey } from '../../model/cluster/node.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { counted, listed } from '../../util/text.ts';
 import { formatAgo, formatSince } from '../../util/units.ts';
 import { pauseLines, type MaintenanceRow } from './brakes.ts';
 import { nodeTable, type NodeRow } from './node-table.ts';
 import { statusTable, type StatusRow } from './status-table.ts';
-import { requiredActionLines, type RequiredAction } from './waiting.ts';
+import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { wrapLines } from '../formats/wrap.ts';
 
 /** The rows without the reasons of a pause or maintenance, which are above the tables. */

@@ -6,8 +6,8 @@ import {
   startedText,
   createEstimator,
   type ArchiveTask,
-} from '../../../lib/decide/times/expected.ts';
-import { STATUS_ONLY_TEXT } from '../../../lib/model/inventory/only-runs.ts';
+} from '../../../lib/decide/times/estimates.ts';
+import { STATUS_ONLY_TEXT } from '../../../lib/model/inventory/status-only-check.ts';
 import type { Operation } from '../../../lib/model/operation.ts';
 import { ActBench } from '../../act/bench.ts';
 import type { FailoverAction } from '../../../lib/model/decision.ts';

@@ -1,5 +1,5 @@
 /** The labs of a scenario: one, or several clusters and stand-alone nodes that know nothing of each other. */
-import type { SharedArchives } from '../../../lib/lab/storage/shelf.ts';
+import type { SharedArchives } from '../../../lib/lab/storage/shared-archives.ts';
 import type { LabRequest, LabResponse, LabStatus, RunningCopy } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Network } from './prober.ts';

@@ -2,7 +2,7 @@
  * People who look before they act, for random stories. They don't start an original after its failover, and confirm only facts.
  * Other scenarios cover the consequences of doing so.
  */
-import type { Prompter } from '../../../lib/cli/terminal/ask.ts';
+import type { Prompter } from '../../../lib/cli/terminal/prompt.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
 import type { Stage } from './stage.ts';
 

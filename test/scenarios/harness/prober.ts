@@ -175,7 +175,7 @@ function addressOf(spec: ProbeSpec): [string, number] {
     }
     case 'agent':
     case 'runs':
-      // Only the API answers (lib/observe/ask-guests.ts).
+      // Only the API answers (lib/observe/guest-probes.ts).
       return ['', 0];
     case 'exec':
       throw new Error('scenarios have no exec checks');

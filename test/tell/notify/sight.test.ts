@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RunResult } from '../../../lib/act/check-and-failover.ts';
-import { alertsOf } from '../../../lib/tell/notify/needs.ts';
+import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
 import { probeOf } from '../../decide/parts.ts';
 import { world, type World } from '../../decide/world.ts';
 import { NOW } from './about.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
-import { alertsOf } from '../../../lib/tell/notify/needs.ts';
+import { alertsOf } from '../../../lib/tell/notify/alerts.ts';
 import { world } from '../../decide/world.ts';
 import { NOW } from './about.ts';
 import { waitGate, stopAt } from '../../../lib/decide/gate.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { toEventRecord } from '../../../lib/cli/record.ts';
+import { toEventRecord } from '../../../lib/cli/event-log.ts';
 import type { EventRecord } from '../../../lib/model/operation.ts';
 import { emptyGuestState } from '../../../lib/model/state/state.ts';
 import type { HistoryRow } from '../../../lib/tell/views/history.ts';

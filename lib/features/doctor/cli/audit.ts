@@ -1,13 +1,13 @@
 /** `proxwarden audit`: says of every node what would come back if it failed now. */
 import type { Invocation } from '../../../cli/command.ts';
-import { runDiagnosis } from './examine.ts';
-import { diagnoseProposed } from './look-as-if.ts';
+import { runDiagnosis } from './diagnose.ts';
+import { diagnoseProposed } from './diagnose-proposed.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
-import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
+import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { selectGuests, openInventory } from '../../../cli/session.ts';
 import { EXIT, FailedError, type ExitCode } from '../../../util/errors.ts';
 import { loadInventory } from '../../../inventory/load.ts';
-import { readInventoryVersion } from '../../../inventory/version.ts';
+import { readInventoryVersion } from '../../../inventory/git-version.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../tell/audit/changes.ts';
 import { auditOf, bootRisks, staysDown, rpoAdvice } from '../tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../tell/audit/text.ts';

@@ -1,13 +1,13 @@
 /** Checks whether there is a usable backup, and a job that goes on making them. Pure. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention } from '../../../model/cluster/storage.ts';
-import { noBackupsAdvice } from './none-listed.ts';
-import { excludedDataPaths, backupListProblem } from '../../../decide/backups/fresh.ts';
-import { findUncoveredCopies, type UncoveredCopy } from '../../../decide/backups/jobs.ts';
-import { passthroughDisks } from './passed-disks.ts';
+import { noBackupsAdvice } from './empty-list-advice.ts';
+import { excludedDataPaths, backupListProblem } from '../../../decide/backups/fresh-backup.ts';
+import { findUncoveredCopies, type UncoveredCopy } from '../../../decide/backups/job-coverage.ts';
+import { passthroughDisks } from './passthrough-disks.ts';
 import { formatDuration } from '../../../util/units.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from './facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 import { longestScheduleGap } from './schedule.ts';
 import { listed } from '../../../util/text.ts';
 

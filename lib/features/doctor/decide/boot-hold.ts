@@ -1,7 +1,7 @@
 /** States the risk that a node boots with outdated configs and starts originals, and offers the boot hold. Pure. */
 import { listed } from '../../../util/text.ts';
 import type { DoctorFinding, FindingId, Subject } from './facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 
 /** All of them are notes: failovers and exit codes don't depend on the hold. */
 export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold-unverified', 'boot-qdevice'];

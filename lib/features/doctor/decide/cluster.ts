@@ -1,13 +1,13 @@
 /** Checks each cluster as a whole: versions, clocks, nodes. For its votes see votes.ts. Pure. */
 import { guestLabel, guestNoun } from '../../../model/cluster/guest-kind.ts';
-import { roleInView } from '../../../model/copies/role.ts';
+import { roleInView } from '../../../model/copies/guest-role.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
 import { isGuardTestedOn } from '../../../decide/nodes/ha-guard.ts';
 import { requiredLevel } from '../../../decide/proof/proof.ts';
 import { powerOnAdvice, poweredOffTime } from '../../../decide/nodes/switched-off.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
-import { groupByNode, finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { groupByNode, finding, type ClusterContext, type DoctorContext } from './context.ts';
 import { listed } from '../../../util/text.ts';
 
 /** From this difference on, comparisons of the runner's time with times in names and lists can go wrong. */

@@ -6,13 +6,13 @@
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { assess, decide } from '../../../decide/decide.ts';
 import type { Decision, FailoverAction, Gate } from '../../../model/decision.ts';
-import { isGuestStoppedManually } from '../../../decide/health/stopped-by-hand.ts';
-import { findManualSteps, reliesOnOfflineStatus } from './by-hand.ts';
+import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
+import { findManualSteps, reliesOnOfflineStatus } from './manual-steps.ts';
 import { plannedCopyOf } from '../../../decide/target/restore-slots.ts';
-import { withRecoveryTimes, type RecoveryTime } from './back.ts';
+import { withRecoveryTimes, type RecoveryTime } from './recovery-time.ts';
 import type { DoctorFacts } from './facts.ts';
-import { withDataLoss } from './loss.ts';
-import { qdeviceFix } from './third-vote.ts';
+import { withDataLoss } from './data-loss.ts';
+import { qdeviceFix } from './qdevice.ts';
 import {
   offlineNodes,
   simulateNodePartition,
@@ -21,7 +21,7 @@ import {
   simulateServiceFailure,
   currentCopies,
   type Simulation,
-} from './suppose.ts';
+} from './simulate.ts';
 import { ruleOf } from '../../../model/gate-rules.ts';
 
 export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'runner-cut-off';

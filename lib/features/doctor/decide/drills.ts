@@ -1,14 +1,14 @@
 /** Checks test restores: may they be made, what were their results, and are there remains. Pure. */
 import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
-import { roleInView } from '../../../model/copies/role.ts';
+import { roleInView } from '../../../model/copies/guest-role.ts';
 import { DRILL_POOL } from '../../../model/cluster/roles.ts';
 import { listed } from '../../../util/text.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { destroyPartialCopyCommand } from '../../../decide/copies/half-restored.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { finding, type ClusterContext, type DoctorContext } from './context.ts';
 import { heldAt } from '../../../model/cluster/privileges.ts';
-import { grantPrivilegesCommand } from './rights.ts';
+import { grantPrivilegesCommand } from './privileges.ts';
 
 export function checkDrills(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) => [

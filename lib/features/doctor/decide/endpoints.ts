@@ -1,9 +1,9 @@
 /** Checks the API endpoints: do they answer, for this cluster, with an accepted certificate. Pure. */
 import { formatDuration } from '../../../util/units.ts';
 import type { EndpointFacts, DoctorFinding, Subject } from './facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from './look.ts';
-import { isEndpointOfNode } from '../../../model/cluster/node.ts';
-import { offlineNodes } from './suppose.ts';
+import { finding, type ClusterContext, type DoctorContext } from './context.ts';
+import { isEndpointOfNode } from '../../../model/cluster/node-key.ts';
+import { offlineNodes } from './simulate.ts';
 import { listed } from '../../../util/text.ts';
 
 const DAY_MS = 86_400_000;

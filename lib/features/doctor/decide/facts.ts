@@ -2,7 +2,7 @@
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
 import type { BackupDirectory } from './shared-backup-directory.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
-import type { FileSystemSupport } from '../../../state/folder/file-system.ts';
+import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';

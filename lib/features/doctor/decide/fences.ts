@@ -4,10 +4,10 @@ import { requiredLevel } from '../../../decide/proof/proof.ts';
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
 import { fenceDeviceIds, switchesPower } from '../../../model/inventory/fence.ts';
-import { unverifiedFences } from '../../../decide/nodes/takes-down.ts';
+import { unverifiedFences } from '../../../decide/nodes/verified-fences.ts';
 import { hasMisreported, waitsForRehearsal } from '../../../decide/nodes/wrong-plug.ts';
 import { isArmed } from '../../../decide/nodes/watchdog.ts';
-import { groupByNode, finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { groupByNode, finding, type ClusterContext, type DoctorContext } from './context.ts';
 import { listed } from '../../../util/text.ts';
 import { addTo } from '../../../util/lists.ts';
 

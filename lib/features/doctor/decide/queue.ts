@@ -1,6 +1,6 @@
 /** Estimates when the containers of a dead node are back: one after the other, as the limits allow. Pure. */
 import type { Limits } from '../../../model/inventory/inventory.ts';
-import type { RecoveryEstimate } from '../../../decide/times/expected.ts';
+import type { RecoveryEstimate } from '../../../decide/times/estimates.ts';
 
 const HOUR_MS = 3_600_000;
 

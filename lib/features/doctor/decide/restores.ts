@@ -1,14 +1,14 @@
 /** Finds problems that would make each container's restore fail, on each node that it may go to. Pure. */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../model/cluster/guest-kind.ts';
-import { diskUsedBy, memoryUsedBy } from '../../../model/cluster/lookup.ts';
-import { guestIssues, restoreTarget } from '../../../decide/target/container-issues.ts';
+import { diskUsedBy, memoryUsedBy } from '../../../model/cluster/guest-lookup.ts';
+import { guestIssues, restoreTarget } from '../../../decide/target/guest-issues.ts';
 import { targetIssues } from '../../../decide/target/node-issues.ts';
 import { requiredDiskBytes } from '../../../decide/target/disk-space.ts';
 import type { ResourceNeeds, RestoreIssue } from '../../../decide/target/issue.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
-import { usableTargets } from './places.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
+import { usableTargets } from './storages-and-targets.ts';
 import { listed } from '../../../util/text.ts';
 
 export function checkRestores(context: DoctorContext): DoctorFinding[] {

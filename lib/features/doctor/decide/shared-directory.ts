@@ -8,7 +8,7 @@ import {
   dedicatedStorageId,
 } from './shared-backup-directory.ts';
 import type { DoctorFinding } from './facts.ts';
-import { finding, type DoctorContext } from './look.ts';
+import { finding, type DoctorContext } from './context.ts';
 
 export function checkSharedDirectories({ clusters }: DoctorContext): DoctorFinding[] {
   const all = clusters.flatMap(({ facts }) => facts.directories ?? []);

@@ -2,7 +2,7 @@
 import type { Cluster, ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { configMoveObstacles } from '../../../decide/copies/same-vmid.ts';
 import type { DoctorFinding } from './facts.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 import { listed } from '../../../util/text.ts';
 
 /** Settings that need a root shell on some node of the cluster: `failover.identity: same-vmid (web)`; empty: there are none. */

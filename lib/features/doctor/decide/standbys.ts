@@ -8,16 +8,16 @@ import { DRILL_POOL, leavePoolCommand } from '../../../model/cluster/roles.ts';
 import { listed } from '../../../util/text.ts';
 import { formatAgo } from '../../../util/units.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import { destroyStandbyCommand } from '../../../decide/standby/kept.ts';
+import { destroyStandbyCommand } from '../../../decide/standby/modified.ts';
 import { blockerFromObservation, standbyOverview } from '../../../decide/standby/overview.ts';
 import { tagObstacle } from '../../standby/decide/tags.ts';
-import { formatRoughDuration, createEstimator } from '../../../decide/times/expected.ts';
-import { exclusionsForJob } from './copies-saved.ts';
+import { formatRoughDuration, createEstimator } from '../../../decide/times/estimates.ts';
+import { exclusionsForJob } from './needless-backups.ts';
 import { mayCreateTestCopies } from './drills.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
 import { heldAt } from '../../../model/cluster/privileges.ts';
-import { grantPrivilegesCommand } from './rights.ts';
-import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './look.ts';
+import { grantPrivilegesCommand } from './privileges.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 
 /** By then a new backup has been restored. */
 const FRESH_MS = 3 * 3_600_000;

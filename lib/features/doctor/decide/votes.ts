@@ -1,12 +1,12 @@
 /** Checks who may go on when a node dies: quorum, the QDevice, and what Proxmox VE's own HA manager does without quorum. Pure. */
 import { listed } from '../../../util/text.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
-import { finding, type ClusterContext, type DoctorContext } from './look.ts';
+import { finding, type ClusterContext, type DoctorContext } from './context.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
-import { unverifiedFences } from '../../../decide/nodes/takes-down.ts';
-import { survivorWithout } from './alone.ts';
+import { unverifiedFences } from '../../../decide/nodes/verified-fences.ts';
+import { survivorWithout } from './surviving-node.ts';
 import { deviceVotes, quorateWithout } from '../../../decide/nodes/quorum-without.ts';
-import { RESTART_QDEVICE, qdeviceRecipe } from './third-vote.ts';
+import { RESTART_QDEVICE, qdeviceRecipe } from './qdevice.ts';
 import { isHaStartRequested } from '../../../decide/nodes/ha-guard.ts';
 import { nodesWithArmedWatchdog } from '../../../decide/nodes/watchdog.ts';
 

@@ -1,9 +1,9 @@
 /** Supposes what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
 import { quorateWithout } from '../../../decide/nodes/quorum-without.ts';
 import { isArmed } from '../../../decide/nodes/watchdog.ts';
-import type { SurvivingNode } from '../../../model/cluster/left-alone.ts';
+import type { SurvivingNode } from '../../../model/cluster/two-node.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
-import { EMPTY_VIEW } from '../../../model/cluster/unseen.ts';
+import { EMPTY_VIEW } from '../../../model/cluster/empty-view.ts';
 import type { ClusterFacts } from './facts.ts';
 
 /** The others' view once `node` is gone: quorate only with more than half of the votes. `alone`: the last of two nodes goes on. */

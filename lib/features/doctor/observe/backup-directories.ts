@@ -1,7 +1,7 @@
 /** Reads where a cluster's guests are backed up, to compare that with other clusters. */
 import type { BackupDirectory } from '../decide/shared-backup-directory.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
-import { roleOf } from '../../../model/copies/role.ts';
+import { roleOf } from '../../../model/copies/guest-role.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 

@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { HostFacts } from '../decide/facts.ts';
 import { messageOf } from '../../../util/errors.ts';
-import { fileSystemSupportAt } from '../../../state/folder/place.ts';
+import { fileSystemSupportAt } from '../../../state/directory/location.ts';
 import { hostAddresses } from '../../../system/own-addresses.ts';
 
 /** Facts about this machine's user, and whether the state folder can be written (nothing is written). */

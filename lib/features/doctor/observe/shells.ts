@@ -2,7 +2,7 @@
 import type { ClusterFacts } from '../decide/facts.ts';
 import { HOLD_INSTALLED } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
-import { QDEVICE_STOPPED_MARKER } from '../../../model/cluster/left-alone.ts';
+import { QDEVICE_STOPPED_MARKER } from '../../../model/cluster/two-node.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 
 interface ShellCheckInput {

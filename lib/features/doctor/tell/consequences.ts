@@ -1,15 +1,15 @@
 /** Shows `doctor`'s predictions in a table for people. Pure. */
 import type { Consequence } from '../decide/consequences.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
-import { isGuestStoppedManually } from '../../../decide/health/stopped-by-hand.ts';
+import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
 import { targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';
-import { recoveryEstimateText } from '../../../decide/times/expected.ts';
+import { recoveryEstimateText } from '../../../decide/times/estimates.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { listed } from '../../../util/text.ts';
 import { formatAgo, formatDuration, formatSpan } from '../../../util/units.ts';
 import { wrapText, wrapHanging } from '../../../tell/formats/wrap.ts';
-import { parseNodeKey } from '../../../model/cluster/node.ts';
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { stoppingGate } from '../../../decide/gate.ts';
 

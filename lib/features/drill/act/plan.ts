@@ -4,10 +4,10 @@ import { knownMacs } from '../../../decide/backups/identity.ts';
 import { parseTarget, volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { capacityProblem, testCopyOf } from '../decide/test-copy.ts';
 import { usableStandbys } from '../../../decide/standby/choose.ts';
-import { UNKNOWN_PRIVILEGES } from '../../../decide/target/container-issues.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { drillVmid } from '../../../model/copies/drill.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/mappings.ts';
+import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { withLinksDown } from '../../../model/cluster/nets.ts';
 import type { ObservedStandby } from '../../../model/copies/standby.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
@@ -16,7 +16,7 @@ import {
   placeSideCopy,
   type SideCopySource,
   type SideCopyPlacement,
-} from './beside.ts';
+} from './side-copy.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 
 export interface DrillOptions {

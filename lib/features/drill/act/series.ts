@@ -8,7 +8,7 @@ import {
 import type { DrillResult } from '../../../model/copies/drill.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { archiveOf } from '../../../model/cluster/volid.ts';
-import { recordUntested } from '../../../state/drilled.ts';
+import { recordUntested } from '../../../state/drill-results.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { failoverUnderWay } from '../../../act/operation/running.ts';
 import { runDrill } from './drill.ts';

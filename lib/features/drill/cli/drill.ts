@@ -1,20 +1,20 @@
 /** `proxwarden drill`: runs test restores, and prints their results. */
-import { cleanUpInterruptedDrills } from '../act/clear.ts';
+import { cleanUpInterruptedDrills } from '../act/cleanup.ts';
 import { planDrill, type DrillOptions } from '../act/plan.ts';
 import { drillSeries } from '../act/series.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { printOut, printOutcome, printWarnings } from '../../../cli/terminal/print.ts';
 import { requireGuest, openSession, type Session } from '../../../cli/session.ts';
-import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/until.ts';
+import { parseDurationFlag, parseEndTime } from '../../../cli/arguments/end-time.ts';
 import { leastRecentlyTestedFirst } from '../decide/due.ts';
 import { drillResultText } from '../../../model/copies/drill-text.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { readDrillResults } from '../../../state/drilled.ts';
+import { readDrillResults } from '../../../state/drill-results.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { formatAgo } from '../../../util/units.ts';
-import type { CommonArgs } from '../../../cli/folders.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
 
 interface DrillArgs extends CommonArgs {
   readonly dryRun: boolean;

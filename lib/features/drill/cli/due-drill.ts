@@ -3,8 +3,8 @@ import type { RunResult } from '../../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
 import { dueForDrill } from '../decide/due.ts';
 import { messageOf } from '../../../util/errors.ts';
-import { recordUntested, readDrillResults, readUntested } from '../../../state/drilled.ts';
-import { directoryFlags } from '../../../cli/folders.ts';
+import { recordUntested, readDrillResults, readUntested } from '../../../state/drill-results.ts';
+import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 
 /** Begins the test that is due, if nothing matters more now. Returns why one could not be begun. */

@@ -5,7 +5,7 @@ import type { ProtectedGuest, Inventory } from '../../../model/inventory/invento
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
-import { isHealthyAndIdle, whyBackgroundWorkWaits } from './calm.ts';
+import { isHealthyAndIdle, whyBackgroundWorkWaits } from './background-work.ts';
 
 const DAY_MS = 86_400_000;
 /** A test that has just begun may have no journal yet. */

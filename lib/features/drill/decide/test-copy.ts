@@ -4,18 +4,18 @@
  */
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
-import { isUsbKey } from '../../../model/cluster/mappings.ts';
+import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import { guestIssues } from '../../../decide/target/container-issues.ts';
+import { guestIssues } from '../../../decide/target/guest-issues.ts';
 import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
 import { hazardsOf } from './hazards.ts';
 import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
 import { storageForDisk } from '../../../decide/target/mounts.ts';
 import type { PlacementInput } from '../../../decide/target/placement.ts';
-import { restoreContentOf, resourceDemandOf } from '../../../decide/target/takes.ts';
+import { restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
 import { diskKey } from '../../../decide/target/reservations.ts';
 
 export interface TestCopy {

@@ -1,7 +1,7 @@
 /** Plans a rehearsal, from a fresh look at everything. */
 import { assess, decide } from '../../../decide/decide.ts';
 import { rehearsalObstacle } from '../decide/obstacle.ts';
-import { unverifiedFences } from '../../../decide/nodes/takes-down.ts';
+import { unverifiedFences } from '../../../decide/nodes/verified-fences.ts';
 import { BlockedError, FailedError } from '../../../util/errors.ts';
 import { drillVmid } from '../../../model/copies/drill.ts';
 import { canPowerOn, switchesPower } from '../../../model/inventory/fence.ts';
@@ -11,14 +11,14 @@ import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { DrillPlan } from '../../drill/act/plan.ts';
-import type { NodeRef } from '../../../act/fence/word.ts';
+import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { runningAmong } from './guests.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
-import type { RehearsalVmPlan } from './machine.ts';
-import { guestsOn } from './put-back.ts';
-import { planRehearsalGuest, smallestGuests } from './source.ts';
-import { fencesOf } from '../../../model/cluster/node.ts';
+import type { RehearsalVmPlan } from './vm.ts';
+import { guestsOn } from './teardown.ts';
+import { planRehearsalGuest, smallestGuests } from './template.ts';
+import { fencesOf } from '../../../model/cluster/node-key.ts';
 
 /** The vmids for the rehearsal's own container and its copies: the first one, one for each node that is tried, and one to spare. */
 const VMID_COUNT = 4;

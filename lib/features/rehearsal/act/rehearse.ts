@@ -1,6 +1,6 @@
 /**
  * Rehearses a node's death: its guests are shut down, its fence cuts its power, and a small guest that was made for this
- * has to come back on another node. In any case, all guests that ran before run again in the end (put-back.ts).
+ * has to come back on another node. In any case, all guests that ran before run again in the end (teardown.ts).
  */
 import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
@@ -8,19 +8,24 @@ import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { createBackup } from '../../../act/backup/vzdump.ts';
-import { restoreTestCopy } from '../../drill/act/copy.ts';
+import { restoreTestCopy } from '../../drill/act/test-copy.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
-import { withCleanupSignal } from '../../../act/operation/clear-up.ts';
+import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
 import { withHeartbeat } from '../../../act/operation/heartbeat.ts';
-import { beginManualOperation, endManualOperation } from '../../../act/operation/interrupted.ts';
+import { beginManualOperation, endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { shutDownGuests } from './guests.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { rehearsalJournals } from '../../../act/operation/journals.ts';
-import { pollRehearsalGuest, isolatedContext, syncVerifiedFences, pollUntilFailedOver } from './own.ts';
-import { createRehearsalVm } from './machine.ts';
+import {
+  pollRehearsalGuest,
+  isolatedContext,
+  syncVerifiedFences,
+  pollUntilFailedOver,
+} from './isolated-failover.ts';
+import { createRehearsalVm } from './vm.ts';
 import type { RehearsalPlan } from './plan.ts';
-import { guestsOn, slowShutdownText, tearDownRehearsal } from './put-back.ts';
+import { guestsOn, slowShutdownText, tearDownRehearsal } from './teardown.ts';
 import * as steps from './steps.ts';
 
 /** When a person ends the rehearsal, guests that are shutting down get this long. After that the next runs take care of them. */

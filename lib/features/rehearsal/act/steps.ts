@@ -13,16 +13,16 @@ import type { StepRecord } from '../../../model/operation.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration, formatUntil } from '../../../util/units.ts';
-import { startTestCopy } from '../../drill/act/copy.ts';
-import { powerOffManually, powerOnManually } from '../../../act/fence/by-hand.ts';
-import { armedNodes, disarmWatchdog } from '../../../act/fence/stand-down.ts';
+import { startTestCopy } from '../../drill/act/test-copy.ts';
+import { powerOffManually, powerOnManually } from '../../../act/fence/manual-power.ts';
+import { armedNodes, disarmWatchdog } from '../../../act/fence/disarm-watchdog.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext } from '../../../act/operation/steps.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
-import { pollRehearsalGuest } from './own.ts';
+import { pollRehearsalGuest } from './isolated-failover.ts';
 import type { RehearsalPlan } from './plan.ts';
-import { endRehearsalMaintenance, whyTeardownWaits } from './put-back.ts';
+import { endRehearsalMaintenance, whyTeardownWaits } from './teardown.ts';
 
 /** How long the node may be without power. After that its containers are failed over like those of any dead node. */
 export const MAX_POWER_OFF_MS = 30 * 60_000;

@@ -1,12 +1,12 @@
 /** `proxwarden rehearse`: asks for confirmation, then rehearses the failure of a node. */
-import { resolveNode } from '../../../act/fence/word.ts';
+import { resolveNode } from '../../../act/fence/confirm.ts';
 import { planRehearsal } from '../act/plan.ts';
-import { endInterruptedRehearsals } from '../act/put-back.ts';
+import { endInterruptedRehearsals } from '../act/teardown.ts';
 import { rehearse } from '../act/rehearse.ts';
 import type { Operator } from '../act/steps.ts';
-import { terminalPrompter } from '../../../cli/terminal/ask.ts';
+import { terminalPrompter } from '../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../cli/command.ts';
-import { predictRehearsalObstacle, assertQuorumWithoutNode } from './foresee.ts';
+import { predictRehearsalObstacle, assertQuorumWithoutNode } from './rehearsal-preflight.ts';
 import { printOutcome } from '../../../cli/terminal/print.ts';
 import { openSession } from '../../../cli/session.ts';
 import { operatorName } from '../../../cli/user-name.ts';
@@ -20,7 +20,7 @@ import {
 import { toJson } from '../../../tell/formats/json.ts';
 import { rehearsalText } from '../tell/rehearsal.ts';
 import { wrapLines } from '../../../tell/formats/wrap.ts';
-import type { CommonArgs } from '../../../cli/folders.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
 
 interface RehearseArgs extends CommonArgs {
   readonly dryRun: boolean;

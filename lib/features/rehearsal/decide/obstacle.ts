@@ -3,14 +3,14 @@ import { haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
 import { switchesPower } from '../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
-import { maintenanceGate } from '../../../decide/brakes.ts';
+import { maintenanceGate } from '../../../decide/suspensions.ts';
 import {
   whyBackgroundWorkWaits,
   whyNodeCannotRestore,
   type BackgroundWorkInput,
-} from '../../drill/decide/calm.ts';
+} from '../../drill/decide/background-work.ts';
 import { findGuard } from '../../../decide/nodes/ha-guard.ts';
-import { fencesOf } from '../../../model/cluster/node.ts';
+import { fencesOf } from '../../../model/cluster/node-key.ts';
 
 export interface RehearsalObstacle {
   readonly why: string;

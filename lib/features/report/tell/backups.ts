@@ -1,6 +1,6 @@
 /** Finds the backup that a failover of each container would use now. Pure. */
-import { backupListProblem } from '../../../decide/backups/fresh.ts';
-import { buildDoctorContext } from '../../doctor/decide/look.ts';
+import { backupListProblem } from '../../../decide/backups/fresh-backup.ts';
+import { buildDoctorContext } from '../../doctor/decide/context.ts';
 import type { DoctorFacts } from '../../doctor/decide/facts.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { formatDuration } from '../../../util/units.ts';

@@ -5,7 +5,7 @@ import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { capitalize } from '../../../util/text.ts';
 import { groupedFindings } from '../../doctor/tell/doctor.ts';
-import { auditCells, offTexts } from '../../doctor/tell/audit/words.ts';
+import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
 import { code, list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
 import { nodeCells } from '../../../tell/views/node-table.ts';
 import { latencyText, percentText } from './figures.ts';

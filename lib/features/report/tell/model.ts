@@ -35,7 +35,7 @@ import {
 } from './figures.ts';
 import { backupsOf, type Backup } from './backups.ts';
 import { outagesOf, type Outage } from './outages.ts';
-import { requiredActions, requiredActionTexts } from '../../../tell/views/waiting.ts';
+import { requiredActions, requiredActionTexts } from '../../../tell/views/action-required.ts';
 import { groupBy } from '../../../util/lists.ts';
 
 /** How many operations are shown, the newest first. */

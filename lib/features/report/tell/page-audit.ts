@@ -1,8 +1,8 @@
 /** The page's table of containers that would come back if a node died. Pure. */
-import { auditCells, offTexts } from '../../doctor/tell/audit/words.ts';
+import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
-import { cards, prose } from './parts.ts';
+import { cards, prose } from './components.ts';
 
 export function auditTable({ audit }: Pick<Report, 'audit'>): Html {
   const cells = auditCells(audit);

@@ -2,7 +2,7 @@
 import { nodeCells } from '../../../tell/views/node-table.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
-import { badge, cards, prose, type Severity } from './parts.ts';
+import { badge, cards, prose, type Severity } from './components.ts';
 
 const STATES: Readonly<Record<string, Severity>> = { online: 'ok', offline: 'bad' };
 

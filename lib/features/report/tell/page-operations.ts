@@ -2,7 +2,7 @@
 import { formatDuration } from '../../../util/units.ts';
 import type { HistoryRow } from '../../../tell/views/history.ts';
 import { html, type Html } from './html.ts';
-import { badge, time, type Severity } from './parts.ts';
+import { badge, time, type Severity } from './components.ts';
 
 const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
   running: 'warn',

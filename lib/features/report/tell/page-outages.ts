@@ -2,7 +2,7 @@
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
 import { outageRows, type OutageRow } from './outages.ts';
-import { badge, cards, prose, time } from './parts.ts';
+import { badge, cards, prose, time } from './components.ts';
 
 /** How many outages are visible at once; the others are folded. */
 const SHOWN = 10;

@@ -5,13 +5,13 @@ import { capitalize, counted } from '../../../util/text.ts';
 import { groupedFindings, kindText } from '../../doctor/tell/doctor.ts';
 import { html, Html } from './html.ts';
 import type { Report } from './model.ts';
-import { liveHead, LIVE_SCRIPT } from './live.ts';
+import { liveHead, LIVE_SCRIPT } from './auto-refresh.ts';
 import { auditTable } from './page-audit.ts';
-import { guestsTable } from './page-containers.ts';
+import { guestsTable } from './page-guests.ts';
 import { outagesTable } from './page-outages.ts';
 import { nodesTable } from './page-nodes.ts';
 import { timeline } from './page-operations.ts';
-import { badge, cards, prose, time } from './parts.ts';
+import { badge, cards, prose, time } from './components.ts';
 import { STYLE } from './style.ts';
 import { findingTexts, headline, stateOf, tiles } from './summary.ts';
 

@@ -3,7 +3,7 @@ import { formatDuration } from '../../../util/units.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { counted } from '../../../util/text.ts';
 import type { Report } from './model.ts';
-import type { Severity } from './parts.ts';
+import type { Severity } from './components.ts';
 
 /** The state of everything as one colour. `mute`: nobody knows the present state. */
 export function stateOf({ containers, nodes, looked, blind, stale, paused }: Report): Severity {

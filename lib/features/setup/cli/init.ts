@@ -1,6 +1,6 @@
 /** `proxwarden init`: chooses the step of the setup that the flags ask for. */
 import { dirname, relative, resolve } from 'node:path';
-import { prompterFor } from '../../../cli/terminal/ask.ts';
+import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { main, type Commands } from '../../../cli/main.ts';
 import { counted } from '../../../util/text.ts';
 import type { Io, Invocation } from '../../../cli/command.ts';
@@ -12,12 +12,12 @@ import {
   initialSetupCommands,
   missingPrivilegeCommands,
   updateClusterPrivileges,
-} from './init/complete.ts';
-import { enableAutoFailover } from './init/auto.ts';
-import { existingInventory } from './init/target.ts';
+} from './init/update-privileges.ts';
+import { enableAutoFailover } from './init/enable-auto.ts';
+import { existingInventory } from './init/inventory-file.ts';
 import { initJson, initSummary } from './init/summary.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
-import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/folders.ts';
+import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { shellQuote } from '../../../system/sh.ts';
 
@@ -90,7 +90,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   else if (args.dryRun) io.out(result.text.trimEnd());
   else printOut(io, initSummary(result, file, where, !goesOn));
   if (!goesOn) return EXIT.ok;
-  const { runGuidedSetup } = await import('./init/onward.ts');
+  const { runGuidedSetup } = await import('./init/guided-setup.ts');
   // `install` finds the owner of a state by itself if no folder was named.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];

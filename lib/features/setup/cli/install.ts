@@ -4,10 +4,10 @@ import { dirname, join } from 'node:path';
 import { parseSchedule, scheduleFromIntervals } from '../../../cli/run/repeat.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { printOut, printWarnings } from '../../../cli/terminal/print.ts';
-import { parseDurationFlag } from '../../../cli/arguments/until.ts';
-import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
+import { parseDurationFlag } from '../../../cli/arguments/end-time.ts';
+import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { openInventory } from '../../../cli/session.ts';
-import { slowPollingWarning } from '../../../decide/health/pace.ts';
+import { slowPollingWarning } from '../../../decide/health/poll-rate.ts';
 import { EXIT, InputError, type ExitCode } from '../../../util/errors.ts';
 import { ensureReadAccess, ensureWriteAccess, assertFilesExist } from '../install/access.ts';
 import {
@@ -15,13 +15,13 @@ import {
   withManagedHeader,
   managedFileStatus,
   writeManagedFile,
-} from '../install/marked.ts';
+} from '../install/managed-files.ts';
 import { secretLocations } from '../install/secrets.ts';
 import { allowedPrograms } from '../../../inventory/programs.ts';
 import { checkedShell, uncheckedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
-import { installWrapper } from '../install/command.ts';
-import { SERVICE_DIRS } from '../../../system/service-places.ts';
+import { installWrapper } from '../install/wrapper.ts';
+import { SERVICE_DIRS } from '../../../system/service-paths.ts';
 import {
   ENVIRONMENT_FILE,
   RUN_DURATION,
@@ -29,14 +29,14 @@ import {
   serviceFiles,
   type ServiceConfig,
   type SchedulerKind,
-} from '../install/texts.ts';
+} from '../install/service-files.ts';
 import { parseDuration } from '../../../util/units.ts';
 import { createServiceUser, SERVICE_USER, userId, userName } from '../install/users.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
-import { directoryOwner } from '../../../state/folder/owner.ts';
-import { stateLocation } from '../../../state/folder/place.ts';
-import { isOnClusterFs } from '../../../state/folder/pmxcfs.ts';
+import { directoryOwner } from '../../../state/directory/owner.ts';
+import { stateLocation } from '../../../state/directory/location.ts';
+import { isOnClusterFs } from '../../../state/directory/pmxcfs.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { kindOf } from './service-kind.ts';
 

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { InputError } from '../../../util/errors.ts';
 import { readSecret } from '../../../inventory/secrets.ts';
 import { registerSecret } from '../../../util/redact.ts';
-import type { Prompter } from '../../../cli/terminal/ask.ts';
+import type { Prompter } from '../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../cli/command.ts';
 
 export const ROOT_PAM = 'root@pam';

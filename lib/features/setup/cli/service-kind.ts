@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import type { Argv } from 'yargs';
 import { InputError } from '../../../util/errors.ts';
-import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-places.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { isSystemdRunning } from '../install/systemd.ts';
-import type { SchedulerKind } from '../install/texts.ts';
+import type { SchedulerKind } from '../install/service-files.ts';
 
 /** The flags --systemd, --cron and --dir of `install` and `uninstall`. */
 export function kindFlags<T>(yargs: Argv<T>) {

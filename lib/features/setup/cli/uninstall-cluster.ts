@@ -6,9 +6,9 @@ import {
   forgetCreatedResources,
   readCreatedResources,
   type CreatedResources,
-} from '../install/rights/made.ts';
-import { uninstallBlockers, removeCreatedResources } from '../install/rights/remove.ts';
-import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-places.ts';
+} from '../install/privileges/created-resources.ts';
+import { uninstallBlockers, removeCreatedResources } from '../install/privileges/remove.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
@@ -19,7 +19,7 @@ import { listed } from '../../../util/text.ts';
 import { changeBootHold, manualStepLines } from './boot-hold.ts';
 import { connectCluster } from '../../../cli/connect.ts';
 import type { InitContext } from './init/types.ts';
-import { withRootClient } from './init/complete.ts';
+import { withRootClient } from './init/update-privileges.ts';
 
 export interface UninstallContext extends Pick<InitContext, 'asker' | 'invocation' | 'stateDir' | 'log'> {
   readonly inventory: Inventory;

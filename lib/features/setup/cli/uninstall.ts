@@ -1,16 +1,16 @@
 /** `proxwarden uninstall`: removes the service, or what `init` has created in a cluster. */
 import type { Invocation } from '../../../cli/command.ts';
-import { prompterFor } from '../../../cli/terminal/ask.ts';
+import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
-import { stateDir, type CommonArgs } from '../../../cli/folders.ts';
+import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';
-import { removeWrapper } from '../install/command.ts';
-import { removeManagedFile, managedFileStatus } from '../install/marked.ts';
+import { removeWrapper } from '../install/wrapper.ts';
+import { removeManagedFile, managedFileStatus } from '../install/managed-files.ts';
 import { checkedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
-import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-places.ts';
+import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { kindOf } from './service-kind.ts';
 

@@ -2,9 +2,9 @@
 import { chownSync, existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { InputError } from '../../../util/errors.ts';
-import { createDirectory } from '../../../util/folder.ts';
+import { createDirectory } from '../../../util/directory.ts';
 import { checkedShell, type CommandEnv } from './run.ts';
-import type { ServiceConfig } from './texts.ts';
+import type { ServiceConfig } from './service-files.ts';
 import { unreadableFor } from './users.ts';
 
 /** The folder where `init` and the Debian package keep tokens. */

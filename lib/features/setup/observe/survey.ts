@@ -1,6 +1,6 @@
 /** Looks at a cluster that is not in an inventory yet: its nodes, storages, guests, and what answers on them. */
 import { haSid, storedKind, guestNoun } from '../../../model/cluster/guest-kind.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/container-issues.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';

@@ -1,12 +1,12 @@
 /** Finds all standbys, by their own nodes' answers. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import pLimit from 'p-limit';
-import { standbyModification } from '../../../decide/standby/kept.ts';
+import { standbyModification } from '../../../decide/standby/modified.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { isDrillVmid } from '../../../model/copies/drill.ts';
 import { volumeBytes } from '../../../model/cluster/guest-config.ts';
 import type { ObservedStandby } from '../../../model/copies/standby.ts';
-import { roleOf } from '../../../model/copies/role.ts';
+import { roleOf } from '../../../model/copies/guest-role.ts';
 import { CONCURRENCY } from '../../../observe/view.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { updateStandbys, readStandbys, type KnownStandby } from '../../../state/standbys.ts';

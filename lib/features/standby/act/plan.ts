@@ -2,14 +2,14 @@
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { capacityProblem } from '../../drill/decide/test-copy.ts';
 import { standbyCopyOf } from '../decide/copy.ts';
-import { standbyModification } from '../../../decide/standby/kept.ts';
+import { standbyModification } from '../../../decide/standby/modified.ts';
 import { tagObstacle, type TagObstacle } from '../decide/tags.ts';
-import { UNKNOWN_PRIVILEGES } from '../../../decide/target/container-issues.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { BlockedError, rethrowUnlessRequestFailed, withSubject } from '../../../util/errors.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import { standbyVmid, type Standby } from '../../../model/copies/standby.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
-import { observeSideCopySource, placeSideCopy, type SideCopyPlacement } from '../../drill/act/beside.ts';
+import { observeSideCopySource, placeSideCopy, type SideCopyPlacement } from '../../drill/act/side-copy.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 
 export interface StandbyPlan {

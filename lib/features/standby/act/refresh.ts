@@ -19,23 +19,23 @@ import type { StepRecord } from '../../../model/operation.ts';
 import { STANDBY_TAG } from '../../../model/copies/standby.ts';
 import { DRILL_POOL } from '../../../model/cluster/roles.ts';
 import { formatAgo } from '../../../util/units.ts';
-import { restoreWithRetry } from '../../../act/backup/try-twice.ts';
-import { readCopy } from '../../../act/copy/copy.ts';
+import { restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
+import { readCopy } from '../../../act/copy/restore-once.ts';
 import { ejectMedia } from '../../../act/copy/media.ts';
 import { buildRestoreCall } from '../../../act/copy/restore-call.ts';
 import { failoverUnderWay } from '../../../act/operation/running.ts';
 import { standbyJournals } from '../../../act/operation/journals.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
-import { withCleanupSignal } from '../../../act/operation/clear-up.ts';
-import { beginManualOperation, endManualOperation } from '../../../act/operation/interrupted.ts';
+import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
+import { beginManualOperation, endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { CancelledError } from '../../../act/operation/outcome.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../../../act/operation/steps.ts';
 import { runTask } from '../../../act/operation/task.ts';
-import { cleanUpRefresh, isStandbyComplete, READ_BACK_STEP } from './clear.ts';
+import { cleanUpRefresh, isStandbyComplete, READ_BACK_STEP } from './cleanup.ts';
 import type { StandbyPlan } from './plan.ts';
 import { standbyRemovalStep } from './remove.ts';
-import { yieldingToFailover } from '../../drill/act/give-way.ts';
+import { yieldingToFailover } from '../../drill/act/yield-to-failover.ts';
 
 /**
  * Carries a plan out, and describes the result. Throws BlockedError when a failover has begun meanwhile, and FailedError when

@@ -1,6 +1,6 @@
 /** Deletes standbys, but only those that are exactly as they were made. */
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
-import { standbyModification } from '../../../decide/standby/kept.ts';
+import { standbyModification } from '../../../decide/standby/modified.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import type { Standby } from '../../../model/copies/standby.ts';

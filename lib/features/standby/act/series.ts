@@ -9,13 +9,13 @@ import {
   rethrowUnlessExpected,
   StateError,
 } from '../../../util/errors.ts';
-import { destroyStandbyCommand } from '../../../decide/standby/kept.ts';
+import { destroyStandbyCommand } from '../../../decide/standby/modified.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { updateStandbys, type KnownStandby } from '../../../state/standbys.ts';
-import { DamagedBackupError } from '../../../act/backup/try-twice.ts';
+import { DamagedBackupError } from '../../../act/backup/restore-with-retry.ts';
 import { failoverUnderWay } from '../../../act/operation/running.ts';
 import { standbyJournals } from '../../../act/operation/journals.ts';
-import { guestFromJournal } from '../../../act/operation/entry.ts';
+import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { NoQuorumError } from '../../../act/operation/steps.ts';
 import { planStandby } from './plan.ts';

@@ -1,16 +1,20 @@
 /** Refreshes the standbys that check-and-failover keeps fresh, in a process of their own, so no check waits for it. */
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
-import { isHealthyAndIdle, whyBackgroundWorkWaits, whyNodeCannotRestore } from '../../drill/decide/calm.ts';
+import {
+  isHealthyAndIdle,
+  whyBackgroundWorkWaits,
+  whyNodeCannotRestore,
+} from '../../drill/decide/background-work.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { dueForRefresh, hasUnwantedStandbys, withoutModifiedStandbys } from '../decide/due.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
-import { roleInView } from '../../../model/copies/role.ts';
+import { roleInView } from '../../../model/copies/guest-role.ts';
 import { listBackupsViaNodes, nodesWithStorage } from '../../../observe/backups.ts';
 import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
-import { directoryFlags } from '../../../cli/folders.ts';
+import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 
 /** How often new backups are looked for. */

@@ -1,5 +1,5 @@
 /** `proxwarden standby`: lists, refreshes and drops standbys. */
-import { cleanUpInterruptedRefreshes } from '../act/clear.ts';
+import { cleanUpInterruptedRefreshes } from '../act/cleanup.ts';
 import { findStandbys } from '../act/find.ts';
 import { planStandby } from '../act/plan.ts';
 import { removeStandbys, refreshStandbys, type StandbySeriesResult } from '../act/series.ts';
@@ -15,7 +15,7 @@ import { readStandbys } from '../../../state/standbys.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { standbyTable } from '../tell/standby-table.ts';
 import { formatAgo } from '../../../util/units.ts';
-import type { CommonArgs } from '../../../cli/folders.ts';
+import type { CommonArgs } from '../../../cli/directories.ts';
 
 const ACTIONS = ['list', 'refresh', 'drop'];
 

@@ -1,8 +1,8 @@
 /** How a standby is restored, and why a container gets none. Pure. */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { isUsbKey } from '../../../model/cluster/mappings.ts';
-import { guestIssues } from '../../../decide/target/container-issues.ts';
+import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
+import { guestIssues } from '../../../decide/target/guest-issues.ts';
 import { hazardsOf } from '../../drill/decide/hazards.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 

@@ -1,10 +1,10 @@
 /** Decides which standbys to refresh now. Pure. */
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { guestsAt } from '../../../model/cluster/lookup.ts';
+import { guestsAt } from '../../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { GuestState } from '../../../model/state/state.ts';
 import type { StandbyRecord } from '../../../state/standbys.ts';
-import { apiResponds } from '../../../model/cluster/alive.ts';
+import { apiResponds } from '../../../model/cluster/node-online.ts';
 
 const DAY_MS = 86_400_000;
 

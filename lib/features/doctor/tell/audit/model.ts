@@ -1,11 +1,11 @@
 /** Prepares “If this node dies now”: the findings of `doctor` by node, with the worst first. Pure. */
-import type { RecoveryTime } from '../../decide/back.ts';
+import type { RecoveryTime } from '../../decide/recovery-time.ts';
 import { BOOT_RISKS } from '../../decide/boot-hold.ts';
 import type { Consequence } from '../../decide/consequences.ts';
 import type { DoctorFinding } from '../../decide/facts.ts';
-import { isGuestStoppedManually } from '../../../../decide/health/stopped-by-hand.ts';
+import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
 import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { roleInView } from '../../../../model/copies/role.ts';
+import { roleInView } from '../../../../model/copies/guest-role.ts';
 import type { Observation } from '../../../../model/cluster/observation.ts';
 import { blockReason, remedy } from '../consequences.ts';
 import { groupBy } from '../../../../util/lists.ts';

@@ -17,7 +17,7 @@ import {
   auditSummary,
   withGuests,
   worstText,
-} from './words.ts';
+} from './phrases.ts';
 
 const INDENT = '  ';
 

@@ -6,7 +6,7 @@ import { HOLD_SECONDS } from '../../../../model/cluster/boot-hold.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 import { capitalize, listed } from '../../../../util/text.ts';
-import { askYesNo } from '../../../../cli/terminal/ask.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { changeBootHold, manualStepLines, type BootHoldResult } from '../boot-hold.ts';
 import { connectCluster } from '../../../../cli/connect.ts';
 import type { InitContext } from './types.ts';

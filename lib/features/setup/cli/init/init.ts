@@ -15,15 +15,20 @@ import { createPveClient } from '../../../../pve/client.ts';
 import type { ClusterNames } from '../../../../pve/resources/survey.ts';
 import { isLoginRefused, isSecondFactor } from '../../../../pve/http/tickets.ts';
 import { plainText } from '../../../../util/text.ts';
-import { INTERRUPTED } from '../../../../cli/terminal/ask.ts';
+import { INTERRUPTED } from '../../../../cli/terminal/prompt.ts';
 import { ROOT_PAM } from '../root-password.ts';
-import { findStandaloneNodes, offerNewNode, type StandaloneNode } from './alone.ts';
+import { findStandaloneNodes, offerNewNode, type StandaloneNode } from './standalone-nodes.ts';
 import { offerBackupJob } from './backup-job.ts';
 import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
-import { existingInventory, inventoryFileFor, assertNewEndpoints, writeInventoryFile } from './target.ts';
-import { addNewGuests, findClusterByEndpoint } from './more.ts';
+import {
+  existingInventory,
+  inventoryFileFor,
+  assertNewEndpoints,
+  writeInventoryFile,
+} from './inventory-file.ts';
+import { addNewGuests, findClusterByEndpoint } from './add-guests.ts';
 import { obtainLogin, type InitLogin } from './login.ts';
-import { createDedicatedToken } from './rights.ts';
+import { createDedicatedToken } from './privileges.ts';
 import { selectStorage } from './storage.ts';
 import { chooseTokenStorage } from './token.ts';
 import { writeTokenFile, type TokenFile } from './token-file.ts';

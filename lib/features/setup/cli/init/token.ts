@@ -8,7 +8,7 @@ import { resolveInside } from '../../../../inventory/programs.ts';
 import { readSecret } from '../../../../inventory/secrets.ts';
 import { isToken } from '../../../../pve/http/login.ts';
 import { registerSecret } from '../../../../util/redact.ts';
-import { askYesNo, type Prompter } from '../../../../cli/terminal/ask.ts';
+import { askYesNo, type Prompter } from '../../../../cli/terminal/prompt.ts';
 import { freeTokenPath, fileContainsToken, resolveTokenPath, type TokenFile } from './token-file.ts';
 import type { InitContext } from './types.ts';
 

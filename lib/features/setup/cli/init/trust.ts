@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
-import { readRegularFile } from '../../../../util/file.ts';
+import { readRegularFile } from '../../../../util/read-file.ts';
 import { parseFingerprint } from '../../../../inventory/addresses.ts';
 import type { Tls } from '../../../../model/inventory/inventory.ts';
 import type { PeerCertificateInfo } from '../../../../model/runtime.ts';

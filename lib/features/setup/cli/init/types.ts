@@ -1,4 +1,4 @@
-import type { Prompter } from '../../../../cli/terminal/ask.ts';
+import type { Prompter } from '../../../../cli/terminal/prompt.ts';
 import type { Invocation } from '../../../../cli/command.ts';
 
 /** The flags of `init`. Undefined ones are asked for, or missing. */

@@ -2,8 +2,8 @@
 import { guestLabel, diskContent, storedKind, guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import { isIP } from 'node:net';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
-import { STATUS_ONLY_TEXT } from '../../../../model/inventory/only-runs.ts';
-import { roleOf } from '../../../../model/copies/role.ts';
+import { STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
+import { roleOf } from '../../../../model/copies/guest-role.ts';
 import { plainText } from '../../../../util/text.ts';
 import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
 import type {

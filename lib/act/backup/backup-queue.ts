@@ -1,0 +1,133 @@
+/** Lets a container run on until its node can make its backup. A node makes one backup at a time, and the others may wait for hours. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { waitingFor } from '../../util/waits.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { runningBackupText } from '../../decide/backups/node-busy.ts';
+import { BlockedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { Operation } from '../../model/operation.ts';
+import { hasBegun, phaseOf } from '../../model/phase.ts';
+import { formatDuration } from '../../util/units.ts';
+import { CancelledError } from '../operation/outcome.ts';
+import { progressOf } from '../operation/progress.ts';
+import { byQueueOrder, holdsQueuePosition } from '../operation/restore-slot.ts';
+import { runStep, type OperationContext } from '../operation/steps.ts';
+
+/** The name of the step, which is in the journal only if the operation has to wait. */
+const WAIT_STEP = 'wait for backup';
+const POLL_INTERVAL_MS = 5_000;
+/** How often a waiting move checks whether it is still wanted. */
+const RECHECK_MS = 60_000;
+/** How long Proxmox VE itself lets a backup wait for another one. */
+const WAIT_MAX_MS = 3 * 3_600_000;
+
+/**
+ * Waits until the node of a living source has no other backup to make. `look` is called now and then meanwhile, and throws when
+ * the move must not be done any more. Throws Cancelled when nobody is there to wait: the next run decides anew.
+ */
+export async function waitForBackupSlot(
+  context: OperationContext,
+  action: FailoverAction,
+  recheck: () => Promise<unknown>,
+): Promise<void> {
+  const { op } = context;
+  if (!isBackedUpFirst(action) || hasBegun(op, 'stopSource')) return;
+  const why = await blockingBackup(context, action.from).catch((error: unknown) =>
+    ignorePveError(error, context),
+  );
+  if (why === null) return;
+  if (action.mode === 'automatic') throw new CancelledError(`not to be done now: ${why}`);
+  if (op.steps.some(({ name }) => name === WAIT_STEP))
+    throw new CancelledError(`it was interrupted while it waited, and ${why}: nothing has been stopped`);
+  context.reporter.report({
+    kind: 'note',
+    level: 'info',
+    container: op.container,
+    text: `${why}, and a node makes one at a time: ${guestLabel(action.from)} runs on until it is next`,
+  });
+  await runStep(context, { name: WAIT_STEP, run: (c) => wait(c, action.from, recheck) });
+}
+
+async function wait(context: OperationContext, from: Copy, recheck: () => Promise<unknown>): Promise<string> {
+  const { op, reporter, signal } = context;
+  const { clock } = context.runtime;
+  const begun = clock.now();
+  let checkedAt = begun;
+  for (;;) {
+    const why = await blockingBackup(context, from).catch(async (error: unknown) => {
+      rethrowUnlessRequestFailed(error, signal);
+      await recheck();
+      return messageOf(error);
+    });
+    const elapsedMs = clock.now() - begun;
+    if (why === null)
+      return `${guestLabel(from)} ran on for ${formatDuration(elapsedMs)}, until other backups were done`;
+    if (elapsedMs >= WAIT_MAX_MS)
+      throw new CancelledError(`its turn has not come within ${formatDuration(WAIT_MAX_MS)}: ${why}`);
+    const progress = progressOf({ elapsedMs, expectedMs: null, doing: why });
+    reporter.report({
+      kind: 'step-progress',
+      operation: op.id,
+      container: op.container,
+      step: WAIT_STEP,
+      ...progress,
+    });
+    if (clock.now() - checkedAt >= RECHECK_MS) {
+      await recheck();
+      checkedAt = clock.now();
+    }
+    await waitingFor(`the backup that ${from.node} makes`, clock.sleep(POLL_INTERVAL_MS, signal));
+  }
+}
+
+/** Checks right before the stop that no other backup has begun meanwhile. Throws BlockedError. */
+export async function assertBackupSlotFree(context: OperationContext, action: FailoverAction): Promise<void> {
+  if (!isBackedUpFirst(action)) return;
+  const why = await blockingBackup(context, action.from).catch((error: unknown) =>
+    ignorePveError(error, context),
+  );
+  if (why !== null)
+    throw new BlockedError(
+      `${guestLabel(action.from)} is not stopped, because its backup would have to wait: ${why}`,
+    );
+}
+
+/** Whether PVE has refused a backup that must not wait, since another one is running. */
+export function isBackupBusyError(error: unknown): boolean {
+  return error instanceof PveError && error.message.includes("can't acquire lock '/var/run/vzdump.lock'");
+}
+
+function isBackedUpFirst({ sourceAlive, volid }: FailoverAction): boolean {
+  return sourceAlive && volid === null;
+}
+
+function ignorePveError(error: unknown, { signal }: OperationContext): null {
+  rethrowUnlessRequestFailed(error, signal);
+  return null;
+}
+
+/** Names the backup that comes before that of `from` on its node; null: there is none. Throws PveError when the node can't be asked. */
+async function blockingBackup(context: OperationContext, from: Copy): Promise<string | null> {
+  const { apis, operations, signal } = context;
+  const { cluster, node } = from;
+  const other = operations.running().find((one) => isAheadInQueue(context, from, one));
+  if (other !== undefined) return `${other.container} is being moved away from ${node}`;
+  const [task] = (await apis.get(cluster)?.runningTasks(node, 'vzdump', { signal })) ?? [];
+  if (task === undefined) return null;
+  return runningBackupText({ node, guest: task.id });
+}
+
+/** Whether another operation of ours, begun before this one, stops and backs up a container of that node. */
+function isAheadInQueue({ op, runtime }: OperationContext, from: Copy, one: Operation): boolean {
+  const { action, steps } = one;
+  return (
+    one.id !== op.id &&
+    phaseOf(one) !== 'rolling-back' &&
+    holdsQueuePosition(one, runtime.clock.now()) &&
+    action !== null &&
+    isBackedUpFirst(action) &&
+    action.from.cluster === from.cluster &&
+    action.from.node === from.node &&
+    !steps.some((step) => step.name === 'backup source' && step.status === 'done') &&
+    byQueueOrder(one, op) < 0
+  );
+}

@@ -1,0 +1,89 @@
+/** Checks, in the runs that need it, whether a backup job covers containers that were moved to another vmid. Reads only. */
+import { findUncoveredCopies } from '../../decide/backups/job-coverage.ts';
+import type { Copy } from '../../model/decision.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import type { ActContext } from '../operation/context.ts';
+
+/** After this time an uncovered copy is checked again, since somebody may have changed the job. */
+const RECHECK_MS = 15 * 60_000;
+
+/**
+ * Reads the jobs of each cluster once, if a copy there has not been checked yet or was not covered. People are told once of an
+ * uncovered copy, and the state remembers it until it is covered. `seen`: only these clusters; undefined: all.
+ */
+export async function checkJobCoverage(context: ActContext, seen?: ReadonlySet<string>): Promise<void> {
+  const moved = movedCopiesIn(context).filter(({ copy }) => seen?.has(copy.cluster) ?? true);
+  const clusters = new Set(moved.filter(({ isDue }) => isDue).map(({ copy }) => copy.cluster));
+  await Promise.all(
+    [...clusters].map((name) =>
+      checkCluster(
+        context,
+        name,
+        moved.filter(({ copy }) => copy.cluster === name),
+      ),
+    ),
+  );
+}
+
+interface MovedCopy {
+  readonly guest: ProtectedGuest;
+  readonly copy: Copy;
+  readonly isDue: boolean;
+}
+
+function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
+  const { containers } = state.read();
+  const now = runtime.clock.now();
+  return Object.values(inventory.guests).flatMap((guest) => {
+    const record = containers[guest.name];
+    const current = record?.current ?? null;
+    if (guest.mode !== 'protect' || current === null || current.epoch === 0) return [];
+    const { coverage } = record ?? {};
+    const known = coverage != null && coverage.vmid === current.vmid;
+    const isDue = !known || (coverage.problem !== null && Math.abs(now - coverage.at) >= RECHECK_MS);
+    return [{ guest, copy: current, isDue }];
+  });
+}
+
+async function checkCluster(
+  context: ActContext,
+  cluster: string,
+  moved: readonly MovedCopy[],
+): Promise<void> {
+  const { apis, runtime, signal, state, reporter } = context;
+  const found = new Map<string, NonNullable<GuestState['coverage']>>();
+  try {
+    const jobs = (await apis.get(cluster)?.inspect.backupJobs({ signal })) ?? [];
+    const gaps = findUncoveredCopies(moved, jobs);
+    for (const { guest, copy } of moved.filter(({ isDue }) => isDue)) {
+      const gap = gaps.get(guest.name);
+      const at = runtime.clock.now();
+      found.set(guest.name, {
+        vmid: copy.vmid,
+        at,
+        problem: gap === undefined ? null : `${gap.what}: \`${gap.command}\``,
+      });
+    }
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    reporter.report({
+      kind: 'note',
+      level: 'debug',
+      container: null,
+      text: `cluster ${cluster}: which copies its backup jobs cover can't be read: ${messageOf(error)}`,
+    });
+    return;
+  }
+  const before = state.read().containers;
+  for (const [name, { problem }] of found)
+    if (problem !== null && problem !== before[name]?.coverage?.problem)
+      reporter.report({ kind: 'note', level: 'warn', container: name, text: problem });
+  await state.update((s) => {
+    for (const [name, coverage] of found) {
+      const record = s.containers[name];
+      if (record !== undefined) s.containers[name] = { ...record, coverage };
+    }
+  });
+}

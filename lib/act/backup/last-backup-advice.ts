@@ -1,0 +1,52 @@
+/** Advises a person when a living source can't be stopped or backed up: the last backup can still be used. */
+import { chooseBackup } from '../../decide/backups/choose.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import { formatDuration } from '../../util/units.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { ActionRequiredError } from '../operation/outcome.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+
+const HOUR_MS = 3_600_000;
+
+/**
+ * Chooses the error to throw when a step on a living source has failed: `error` itself if its node has died meanwhile, or if
+ * the source was healthy; else ActionRequiredError, whose text names the one command that uses the last backup. ProxWarden never powers
+ * off a node whose API answers, and never takes an older backup of a living source by itself.
+ */
+export async function withLastBackupAdvice(
+  context: OperationContext,
+  { from, mode }: FailoverAction,
+  error: unknown,
+  failed: 'stop' | 'backup',
+): Promise<unknown> {
+  const { apis, guest, inventory, runtime, signal, state } = context;
+  if (isResumable(error, context) || !(error instanceof ProxwardenError)) return error;
+  if (error instanceof BlockedError || mode === 'planned') return error;
+  const responds = await apis.get(from.cluster)?.nodeAnswers(from.node, { signal, timeoutMs: 3_000 });
+  if (responds !== true) return error;
+  const observation = await observeGuestFresh(context, guest);
+  const now = runtime.clock.now();
+  const macs = knownMacs(guest, from, observation, state.read().containers[guest.name]);
+  const { chosen, tooOld } = chooseBackup(observation.backups, { guest, current: from, macs, now });
+  const backup = chosen ?? tooOld;
+  const lead = `${messageOf(error)}; ${from.node} lives, so only you can decide to go back to an older backup`;
+  if (backup === null)
+    return new ActionRequiredError(`${lead}, and there is no usable one`, { cause: error });
+  const age = Math.max(now - backup.at, 0);
+  const accept = `proxwarden failover ${guest.name} --backup ${backup.volid} --accept-data-loss ${Math.ceil(age / HOUR_MS)}h`;
+  const drivers = fencesOf(inventory, from);
+  const off = drivers.some(switchesPower)
+    ? `\`proxwarden fence off ${from.node} --yes ${from.node}\``
+    : `power ${from.node} off, then \`proxwarden fence confirm ${from.cluster}/${from.node}\``;
+  // A container that can't be stopped runs on until its node is off. Then a run fails it over by itself, if the backup's age is
+  // accepted.
+  const advice = failed === 'backup' ? `\`${accept}\`` : chosen === null ? `${off}, then \`${accept}\`` : off;
+  return new ActionRequiredError(
+    `${lead}. The last one, ${backup.volid}, is ${formatDuration(age)} old; this uses it: ${advice}`,
+    { cause: error },
+  );
+}

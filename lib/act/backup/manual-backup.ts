@@ -1,0 +1,95 @@
+/** Makes a backup by hand. Like everything that asks PVE for something, it is journalled. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import type { Copy } from '../../model/decision.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { formatDuration, formatSize } from '../../util/units.ts';
+import type { ActContext } from '../operation/context.ts';
+import {
+  beginManualOperation,
+  endManualOperation,
+  leaveToNextRun,
+  cancelInterruptedTask,
+} from '../operation/manual-operation.ts';
+import { quorateApi, runStep, type Step } from '../operation/steps.ts';
+import { createBackup, resolveBackupMode } from './vzdump.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { refuseOutdated } from '../operation/current-copy.ts';
+
+/** Finds the container's current copy. Throws FailedError when it can't be backed up there. */
+async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Promise<Copy> {
+  const observation = await observeGuestFresh(context, guest, { backups: false });
+  const record = context.state.read().containers[guest.name];
+  const at = copiesOf(guest, observation, record).current;
+  refuseOutdated(guest, observation, at);
+  const cluster = at?.cluster ?? guest.cluster;
+  const view = observation.clusters[cluster];
+  if (view?.via == null)
+    throw new FailedError(
+      `${guest.name}: no node with quorum answers in cluster ${cluster}: ${view?.problems.join('; ') ?? ''}`,
+    );
+  if (at === null) throw new FailedError(`${guest.name}: vmid ${guest.vmid} is not in cluster ${cluster}`);
+  if (!apiResponds(view, at.node))
+    throw new FailedError(`${guest.name} is on ${at.node}, which does not answer: it can't be backed up`);
+  return at;
+}
+
+/** Describes in one sentence what `backUpNow` would do. Throws FailedError. */
+export async function describeBackup(context: ActContext, guest: ProtectedGuest): Promise<string> {
+  const at = await locateCurrentCopy(context, guest);
+  const api = await quorateApi(context, at.cluster);
+  const own = guestForCluster(guest, at.cluster);
+  const { message } = await resolveBackupMode(api, own, at, context.signal);
+  return `would back up ${guest.name} (${guestLabel(at)} on ${at.node}) to ${own.backup.storage}${message === null ? '' : `; ${message}`}`;
+}
+
+/**
+ * Backs up the current incarnation, waits, and returns the volid that is really there. Throws FailedError. When interrupted, it
+ * stops the vzdump, unless that has stopped the container for the backup.
+ */
+export async function backUpNow(context: ActContext, guest: ProtectedGuest): Promise<string> {
+  const { runtime } = context;
+  const at = await locateCurrentCopy(context, guest);
+  const own = beginManualOperation(
+    context,
+    guest,
+    { kind: 'backup', reason: 'a backup by hand', action: null, data: { inPlace: at } },
+    {
+      what: `back up ${guestLabel(at)} on ${at.node} to ${guestForCluster(guest, at.cluster).backup.storage}`,
+      steps: ['backup'],
+    },
+  );
+  let volid = '';
+  const step: Step = {
+    name: 'backup',
+    run: async (c, record) => {
+      const begun = runtime.clock.now();
+      const made = await createBackup(c, record, {
+        cluster: at.cluster,
+        node: at.node,
+        vmid: at.vmid,
+        type: at.type,
+        epoch: at.epoch,
+        purpose: 'by hand',
+      });
+      volid = made.volid;
+      return `${made.volid}, ${formatSize(made.size)} in ${formatDuration(runtime.clock.now() - begun)}`;
+    },
+  };
+  try {
+    await runStep(own, step);
+  } catch (error) {
+    if (context.signal?.aborted !== true) {
+      if (isResumable(error, context)) throw error;
+      endManualOperation(own, 'failed', messageOf(error));
+      throw error;
+    }
+    if (guest.backup.mode === 'stop') leaveToNextRun(own);
+    await cancelInterruptedTask(own, step, at.cluster);
+  }
+  endManualOperation(own, 'done', volid);
+  return volid;
+}

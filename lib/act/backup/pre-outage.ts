@@ -1,0 +1,195 @@
+/**
+ * Protects the last backup from before an outage, whatever else is done about the outage, and lifts the protection when nobody
+ * needs the backup any more.
+ */
+import { assess } from '../../decide/decide.ts';
+import { lastBackupBefore } from '../../decide/backups/pre-outage.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { Verdict } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestState, PreOutageBackup, State } from '../../model/state/state.ts';
+import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
+import { nodesWithStorage } from '../../observe/backups.ts';
+import type { ActContext } from '../operation/context.ts';
+import { NoQuorumError, quorateApi } from '../operation/steps.ts';
+
+/**
+ * Protects and releases backups, and returns the new state. If a storage doesn't answer now, the next run continues with all
+ * its backups: one that hangs must not hold up a failover once for each container.
+ */
+export async function protectPreOutageBackups(
+  context: ActContext,
+  observation: Observation,
+  busy: ReadonlyMap<string, string>,
+  assessWith = assess,
+): Promise<State> {
+  const { inventory, state } = context;
+  const now = await restoreDroppedEntries(state);
+  const isQuiet = Object.values(now.containers).every(({ down, kept }) => !down && kept === undefined);
+  if (isQuiet || now.paused !== null) return now;
+  const unreachableStorages = new Set<string>();
+  const ifStorageReachable = async (backup: PreOutageBackup, ask: () => Promise<boolean>): Promise<void> => {
+    const place = `${backup.cluster}/${storageOf(backup.volid)}`;
+    if (!unreachableStorages.has(place) && !(await ask())) unreachableStorages.add(place);
+  };
+  for (const { guest, copies } of assessWith(inventory, observation, now)) {
+    const record = now.containers[guest.name];
+    const { current } = copies;
+    if (record === undefined || current === null || busy.has(guest.name) || guest.mode !== 'protect')
+      continue;
+    const one = { ...context, observation, guest };
+    for (const kept of record.kept ?? []) {
+      if (kept.released === true) await ifStorageReachable(kept, () => release(one, kept));
+      else await recordHealthySince(one, kept, record.verdict);
+    }
+    if (!record.down || record.downSince === null) continue;
+    const macs = knownMacs(guest, current, observation, record);
+    const last = lastBackupBefore(record.downSince, observation.backups, { guest, current, macs });
+    if (last === null || last.protected) continue;
+    const backup = { cluster: last.cluster, volid: last.volid };
+    await ifStorageReachable(backup, () => protect(one, backup));
+  }
+  return state.read();
+}
+
+/**
+ * The state with entries that an older version has dropped. Such a version, sharing the state, drops `kept` but leaves the
+ * notes in `told`. Without them nobody would lift the protection.
+ */
+async function restoreDroppedEntries(state: ActContext['state']): Promise<State> {
+  const now = state.read();
+  const isDropped = ([name, { kept }]: [string, GuestState]): boolean =>
+    kept === undefined && now.told[keyOf(name)] !== undefined;
+  if (!Object.entries(now.containers).some(isDropped)) return now;
+  return state.update((s) => {
+    for (const [name, record] of Object.entries(s.containers))
+      record.kept ??= s.told[keyOf(name)]?.split('\n').map((text) => {
+        const [cluster = '', volid = ''] = text.split(' ');
+        return { cluster, volid };
+      });
+  });
+}
+
+function keyOf(guest: string): string {
+  return `kept ${guest}`;
+}
+
+type GuestContext = ActContext & { readonly observation: Observation; readonly guest: ProtectedGuest };
+
+/** False: it is not known now whether the backup is protected. */
+async function protect(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
+  const { guest, state, reporter } = context;
+  const before = state.read().containers[guest.name]?.kept?.find((kept) => isSameArchive(kept, backup));
+  // Noted first, so that if this runner dies now, the next one knows about the protection.
+  if (before === undefined) await storeEntry(context, backup, backup);
+  const refused = await setProtection(context, backup, true);
+  if (refused === undefined) return false;
+  if (refused === null) {
+    await storeEntry(context, backup, backup);
+    const text = `${backup.volid} is from before the outage: it is protected until ${guest.name} has answered for a day`;
+    reporter.report({ kind: 'note', level: 'info', container: guest.name, text });
+  } else if (before?.refused !== refused) {
+    await storeEntry(context, backup, { ...backup, refused, pruned: await wouldBePruned(context, backup) });
+    const text = `${backup.volid} is from before the outage, and could not be protected from being pruned (${refused})`;
+    reporter.report({ kind: 'note', level: 'warn', container: guest.name, text });
+  }
+  return true;
+}
+
+/** False: it is not known now whether the backup is released. */
+async function release(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
+  const refused = backup.refused === undefined ? await setProtection(context, backup, false) : null;
+  if (refused === undefined) return false;
+  await storeEntry(context, backup, null);
+  const text =
+    refused === null
+      ? `${backup.volid} is no longer protected`
+      : `${backup.volid} may still be protected (${refused})`;
+  context.reporter.report({ kind: 'note', level: 'info', container: context.guest.name, text });
+  return true;
+}
+
+/** Null: it is done; a text: why it is refused; undefined: not known now. */
+async function setProtection(
+  context: GuestContext,
+  { cluster, volid }: PreOutageBackup,
+  on: boolean,
+): Promise<string | null | undefined> {
+  const { storage } = guestForCluster(context.guest, cluster).backup;
+  const view = context.observation.clusters[cluster];
+  const node = view === undefined ? undefined : nodesWithStorage(view, storage).nodes[0];
+  if (node === undefined) return undefined;
+  try {
+    await (await quorateApi(context, cluster)).protectBackup(node, volid, on, { signal: context.signal });
+    return null;
+  } catch (error) {
+    rethrowUnlessExpected(error, context.signal);
+    if (!(error instanceof PveError || error instanceof NoQuorumError)) throw error;
+    return error instanceof PveError && error.outcome === 'refused' ? messageOf(error) : undefined;
+  }
+}
+
+/**
+ * Whether the next backup would push this one out, since the storage keeps only so many unprotected ones. If nobody can say,
+ * the answer is yes.
+ */
+async function wouldBePruned(
+  { apis, guest, observation, signal }: GuestContext,
+  { cluster, volid }: PreOutageBackup,
+): Promise<boolean> {
+  const { storage } = guestForCluster(guest, cluster).backup;
+  try {
+    const definitions = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
+    const { 'keep-all': all, ...keep } = definitions.find((d) => d.storage === storage)?.retention ?? {};
+    const limit = Object.values(keep).reduce((sum, count) => sum + count, 0);
+    const there = observation.backups.filter(
+      (b) => b.cluster === cluster && b.vmid === vmidOfVolid(volid) && !b.protected,
+    );
+    return all !== 1 && limit > 0 && there.length >= limit;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return true;
+  }
+}
+
+/** Notes since when the service has answered. Each failure begins its day anew. */
+async function recordHealthySince(
+  context: GuestContext,
+  kept: PreOutageBackup,
+  verdict: Verdict | null,
+): Promise<void> {
+  const { mendedAt, ...broken } = kept;
+  if (verdict?.kind === 'unhealthy' && mendedAt !== undefined) await storeEntry(context, kept, broken);
+  if (verdict?.kind === 'healthy' && mendedAt === undefined)
+    await storeEntry(context, kept, { ...kept, mendedAt: context.runtime.clock.now() });
+}
+
+/** Stores `now` as the new entry of a kept backup; null: removes the entry. */
+async function storeEntry(
+  { guest, state }: GuestContext,
+  backup: PreOutageBackup,
+  now: PreOutageBackup | null,
+): Promise<void> {
+  await state.update((s) => {
+    const record = s.containers[guest.name];
+    if (record === undefined) return;
+    const before = record.kept ?? [];
+    const kept = before.flatMap((one) => (isSameArchive(one, backup) ? (now ?? []) : [one]));
+    // After several outages, the backups from before the first and the last one are kept, since a token may protect only five.
+    if (now !== null && !before.some((one) => isSameArchive(one, backup)))
+      kept.splice(1, Infinity, ...kept.slice(1).map((one) => ({ ...one, released: true as const })), now);
+    if (kept.length > 0) record.kept = kept;
+    else delete record.kept;
+    const ours = kept.filter(({ refused }) => refused === undefined);
+    const key = keyOf(guest.name);
+    if (ours.length > 0) s.told[key] = ours.map(({ cluster, volid }) => `${cluster} ${volid}`).join('\n');
+    else delete s.told[key];
+  });
+}
+
+function isSameArchive(one: PreOutageBackup, other: PreOutageBackup): boolean {
+  return archiveOf(one.volid) === archiveOf(other.volid);
+}

@@ -1,0 +1,56 @@
+/** Tests a backup during a restore that nobody waits for, so that a damaged archive is found before a failover needs it. */
+import { FailedError } from '../../util/errors.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
+import { markDamaged } from './damaged.ts';
+
+/** The restore has broken off inside its backup. */
+export class DamagedBackupError extends FailedError {
+  /**
+   * The backup is marked, so no failover uses it any more. Else only one node has failed to read it, and that node itself may
+   * be broken.
+   */
+  readonly marked: boolean;
+
+  constructor(message: string, marked: boolean) {
+    super(message);
+    this.marked = marked;
+  }
+}
+
+/**
+ * Lets `restore` ask for the task of `record`. If it breaks off inside the archive, it is tried once more; for a test, another
+ * node has to try it. Throws DamagedBackupError when the second try has broken off, too.
+ */
+export async function restoreWithRetry(
+  context: OperationContext,
+  record: StepRecord,
+  what: { readonly cluster: string; readonly volid: string },
+  restore: () => Promise<string>,
+): Promise<string> {
+  const { operations, op } = context;
+  for (let again = op.kind === 'drill'; ; again = true)
+    try {
+      return await restore();
+    } catch (error) {
+      const readFailure = await diagnoseReadFailure(context, record, what, error);
+      if (readFailure === null) throw error;
+      if (readFailure.damaged) {
+        await markDamaged(context, what.volid, readFailure.why);
+        throw new DamagedBackupError(
+          `the backup is damaged, restores break off in it (${readFailure.why}): no failover uses it any more`,
+          true,
+        );
+      }
+      if (again) throw new DamagedBackupError(singleNodeFailureText(readFailure, what.volid), false);
+      record.task = null;
+      operations.save(op);
+    }
+}
+
+/** Reports that a single node has failed to restore a backup. */
+export function singleNodeFailureText({ node, why }: RestoreReadFailure, volid: string): string {
+  return `the restore breaks off inside ${volid} on ${node} (${why}). No other node has tried it, so it is not marked as damaged: the memory of ${node}, or its way to ${storageOf(volid)}, may be what is broken`;
+}

@@ -1,0 +1,76 @@
+/**
+ * Starts a container after those that it needs (`needs:` in the inventory). A waiting container holds nobody up: unless the
+ * others are being brought back, the run ends after a minute, and the next ones ask again.
+ */
+import { DeferredError } from '../../util/errors.ts';
+import { dependenciesOf } from '../../decide/dependencies.ts';
+import { probesPass } from '../../decide/health/verdict.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { listed } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
+import { waitingFor } from '../../util/waits.ts';
+import { probeOnce } from './verify.ts';
+import { holdsQueuePosition } from '../operation/restore-slot.ts';
+import { runStep, type OperationContext } from '../operation/steps.ts';
+
+/** The name of the step, which is in the journal only if the container has to wait. */
+export const DEPENDENCY_WAIT_STEP = 'wait for needs';
+const POLL_INTERVAL_MS = 2_000;
+const DEFER_AFTER_MS = 60_000;
+/** After this time the container is started all the same: late is better than never. */
+const WAIT_MAX_MS = 30 * 60_000;
+
+/** Waits until everything that the container needs answers. Returns when that wait was over (epoch ms); 0: there was none. */
+export async function waitForDependencies(context: OperationContext): Promise<number> {
+  const { op } = context;
+  const waited = (): StepRecord | undefined => op.steps.find(({ name }) => name === DEPENDENCY_WAIT_STEP);
+  // A container that ProxWarden has stopped for a move ran without the others, too.
+  const isStart = (op.kind === 'failover' && !op.data.weStopped) || op.kind === 'start';
+  if (isStart && (waited() !== undefined || (await unavailableDependencies(context)).length > 0))
+    await runStep(context, { name: DEPENDENCY_WAIT_STEP, run: wait });
+  return waited()?.endedAt ?? 0;
+}
+
+async function wait(context: OperationContext, { startedAt }: StepRecord): Promise<string> {
+  const { op, runtime, signal, reporter } = context;
+  const { clock } = runtime;
+  for (;;) {
+    const names = await unavailableDependencies(context);
+    const waitedMs = clock.now() - startedAt;
+    if (names.length === 0)
+      return `what ${op.container} needs has answered after ${formatDuration(waitedMs)}`;
+    const why = `${listed(names)} ${names.length === 1 ? 'does' : 'do'} not answer, and ${op.container} needs ${names.length === 1 ? 'it' : 'them'}`;
+    if (waitedMs >= WAIT_MAX_MS) {
+      const text = `${why}: after ${formatDuration(waitedMs)} it is started all the same`;
+      reporter.report({ kind: 'note', level: 'warn', container: op.container, text });
+      return text;
+    }
+    if (waitedMs >= DEFER_AFTER_MS && !isBeingRecovered(context, names))
+      throw new DeferredError(
+        `${op.container}: its start has waited for ${formatDuration(waitedMs)}: ${why}`,
+        {
+          hint: `see to ${listed(names)}; each run of \`proxwarden check-and-failover\` asks again, and after ${formatDuration(WAIT_MAX_MS)} it is started all the same`,
+        },
+      );
+    await waitingFor(`${listed(names)} to answer`, clock.sleep(POLL_INTERVAL_MS, signal));
+  }
+}
+
+/** Whether an operation, here or in another process, is bringing one of them back. That ends. */
+function isBeingRecovered({ operations, runtime }: OperationContext, names: readonly string[]): boolean {
+  const now = runtime.clock.now();
+  return operations.running().some((one) => names.includes(one.container) && holdsQueuePosition(one, now));
+}
+
+/** The needed containers that don't answer now. Those that somebody has stopped are not waited for. */
+async function unavailableDependencies(context: OperationContext): Promise<string[]> {
+  const { guest, inventory, state } = context;
+  const records = state.read().containers;
+  const dependencies = dependenciesOf(guest, inventory.guests).filter(
+    ({ name }) => (records[name]?.stoppedByHand ?? null) === null,
+  );
+  const passing = await Promise.all(
+    dependencies.map(async (other) => probesPass(other, await probeOnce({ ...context, guest: other }))),
+  );
+  return dependencies.flatMap(({ name }, index) => (passing[index] === true ? [] : [name]));
+}

@@ -1,0 +1,104 @@
+/** The last steps of a failover, after the copy has begun to serve people. They are never undone. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { messageOf, rethrowUnlessStepFailed, isResumable } from '../../util/errors.ts';
+import { runHooks } from '../operation/hooks.ts';
+import { isRetired } from '../../model/copies/lineage.ts';
+import { standbyVmids } from '../../model/copies/standby.ts';
+import { leaveTestPool } from './leave-pool.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { createBackup } from '../backup/vzdump.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { removeBackupProtection } from '../backup/protect.ts';
+import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
+
+export function finalSteps(copy: AttemptCopy): Step[] {
+  return [
+    { name: 'onboot', run: (c) => setOnboot(c, copy) },
+    { name: 'hooks after', run: (c) => runAfterHooks(c, copy) },
+    { name: 'backup copy', run: (c, r) => backUpCopy(c, r, copy) },
+    { name: 'lift protection', run: (c) => removeBackupProtection(c) },
+  ];
+}
+
+/** Runs the last steps. If one fails, the failover has still succeeded: returns the warnings. */
+export async function runFinalSteps(context: OperationContext, copy: AttemptCopy): Promise<string[]> {
+  const { op } = context;
+  const warnings: string[] = [];
+  const steps = finalSteps(copy);
+  // The copy was made as a standby, in the test pool. It leaves that before the steps that may take long.
+  if (standbyVmids(context.guest.vmid).includes(copy.vmid))
+    steps.splice(1, 0, { name: 'leave test pool', run: (c) => leaveTestPool(c, copy) });
+  for (const step of steps) {
+    try {
+      await runStep(context, step);
+    } catch (error) {
+      if (isResumable(error, context)) throw error;
+      warnings.push(warning(`${step.name}: ${messageOf(error)}`).note);
+    }
+  }
+  return [...warnings, ...op.steps.filter(isWarning).map((s) => s.note)];
+}
+
+export async function setOnboot(context: OperationContext, copy: AttemptCopy): Promise<StepNote> {
+  const { op } = context;
+  if (context.guest.failover.autostart === 'proxwarden')
+    return 'it stays off: ProxWarden starts the copy after a boot of its node (autostart: proxwarden)';
+  if (op.data.onboot !== true) return 'the original had onboot=0, so has the copy';
+  const api = await quorateApi(context, copy.cluster);
+  const detail = await api.guestDetail(copy.node, copy.vmid, { signal: context.signal });
+  if (!isCurrent(context, detail, copy))
+    return warning(
+      `${guestLabel(copy)} on ${copy.node} is not the current copy any more: its onboot stays as it is`,
+    );
+  await setConfig(context, api, copy, { onboot: true });
+  return `${guestLabel(copy)} has onboot=1`;
+}
+
+/** After a long cut, another runner may have moved the container on. */
+function isCurrent(context: OperationContext, detail: GuestDetail, copy: AttemptCopy): boolean {
+  return isCopyOfOperation(context, detail, copy) && !isRetired(detail);
+}
+
+async function runAfterHooks(context: OperationContext, copy: AttemptCopy): Promise<StepNote> {
+  const hooks = context.guest.hooks.after;
+  try {
+    if (hooks.length > 0 && (await isSuperseded(context, copy)))
+      return warning(
+        `${guestLabel(copy)} on ${copy.node} is not the current copy any more: they are not run`,
+      );
+    return await runHooks(context, 'after', hooks);
+  } catch (error) {
+    if (isResumable(error, context)) throw error;
+    return warning(messageOf(error));
+  }
+}
+
+/** Whether a later copy has taken over. If that can't be read now, the answer is no, as it was a moment ago. */
+async function isSuperseded(context: OperationContext, copy: AttemptCopy): Promise<boolean> {
+  try {
+    const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
+    return there === null || !isCurrent(context, there, copy);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    return false;
+  }
+}
+
+/** Makes a backup of the copy at once, since from now on only its own backups count. A failure is a warning, and undoes nothing. */
+async function backUpCopy(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+): Promise<StepNote> {
+  const { guest } = context;
+  try {
+    const made = await createBackup(context, record, { ...copy, purpose: 'of a new copy' });
+    return made.volid;
+  } catch (error) {
+    if (isResumable(error, context)) throw error;
+    return warning(`the copy has no backup yet (${messageOf(error)}): \`proxwarden backup ${guest.name}\``);
+  }
+}

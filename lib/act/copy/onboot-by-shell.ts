@@ -1,0 +1,195 @@
+/**
+ * Keeps an original down whose node is dead, without a guard: a root shell on a living node writes `onboot: 0` into its config,
+ * with a note of the old value (PROXMOX.md, “Keep a dead node’s container from starting”). A guard would arm the watchdog of
+ * the node that returns, and if the last of two nodes then died, that one would reset itself.
+ */
+import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { proofOf } from '../../decide/proof/proof.ts';
+import { decideRetirement } from '../../decide/proof/autostart-block.ts';
+import {
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessExpected,
+  rethrowUnlessStepFailed,
+} from '../../util/errors.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { formatOnbootNote, parseOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { configFacts, configFromText } from '../../pve/replies/parse.ts';
+import type { ActContext } from '../operation/context.ts';
+import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+
+type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
+type CallerContext = ActContext & { readonly op?: Operation };
+
+/** The journal's entry in place of the group or rule that binds a guard. */
+export const BLOCKED_BY_SHELL = 'onboot';
+
+const TRIES = 4;
+const HANG_TIMEOUT_MS = 10_000;
+
+interface OnbootConfig {
+  readonly sha1: string;
+  readonly onboot: boolean;
+  readonly note: OnbootNote | null;
+}
+
+/**
+ * Turns off the onboot of an original whose node is proven to be without power; the start gate reads it back. Returns a
+ * sentence; null: this is impossible, and a guard is needed. Idempotent.
+ */
+export async function disableOnbootByShell(
+  context: OperationContext,
+  api: PveApi,
+  original: Copy,
+): Promise<string | null> {
+  const { op, operations, inventory, reporter, signal } = context;
+  const { cluster, node } = original;
+  if ((inventory.clusters[cluster]?.shell ?? null) === null || fencesOf(inventory, original).length === 0)
+    return null;
+  // An existing guard is kept, and an HA entry that isn't ours forbids all of this.
+  if ((await api.haResources({ signal })).some(({ sid }) => isHaSidOf(sid, original.vmid))) return null;
+  const { guard } = op.data;
+  if (guard !== null) op.data.guard = { ...guard, group: BLOCKED_BY_SHELL };
+  try {
+    const isOff = await retryDroppedConnections(context, async () => {
+      const before = await readOnbootConfig(context, api, original);
+      const by = before.note?.by ?? [];
+      if (!before.onboot && by.includes(op.id)) return true;
+      if (!(await isPoweredOff(context, original))) return false;
+      operations.save(op);
+      const was = before.onboot || (before.note?.was ?? false);
+      const note = { was, by: [...new Set([...by, op.id])] };
+      await writeOnbootConfig(context, api, original, before, { onboot: false, note });
+      return true;
+    });
+    if (!isOff) op.data.guard = guard;
+    return isOff
+      ? `${guestLabel(original)} has onboot=0 in its config: it will not start when ${node} returns`
+      : null;
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    // It may have been written all the same, and then an undo has to revert it.
+    if (!(error instanceof PveError) || error.outcome !== 'unknown') op.data.guard = guard;
+    const text = `${guestLabel(original)} gets an HA guard, since its onboot could not be turned off: ${messageOf(error)}`;
+    reporter.report({ kind: 'note', level: 'info', container: op.container, text });
+    return null;
+  }
+}
+
+/**
+ * Repeats the work when sshd drops a connection, as it may do when ten come at once (MaxStartups). A connection that hangs is
+ * not repeated.
+ */
+async function retryDroppedConnections<T>({ runtime }: CallerContext, work: () => Promise<T>): Promise<T> {
+  const begun = runtime.clock.now();
+  for (let attempt = 1; ; attempt += 1)
+    try {
+      return await work();
+    } catch (error) {
+      const isDropped = error instanceof PveError && error.outcome === 'unknown';
+      if (!isDropped || attempt === TRIES || runtime.clock.now() - begun > HANG_TIMEOUT_MS) throw error;
+    }
+}
+
+/**
+ * Whether the node is certainly without power. One that may still live would go on running its containers, and only a guard
+ * would stop them when it can be reached again.
+ */
+async function isPoweredOff(context: OperationContext, original: Copy): Promise<boolean> {
+  const { guest, inventory, runtime, state } = context;
+  // The original's addresses have just been listened to, and will be again before the start.
+  const observeOptions = { services: false, backups: false, suspects: [original] };
+  const observation = await observeGuestFresh(context, guest, observeOptions);
+  const { level } = proofOf({
+    copy: original,
+    observation,
+    probes: [],
+    inventory,
+    state: state.read(),
+    now: runtime.clock.now(),
+  });
+  return level === 3;
+}
+
+/**
+ * Right before a start, adds to the observation which other copies on silent nodes have onboot=0, if nothing else keeps them
+ * down. If this can't be read, it stays unknown. `from`: a copy that may be missing in the lists.
+ */
+export async function addOnbootOff(
+  context: CallerContext,
+  guest: ProtectedGuest,
+  observation: Observation,
+  from: Copy | null,
+): Promise<void> {
+  const { apis, inventory, state, signal } = context;
+  const known = state.read();
+  const seen = allCopies(copiesOf(guest, observation, known.containers[guest.name]));
+  const all = from === null || seen.some((one) => isSameLocation(one, from)) ? seen : [...seen, from];
+  for (const copy of all) {
+    const { cluster, node, vmid } = copy;
+    const view = observation.clusters[cluster];
+    const api = apis.get(cluster);
+    if (view === undefined || view.via === null || api === undefined || apiResponds(view, node)) continue;
+    if ((inventory.clusters[cluster]?.shell ?? null) === null || copy.phase === 'restored') continue;
+    if (decideRetirement(guest, copy, view, false, known).settled) continue;
+    try {
+      const { onboot } = await retryDroppedConnections(context, () => readOnbootConfig(context, api, copy));
+      if (onboot) continue;
+      view.onbootOff = [...(view.onbootOff ?? []), { node, vmid }];
+    } catch (error) {
+      rethrowUnlessExpected(error, signal);
+    }
+  }
+}
+
+/** Reads an original's config through a root shell. Throws PveError. */
+export async function readOnbootConfig(
+  context: CallerContext,
+  api: PveApi,
+  original: CopyLocation,
+): Promise<OnbootConfig> {
+  const text = await runShellCommand(context, api, {
+    shell: shellOf(context, original.cluster, 'this'),
+    nodes: await shellNodes(context, api, original),
+    what: `reading the config of ${guestLabel(original)}`,
+    order: { kind: 'read-config', path: configPath(original.node, original) },
+  });
+  const [, sha1] = /^([0-9a-f]{40})\b/.exec(text) ?? [];
+  if (sha1 === undefined) throw new FailedError(`the config of ${guestLabel(original)} could not be read`);
+  const { onboot, description } = configFacts(configFromText(text.slice(text.indexOf('\n') + 1)));
+  return { sha1, onboot, note: parseOnbootNote(description) };
+}
+
+/** Writes an original's onboot and note through a root shell. Throws PveError. */
+export async function writeOnbootConfig(
+  context: OperationContext,
+  api: PveApi,
+  original: CopyLocation,
+  { sha1 }: OnbootConfig,
+  { onboot, note }: Pick<OnbootConfig, 'onboot' | 'note'>,
+): Promise<void> {
+  context.operations.assertLease(context.op);
+  await runShellCommand(context, api, {
+    shell: shellOf(context, original.cluster, 'this'),
+    nodes: await shellNodes(context, api, original),
+    what: `change of the onboot of ${guestLabel(original)}`,
+    order: {
+      kind: 'set-onboot',
+      path: configPath(original.node, original),
+      sha1,
+      onboot,
+      note: note === null ? '' : formatOnbootNote(note),
+    },
+  });
+}

@@ -1,0 +1,150 @@
+/**
+ * Makes a standby the next copy: one write to its config gives it the lineage line, the network of its original and its tags.
+ * The write holds only for the config that was read, so of two runners that want the standby only one gets it.
+ */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { firstConnectedNet } from '../../model/cluster/nets.ts';
+import { netsMismatch, standbyName, whyStandbyUnusable } from '../../decide/standby/choose.ts';
+import {
+  FailedError,
+  messageOf,
+  PveError,
+  rethrowUnlessRequestFailed,
+  rethrowUnlessStepFailed,
+} from '../../util/errors.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import type { Operation } from '../../model/operation.ts';
+import { STANDBY_TAG } from '../../model/copies/standby.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { protectBackup } from '../backup/protect.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { copyNotes, copyTags } from './notes.ts';
+import { CancelledError } from '../operation/outcome.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { markRestored } from '../../model/phase.ts';
+
+/** Somebody may change the config at the same moment, but not again and again. */
+const TRIES = 3;
+
+/** The standby can't be used, and nothing of it has been changed, so the backup is restored instead. */
+export class StandbyUnusableError extends FailedError {}
+
+/** Whether the present attempt starts a standby; else it restores. */
+export function startsStandby({ attempt, data }: Operation, { standby }: FailoverAction): boolean {
+  return standby !== undefined && attempt === 0 && data.standbyGone !== true;
+}
+
+/**
+ * Takes the standby, and reads back that it has the network of its original. After a cut it recognises its copy by the line.
+ * Throws StandbyUnusableError when the standby has changed since the decision, Cancelled when another runner has it.
+ */
+export async function promoteStandby(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string> {
+  const { op, operations, runtime, signal, state } = context;
+  const api = await quorateApi(context, copy.cluster);
+  const macs = knownMacs(context.guest, action.from, { clusters: {} }, state.read().containers[op.container]);
+  for (let tries = 1; ; tries += 1) {
+    const refused = await tryPromote(context, api, copy, { action, macs });
+    if (refused === null) break;
+    if (tries === TRIES) throw unusableError(copy, refused);
+  }
+  // From now on other runners see the standby as taken.
+  op.data.takenAt ??= runtime.clock.now();
+  operations.save(op);
+  const nets = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
+  const wrong = netsMismatch(nets, macs);
+  if (wrong !== null || firstConnectedNet(nets) === null)
+    throw new FailedError(
+      `${guestLabel(copy)} on ${copy.node} does not have the network of its original: ${wrong ?? 'its link is down'}`,
+    );
+  op.data.onboot ??= await originalHadOnboot(context, api, copy);
+  markRestored(op);
+  return `the standby ${guestLabel(copy)} on ${copy.node}, which holds ${op.data.volid ?? '?'}, is the next copy`;
+}
+
+/** Protects the backup that the standby was made from, if it still exists. Nothing depends on that. */
+export async function protectStandbyBackup(
+  context: OperationContext,
+  action: FailoverAction,
+): Promise<StepNote> {
+  const { op } = context;
+  try {
+    return await protectBackup(context, action);
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    Object.assign(op.data, { volid: action.volid, backupAt: action.backupAt });
+    return `not needed: the standby holds it (${messageOf(error)})`;
+  }
+}
+
+/** Writes to the config. Returns the refusal, perhaps because the config had changed since it was read; null: the standby is ours. */
+async function tryPromote(
+  context: OperationContext,
+  api: PveApi,
+  copy: AttemptCopy,
+  { action, macs }: { readonly action: FailoverAction; readonly macs: readonly string[] },
+): Promise<PveError | null> {
+  const { op, operations } = context;
+  const there = await readCopy(context, api, copy);
+  // It was taken before a cut.
+  if (there !== null && isCopyOfOperation(context, there, copy)) return null;
+  const line = there === null ? null : parseLineage(there.description);
+  if (line?.container === op.container)
+    throw new CancelledError(
+      `another runner is at it: ${line.operation} has taken ${guestLabel(copy)} on ${copy.node}`,
+    );
+  const standby = there?.standby;
+  const why =
+    there === null || standby === undefined
+      ? 'it is not there any more'
+      : standby.source === action.standby?.volid
+        ? whyStandbyUnusable(standby, macs)
+        : `it holds ${standby.source} now`;
+  if (there === null || standby === undefined || why !== null)
+    throw new StandbyUnusableError(`${standbyName(copy, copy.cluster)} can't be used: ${why ?? ''}`);
+  op.data.tested = standby.tested;
+  operations.save(op);
+  try {
+    await setConfig(context, api, copy, {
+      description: copyNotes(context, copy, action, { phase: 'restored', previous: there.description }),
+      tags: copyTags(there.tags.filter((tag) => tag !== STANDBY_TAG)),
+      nets: standby.nets,
+      digest: standby.digest,
+    });
+    return null;
+  } catch (error) {
+    if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
+    // A right is missing, or only administrators may set our tag, without which other runners would not find the copy.
+    if (error.status === 403) throw unusableError(copy, error);
+    return error;
+  }
+}
+
+function unusableError(copy: AttemptCopy, cause: PveError): StandbyUnusableError {
+  return new StandbyUnusableError(`${standbyName(copy, copy.cluster)} can't be used: ${cause.message}`, {
+    cause,
+  });
+}
+
+/** Whether the original started with its node. If no run has seen that, its backup says so; else the answer is yes. */
+export async function originalHadOnboot(
+  { op, guest, signal }: OperationContext,
+  api: PveApi,
+  { cluster, node }: AttemptCopy,
+): Promise<boolean> {
+  if (op.data.volid === null) return true;
+  try {
+    return (await api.archivedConfig(node, volidInCluster(guest, cluster, op.data.volid), { signal })).onboot;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return true;
+  }
+}

@@ -1,0 +1,182 @@
+/** Restores a copy, and checks that it is ours. For its start see start.ts, for its removal remove.ts. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestKind } from '../../model/cluster/guest-kind.ts';
+import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/copies/lineage.ts';
+import { dataNotInBackup } from '../../decide/leftovers/redundant-copies.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { isHalfRestored } from '../../decide/copies/half-restored.ts';
+import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { isUnknownNode } from '../../pve/http/failure.ts';
+import type { PveApi } from '../../pve/api.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { markRestored } from '../../model/phase.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import { CancelledError } from '../operation/outcome.ts';
+import { replacesRetiredCopy } from './own-vmid.ts';
+import { ownRestoreStatus } from './interrupted-restore.ts';
+import { copyNotes, copyTags } from './notes.ts';
+import { ejectMedia } from './media.ts';
+import { buildRestoreCall } from './restore-call.ts';
+import { runTask } from '../operation/task.ts';
+
+/** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
+export interface AttemptCopy {
+  readonly cluster: string;
+  readonly node: string;
+  readonly vmid: number;
+  readonly type?: GuestKind | undefined;
+  readonly epoch: number;
+}
+
+/** Tries a restore once. Throws as `restoreCopy` does, and PveError when the restore breaks off. */
+export async function restoreOnce(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string> {
+  const { op, guest, operations } = context;
+  if (op.data.volid === null) throw new FailedError(`${op.container}: no backup has been chosen`);
+  const volid = volidInCluster(guest, copy.cluster, op.data.volid);
+  const api = await quorateApi(context, copy.cluster);
+  const archived = await api.archivedConfig(copy.node, volid, { signal: context.signal });
+  await recordBackupCompleteness(context, action, archived.config);
+  const description = copyNotes(context, copy, action, { phase: 'restored', previous: archived.description });
+  try {
+    await runTask(context, record, {
+      cluster: copy.cluster,
+      node: copy.node,
+      type: copy.type,
+      verb: 'restore',
+      work: { storage: guestForCluster(guest, copy.cluster).backup.storage, bytes: op.data.backupSize },
+      vmid: copy.vmid,
+      ...buildRestoreCall(
+        context,
+        record,
+        copy,
+        archived.config,
+        { vmid: copy.vmid, volid, description, tags: copyTags(archived.tags) },
+        async () => action.ownVmid !== undefined && replacesRetiredCopy(context, action.ownVmid),
+      ),
+    });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, context.signal);
+    const there = await readCopy(context, api, copy);
+    // There is no copy, and the retired one that it was to replace is untouched.
+    if (there === null || (action.ownVmid !== undefined && isRetired(there) && there.lock === null))
+      throw error;
+    if ((await ownRestoreStatus(context, copy, there)) !== null) throw error;
+    assertOwnCopy(context, there, copy, error);
+    if (there.lock !== null) throw error;
+  }
+  const made = await readCopy(context, api, copy);
+  if (made !== null) assertOwnCopy(context, made, copy);
+  if (made?.node !== copy.node)
+    throw new FailedError(`${guestLabel(copy)} is not on ${copy.node} after its restore`);
+  if (made.onboot)
+    throw new FailedError(`${guestLabel(copy)} on ${copy.node} has onboot=1 after its restore`);
+  await ejectMedia(context, api, made);
+  markRestored(op);
+  op.data.onboot ??= archived.onboot;
+  operations.save(op);
+  context.turns.over();
+  const over = action.ownVmid?.over ?? null;
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}${over === null ? '' : `, in the place of the one before`}`;
+}
+
+/** Notes whether the backup holds all data of the source that was stopped for it. If so, the source may be removed some day. */
+async function recordBackupCompleteness(
+  { op, apis, guest, signal }: OperationContext,
+  { from }: FailoverAction,
+  config: ArchivedConfig,
+): Promise<void> {
+  const { volid, ownBackup, whole } = op.data;
+  if (volid === null || ownBackup == null || whole === volid) return;
+  // Another cluster may call its storage otherwise, so only the archives are compared.
+  if (archiveOf(volid) !== archiveOf(ownBackup)) return;
+  const { storage } = guestForCluster(guest, from.cluster).backup;
+  try {
+    const leftOut = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
+    if (leftOut !== undefined && dataNotInBackup(config, leftOut).length === 0) op.data.whole = volid;
+  } catch (error) {
+    // If this is not known, only a person may remove the source.
+    rethrowUnlessRequestFailed(error, signal);
+  }
+}
+
+/**
+ * Throws when the vmid is taken, or when a restore that was adopted after a lost answer turns out to be another runner's:
+ * Cancelled when that runner is making the same copy, BlockedError when the container is somebody else's.
+ */
+function assertOwnCopy(
+  context: OperationContext,
+  there: GuestDetail,
+  copy: AttemptCopy,
+  cause?: unknown,
+): void {
+  const { op } = context;
+  const line = parseLineage(there.description);
+  // Another runner may be restoring from this backup, so it stays protected.
+  if (!isCopyOfOperation(context, there, copy)) op.data.weProtected = false;
+  if (
+    line !== null &&
+    line.operation !== op.id &&
+    line.container === op.container &&
+    line.epoch === copy.epoch
+  )
+    throw new CancelledError(
+      `another runner is at it: ${line.operation} has made ${guestLabel(copy)} on ${there.node}, epoch ${line.epoch}`,
+    );
+  // A restore writes the description at its end. Until then the copy has that of the guest that it replaces.
+  if (isHalfRestored(there) && (line === null || isRetired(there)))
+    throw new CancelledError(
+      `${guestLabel(copy)} is being made on ${there.node} right now: another runner may be at work`,
+    );
+  if (!isCopyOfOperation(context, there, copy))
+    throw new BlockedError(
+      `${op.container}: vmid ${copy.vmid} is taken by a guest on ${there.node} that this operation did not make: another runner may be at work`,
+      { cause },
+    );
+}
+
+/** The copy as its node says, or null when it isn't there. */
+export async function readCopy(
+  context: OperationContext,
+  api: PveApi,
+  copy: Omit<AttemptCopy, 'epoch'>,
+): Promise<GuestDetail | null> {
+  const { guests } = await api.resources({ signal: context.signal });
+  const listed = guests.find((g) => g.vmid === copy.vmid);
+  try {
+    return await api.guestDetail(listed?.node ?? copy.node, copy.vmid, { signal: context.signal });
+  } catch (error) {
+    // After `pvecm delnode` the config stays. The refusal to read it must not pass for its absence.
+    if (listed !== undefined && isUnknownNode(error))
+      throw new PveError(error.message, { outcome: 'not-sent', cause: error });
+    if (error instanceof PveError && error.outcome === 'refused') return null;
+    throw error;
+  }
+}
+
+/**
+ * Whether the copy is ours: a journalled operation made it, by default this one (its line says so), and the line names this
+ * very cluster, node and vmid.
+ */
+export function isCopyOfOperation(
+  { op }: OperationContext,
+  detail: GuestDetail,
+  copy: AttemptCopy,
+  madeBy = op.id,
+): boolean {
+  const line = parseLineage(detail.description);
+  return (
+    line !== null &&
+    line.operation === madeBy &&
+    line.container === op.container &&
+    lineageMatchesGuest(line, { ...copy, node: detail.node })
+  );
+}

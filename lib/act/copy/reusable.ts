@@ -1,0 +1,145 @@
+/**
+ * Keeps a copy that was restored for a dead node, but may not be started since the original is back. It stays until the
+ * container answers (decide/copies/reusable.ts). Its line says so to all runners; only those that share this state take it over.
+ */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { attemptsOf } from '../../model/copies/abandoned-copy.ts';
+import { isAttempt } from '../../decide/copies/find-copies.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { markRestored } from '../../model/phase.ts';
+import { rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
+import { originalHadOnboot } from './promote-standby.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from './restore-once.ts';
+import { removeUnstarted } from './remove.ts';
+import { forgetAttemptAt, recordAttempt } from './abandoned.ts';
+import { copyNotes } from './notes.ts';
+
+/** Keeps the copy of an operation that is being undone, and says so; null: the copy has to be deleted. Idempotent. */
+export async function retainForReuse(
+  context: OperationContext,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string | null> {
+  const { op, runtime, state } = context;
+  const isSecond = attemptsOf(state.read().containers[op.container]).some(
+    (attempt) => !isSameLocation(attempt, copy),
+  );
+  if (!isReusable(context, copy, action) || isSecond) return null;
+  try {
+    const api = await quorateApi(context, copy.cluster);
+    const there = await readCopy(context, api, copy);
+    if (there?.status !== 'stopped' || there.lock !== null || !isCopyOfOperation(context, there, copy))
+      return null;
+    const attempt: Copy = {
+      ...copy,
+      phase: 'restored',
+      since: runtime.clock.now(),
+      operation: op.id,
+      source: parseLineage(there.description)?.source,
+      kept: true,
+    };
+    await recordAttempt(context, attempt);
+    const description = copyNotes(context, copy, action, {
+      phase: 'restored',
+      kept: true,
+      previous: there.description,
+    });
+    await setConfig(context, api, copy, { description });
+    return `${guestLabel(copy)} stays on ${copy.node}, stopped, until ${op.container} answers: another failover need not restore it`;
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    await forgetAttemptAt(context, copy);
+    return null;
+  }
+}
+
+/**
+ * Whether the copy is worth keeping: nothing is wrong with it, and its backup may be needed unchanged, since the source was
+ * dead and nobody has backed it up since.
+ */
+function isReusable({ op }: OperationContext, copy: AttemptCopy, action: FailoverAction): boolean {
+  const { restored, startAsked, moved, undoing } = op.data;
+  return (
+    restored &&
+    !startAsked &&
+    !action.sourceAlive &&
+    moved === null &&
+    action.ownVmid === undefined &&
+    copy.vmid !== action.standby?.vmid &&
+    (undoing?.kind === 'blocked' || undoing?.kind === 'cancelled')
+  );
+}
+
+/**
+ * Makes a kept copy the next one, if it holds the very backup that would be restored there; null: it does not. After a cut it
+ * recognises its copy by the line.
+ */
+export async function adoptReusableCopy(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<string | null> {
+  const { op, turns } = context;
+  const { kept } = action;
+  if (kept === undefined || record.task !== null) return null;
+  // From now on the copy may be started, or another one takes its place.
+  await forgetReusableCopy(context, kept);
+  if (!matchesRestore(context, copy, kept)) return null;
+  const api = await quorateApi(context, copy.cluster);
+  const there = await readCopy(context, api, copy);
+  if (there === null) return null;
+  if (!isCopyOfOperation(context, there, copy)) {
+    const isKept = kept.operation !== null && isCopyOfOperation(context, there, copy, kept.operation);
+    if (!isKept || there.status !== 'stopped' || there.lock !== null) return null;
+    const description = copyNotes(context, copy, action, {
+      phase: 'restored',
+      previous: there.description,
+    });
+    await setConfig(context, api, copy, { description });
+  }
+  op.data.onboot ??= await originalHadOnboot(context, api, copy);
+  markRestored(op);
+  turns.over();
+  return `${guestLabel(copy)} on ${copy.node} holds ${op.data.volid ?? '?'} already, restored by ${kept.operation ?? '?'}`;
+}
+
+/** Deletes a kept copy that can't be used, since it has the vmid and the room of the next one. */
+export async function removeConflictingCopy(
+  context: OperationContext,
+  copy: AttemptCopy,
+  { kept }: FailoverAction,
+): Promise<void> {
+  if (kept === undefined || matchesRestore(context, copy, kept)) return;
+  await runStep(context, { name: 'remove kept copy', run: (c, r) => removeReusableCopy(c, r, kept) });
+}
+
+function matchesRestore({ op }: OperationContext, copy: AttemptCopy, kept: Copy): boolean {
+  return (
+    isSameLocation(kept, copy) &&
+    kept.epoch === copy.epoch &&
+    archiveOf(kept.source ?? '') === archiveOf(op.data.volid ?? '?')
+  );
+}
+
+/** Deletes a kept copy that nobody needs any more. */
+export async function removeReusableCopy(
+  context: OperationContext,
+  record: StepRecord,
+  kept: Copy,
+): Promise<string> {
+  const message = await removeUnstarted(context, record, kept, kept.operation ?? undefined);
+  await forgetReusableCopy(context, kept);
+  return message;
+}
+
+async function forgetReusableCopy(context: OperationContext, kept: Copy): Promise<void> {
+  const { state, op } = context;
+  if (isAttempt(kept, state.read().containers[op.container])) await forgetAttemptAt(context, kept);
+}

@@ -1,0 +1,31 @@
+/** Finds out what an older copy may hold that exists nowhere else. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { whyNotRedundant } from '../../decide/leftovers/redundant-copies.ts';
+import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import type { Copy } from '../../model/decision.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import type { ActContext } from '../operation/context.ts';
+
+/** Why a superseded copy may hold something of its own, by its node's answer now; null: it holds nothing. */
+export async function whyMayHoldUniqueData(
+  { apis, signal }: ActContext,
+  { guest, copies, observation }: Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>,
+  old: Copy,
+): Promise<string | null> {
+  const { cluster, node, vmid } = old;
+  const api = apis.get(cluster);
+  const detail = detailOf(observation.clusters[cluster], old);
+  if (api === undefined || detail === undefined) return `${guestLabel(old)} can't be read`;
+  try {
+    const [tasks, snapshots] = await Promise.all([
+      api.tasks(node, { vmid, since: 0 }, { signal }),
+      api.inspect.snapshots(node, old, { signal }),
+    ]);
+    const about = { container: guest.name, old, copies, observation, detail };
+    return whyNotRedundant({ ...about, tasks, snapshots: snapshots.map(({ name }) => name) });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return messageOf(error);
+  }
+}

@@ -1,0 +1,202 @@
+/** Begins operations, and goes on with those that were cut. */
+import type { Decision } from '../../model/decision.ts';
+import { startedText } from '../../decide/times/estimates.ts';
+import {
+  BlockedError,
+  FailedError,
+  LockedError,
+  messageOf,
+  DeferredError,
+  StateError,
+  isResumable,
+} from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
+import { emptyGuestState } from '../../model/state/state.ts';
+import type { Operation } from '../../model/operation.ts';
+import { describeOwner } from '../../state/lock/owner.ts';
+import { formatAgo } from '../../util/units.ts';
+import { guestFromJournal } from '../operation/journal-guest.ts';
+import type { ActContext } from '../operation/context.ts';
+import { operationAgeMs, recordWait } from '../operation/age.ts';
+import { clearHandOver } from '../operation/hand-over.ts';
+import { withHeartbeat, waitForOwnerHeartbeat } from '../operation/heartbeat.ts';
+import { estimatorFromJournals } from '../operation/journals.ts';
+import { finishInterrupted, runningTaskText } from '../operation/manual-operation.ts';
+import { finishOperation } from '../operation/end.ts';
+import { abandonCopy, actionOf, runFailover, failoverStepNames } from './failover.ts';
+import { inPlaceSteps, runInPlace } from './in-place.ts';
+import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
+import { createOperation } from '../operation/create.ts';
+import type { OperationOutcome } from '../operation/outcome.ts';
+import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
+
+/** A resumed operation older than this ends as `error`, since too much may have changed; but not one that has succeeded. */
+const RESUME_LIMIT_MS = 2 * 3_600_000;
+
+/** A decision to carry out. */
+export interface BeginOptions {
+  readonly guest: ProtectedGuest;
+  readonly decision: Decision;
+}
+
+/**
+ * Journals a new operation for a decision that acts. Throws LockedError when the container has one already, and QueuedError when
+ * it has to wait.
+ */
+export async function beginOperation(
+  context: ActContext,
+  { guest, decision }: BeginOptions,
+): Promise<Operation> {
+  const { runtime, state } = context;
+  const kind = decision.kind;
+  if (kind !== 'failover' && kind !== 'start' && kind !== 'restart')
+    throw new FailedError(`${guest.name}: nothing to do (${kind})`);
+  const record = state.read().containers[guest.name] ?? emptyGuestState();
+  const { action } = decision;
+  const estimate =
+    action === null ? null : estimatorFromJournals(context).wayBack(action, null, hasOnlyStatusCheck(guest));
+  const data = {
+    detectedAt: record.firstFailureAt,
+    inPlace: kind === 'failover' ? null : decision.current,
+    turn: action === null || !acquiresSlotLater(action),
+    ...(estimate == null
+      ? {}
+      : { expected: { ms: estimate.restoreMs + estimate.answerMs, answers: estimate.answers } }),
+  };
+  const op = createOperation(context, guest, { kind, reason: decision.why, action, data }, (running) => {
+    const why = action === null ? null : whyQueued(context, action, running);
+    if (why !== null) throw new QueuedError(`${guest.name} waits for its turn: ${why}`);
+  });
+  context.reporter.report({
+    kind: 'operation-started',
+    operation: op.id,
+    of: op.kind,
+    container: op.container,
+    what: startedText(op),
+    steps: stepsOf(op),
+    since: op.data.detectedAt,
+    byHand: action !== null && action.mode !== 'automatic',
+  });
+  if (kind !== 'failover')
+    await state.update((s) => {
+      const current = s.containers[guest.name] ?? emptyGuestState();
+      s.containers[guest.name] = {
+        ...current,
+        ...(current.restartedAt === null ? { calledOff: undefined } : {}),
+        restartedAt: runtime.clock.now(),
+        failures: 0,
+        firstFailureAt: current.firstFailureAt,
+      };
+    });
+  return op;
+}
+
+/** Takes over an operation whose owner is dead, or goes on with our own. Throws LockedError when its owner lives. */
+export async function takeOverOperation(context: ActContext, op: Operation): Promise<void> {
+  await waitForOwnerHeartbeat(context, op);
+  if (!context.operations.claim(op))
+    throw new LockedError(
+      `${op.id} (${op.container}) is being worked on by ${describeOwner(op.lease)}, or has just ended`,
+      { hint: `\`proxwarden history ${op.container}\` shows how far it is` },
+    );
+  context.reporter.report({
+    kind: 'operation-resumed',
+    operation: op.id,
+    container: op.container,
+    after: lastCompletedStep(op, 'its beginning'),
+    steps: stepsOf(op),
+  });
+}
+
+/** The names of the steps, for a progress display; none for an operation that is given up. */
+function stepsOf(op: Operation): string[] {
+  if (op.kind === 'failover') return failoverStepNames(actionOf(op));
+  return op.kind === 'start' || op.kind === 'restart' ? inPlaceSteps(op.kind) : [];
+}
+
+/** Carries an operation to its end, and records that. When the signal aborts, the operation stays in the journal and is resumed later. */
+export async function executeOperation(context: ActContext, op: Operation): Promise<OperationOutcome> {
+  const operation: OperationContext = { ...context, op, guest: guestFromJournal(op) };
+  const begunAt = context.runtime.clock.now();
+  let outcome: OperationOutcome;
+  try {
+    outcome = await context.turns.carrying(op.id, () => run(operation));
+  } catch (error) {
+    if (context.signal?.aborted === true) {
+      context.operations.save(op);
+      const more = runningTaskText(operation);
+      throw new FailedError(
+        `${op.id} (${op.container}) was interrupted after ${lastCompletedStep(op)}; its progress is in the journal${more === null ? '' : `, ${more}`}`,
+        { hint: resumeHint(op), cause: error },
+      );
+    }
+    if (error instanceof StateError)
+      throw new StateError(
+        `${op.id} (${op.container}) has stopped after ${lastCompletedStep(op)}: ${messageOf(error)}; nothing more of it was asked for`,
+        { hint: resumeHint(op), cause: error },
+      );
+    if (error instanceof DeferredError) {
+      // An operation does not age while it waits for others.
+      recordWait(op, begunAt, context.runtime.clock.now());
+      context.operations.save(op);
+      clearHandOver(operation, op);
+    }
+    if (isResumable(error, context)) throw error;
+    await abandonCopy(operation);
+    outcome = { status: error instanceof NoQuorumError ? 'failed' : 'error', text: messageOf(error) };
+  }
+  await finishOperation(operation, outcome);
+  return outcome;
+}
+
+function lastCompletedStep(op: Operation, none = 'no step'): string {
+  return op.steps.findLast((s) => s.status === 'done')?.name ?? none;
+}
+
+function resumeHint(op: Operation): string {
+  return `the next \`proxwarden check-and-failover\` goes on with it, or \`proxwarden failover ${op.container} --resume ${op.id}\``;
+}
+
+async function run(context: OperationContext): Promise<OperationOutcome> {
+  const { op, runtime } = context;
+  switch (op.kind) {
+    case 'backup':
+    case 'prune':
+    case 'restore':
+    case 'reconcile':
+    case 'cleanup':
+    case 'drill':
+    case 'standby':
+    case 'rehearsal':
+      return withHeartbeat(context, () => finishInterrupted(context));
+    case 'failover':
+    case 'start':
+    case 'restart':
+      break;
+  }
+  // A copy whose service has answered is a success, however late the remaining steps are done (rule 8). None of them starts
+  // anything.
+  const succeeded = op.kind === 'failover' && op.data.verifiedAt !== null;
+  if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
+    await abandonCopy(context);
+    return {
+      status: 'error',
+      text: `it was begun ${formatAgo(op.createdAt, runtime.clock.now())}, too long ago to go on with it: see what there is of ${op.container} now`,
+    };
+  }
+  return op.kind === 'failover' ? runFailover(context, actionOf(op)) : runInPlace(context, op.kind);
+}
+
+/** Throws the error that an outcome means for the process; nothing for `done`. */
+export function assertDone(op: Operation, outcome: OperationOutcome): void {
+  const text = `${op.container}: ${op.id} ${outcome.status}: ${outcome.text}`;
+  if (outcome.status === 'error')
+    throw new FailedError(text, {
+      hint: `\`proxwarden status ${op.container}\`; when it is mended, \`proxwarden ack ${op.container}\``,
+    });
+  // The operation was undone after a failure, so the person did not get the requested result.
+  if (outcome.status === 'failed' || (outcome.status === 'cancelled' && op.data.undoing?.kind === 'failed'))
+    throw new FailedError(text, { hint: `\`proxwarden status ${op.container}\`` });
+  if (outcome.status === 'cancelled') throw new BlockedError(text);
+}

@@ -1,0 +1,277 @@
+/**
+ * Undoes a failover. The original wins as long as the copy's start has not been asked for, and again when every started copy
+ * has been given up.
+ */
+import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { requiredLevel } from '../../decide/proof/proof.ts';
+import { isBareVm } from '../../decide/copies/half-restored.ts';
+import { powerOffAdvice } from '../../decide/nodes/power-off-advice.ts';
+import {
+  BlockedError,
+  messageOf,
+  DeferredError,
+  ProxwardenError,
+  PveError,
+  isResumable,
+} from '../../util/errors.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import { removeBackupProtection } from '../backup/protect.ts';
+import { removeGuard } from '../original/ha-guard.ts';
+import { restoreOnbootByShell, startUnguarded } from '../original/restore-onboot.ts';
+import { isCopyOfOperation, readCopy, type AttemptCopy } from '../copy/restore-once.ts';
+import { hasOwnVmid, removePartialVm, removeUnstarted } from '../copy/remove.ts';
+import { ownRestoreStatus } from '../copy/interrupted-restore.ts';
+import {
+  asAttempt,
+  forgetAttemptAt,
+  isAbandoned,
+  copiesAbandonedBy,
+  recordAttempt,
+} from '../copy/abandoned.ts';
+import { unreachableCopies } from '../original/unreachable-copies.ts';
+import { pauseWithoutQuorum } from './quorum.ts';
+import { retainForReuse } from '../copy/reusable.ts';
+import { fenceNode } from '../fence/fence.ts';
+import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
+import { moveConfigBack } from '../original/move-config.ts';
+import { errorToCause, ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
+import { hasCompetingCopy } from '../copy/competing-copy.ts';
+import { restartSource, stopSource } from '../original/source.ts';
+import { HiddenClusterError } from '../copy/start-gate.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { StepNote } from '../../model/step-note.ts';
+import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
+
+/**
+ * Puts everything back, and says how the operation has ended. `copy`: a copy that was perhaps restored but never asked to
+ * start, or one that was given up and is out of the way already, unless its node is silent. Throws DeferredError when a stopped source
+ * may not be started again as long as that copy's node is silent.
+ */
+export async function rollBack(
+  context: OperationContext,
+  action: FailoverAction,
+  cause: unknown,
+  copy: AttemptCopy,
+): Promise<OperationOutcome> {
+  const { op } = context;
+  // The present attempt has a vmid until its copy has been removed.
+  const begun = hasBegun(op, 'restore') && (op.data.started.length === 0 || op.data.vmid !== null);
+  beginRollback(op, errorToCause(cause));
+  const retired = action.sourceAlive && hasBegun(op, 'retire');
+  let unproven: readonly Copy[] = [];
+  let proven: readonly Copy[] = [];
+  // `needed` is called when its step comes, since it depends on what became of the copy.
+  const steps: readonly (Step & { readonly needed: () => boolean | Promise<boolean> })[] = [
+    {
+      name: 'undo: copy',
+      needed: () => begun,
+      run: async (c, r) => (await retainForReuse(c, copy, action)) ?? withdrawCopy(c, r, copy, action),
+    },
+    {
+      name: 'undo: config',
+      needed: () => op.data.moved !== null,
+      run: (c) => moveConfigBack(c, action.from),
+    },
+    {
+      name: 'undo: guard',
+      needed: () => op.data.guard !== null,
+      run: (c, r) => rollBackGuard(c, r, action, copy),
+    },
+    {
+      name: 'undo: fence',
+      async needed() {
+        if (!op.data.weStopped || (action.from.epoch === 0 && copiesAbandonedBy(context).length === 0))
+          return false;
+        ({ proven, unproven } = await unreachableCopies(context, action.from));
+        return unproven.some((one) => mayPowerOff(context, one));
+      },
+      async run(c) {
+        const message: string[] = [];
+        const byNode = new Map(unproven.map((one) => [`${one.cluster}/${one.node}`, one]));
+        for (const one of byNode.values())
+          if (mayPowerOff(c, one)) message.push(await fenceUnreachableTarget(c, one));
+        return message.join('; ');
+      },
+    },
+    {
+      name: 'undo: source',
+      needed: () => op.data.weStopped || retired,
+      run: (c, r) => restartSource(c, r, action),
+    },
+    { name: 'undo: protection', needed: () => op.data.weProtected, run: (c) => removeBackupProtection(c) },
+  ];
+  const failures = new Map<string, unknown>();
+  for (const step of steps) {
+    if (!(await step.needed())) continue;
+    try {
+      await runStep(context, step);
+    } catch (error) {
+      if (isResumable(error, context)) throw error;
+      await pauseWithoutQuorum(context, action, error);
+      failures.set(step.name, error);
+    }
+  }
+  const stays = failures.get('undo: source');
+  if (stays instanceof HiddenClusterError)
+    throw deferredError(
+      context,
+      action,
+      stays,
+      'make that cluster reachable, or make sure that it is off and type `proxwarden fence confirm NODE`',
+    );
+  const [obstacle] = [
+    ...unproven,
+    ...proven,
+    ...(stays instanceof NoQuorumError ? copiesAbandonedBy(context) : []),
+  ];
+  // If the source's own node has failed meanwhile, the operation ends, so that a failover can follow.
+  if ((stays instanceof BlockedError || stays instanceof NoQuorumError) && obstacle !== undefined)
+    throw deferredError(context, action, stays, recoverNodeAdvice(context, obstacle));
+  // The fence was to raise the proof. The source is started now, so the proof was good enough.
+  failures.delete('undo: fence');
+  if (failures.size > 0)
+    return {
+      status: 'failed',
+      text: `${messageOf(cause)}; and it could not be undone: ${[...failures].map(([name, error]) => `${name}: ${messageOf(error)}`).join('; ')}`,
+    };
+  const { from } = action;
+  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} runs on ${from.node} again` : ''}`;
+  // A copy whose node has failed says nothing about the checks.
+  const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
+  if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
+    return { status: 'error', whileAlive: true, text: `${text}: ${failsEverywhereAdvice(context)}` };
+  if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
+  return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };
+}
+
+/** Advice when the same service fails on every node: the copies have their data and their check in common. */
+function failsEverywhereAdvice({ guest: { name, checks } }: OperationContext): string {
+  return `no copy has answered either, so see first whether the ${checks.length === 1 ? 'check is' : 'checks are'} right (\`proxwarden check ${name}\`)`;
+}
+
+/**
+ * Destroys a copy that was never asked to start, and stops and keeps one that was. If that is impossible, because its node is
+ * silent or its restore was cut short, the copy is remembered, so that later runs take it into account.
+ */
+export async function withdrawCopy(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+  action: FailoverAction,
+): Promise<StepNote> {
+  const { op } = context;
+  const attempt = asAttempt(context, copy, action);
+  try {
+    const there = op.data.startAsked
+      ? null
+      : await readCopy(context, await quorateApi(context, copy.cluster), copy);
+    const restore = await ownRestoreStatus(context, copy, there);
+    if (there !== null && restore !== null && attempt !== null) {
+      if (restore === 'interrupted' && isBareVm(there) && !hasOwnVmid(context, copy))
+        return await removePartialVm(context, record, copy);
+      // The half-restored copy has the vmid, so the original can't have it back before a person has removed that copy.
+      if (op.data.moved !== null) throw partialCopyError(context, copy);
+      await recordAttempt(context, { ...attempt, unstarted: true });
+      return `${guestLabel(copy)} stays on ${copy.node}: its restore was cut short${there.lock === null ? '' : ', and it is locked'}`;
+    }
+    const message = op.data.startAsked
+      ? await stopSource(context, record, { from: copy, hard: true })
+      : await removeUnstarted(context, record, copy);
+    if (isAbandoned(context, copy)) await forgetAttemptAt(context, copy);
+    return message;
+  } catch (error) {
+    if (isResumable(error, context)) throw error;
+    await pauseWithoutQuorum(context, action, error);
+    if (!isUnreachableError(error)) throw error;
+    if (attempt === null) return `nothing was restored on ${copy.node}`;
+    // Here, too, nothing else can be done before that node is back.
+    if (op.data.moved !== null) throw deferredError(context, action, error, `bring ${copy.node} back`);
+    await recordAttempt(context, attempt);
+    return `${guestLabel(copy)} stays for now, since ${copy.node} does not answer (${messageOf(error)}); ProxWarden removes it when that node is back`;
+  }
+}
+
+/** Whether nothing was heard of the copy's node, or of its whole cluster. */
+function isUnreachableError(error: unknown): error is PveError | NoQuorumError {
+  return error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused');
+}
+
+/**
+ * Whether a silent target may be powered off. As for a failover, fencing has to be automatic, and its proof has to be worth
+ * more than the node's silence.
+ */
+export function mayPowerOff({ guest, inventory }: OperationContext, at: Target): boolean {
+  return (
+    guest.failover.auto &&
+    requiredLevel(guest.failover) > 1 &&
+    fencesOf(inventory, at).some((config) => config.driver !== 'manual')
+  );
+}
+
+/** Powers off a target that does not answer. One that answers says itself what runs there. Throws as `fenceNode` does. */
+export async function fenceUnreachableTarget(
+  context: OperationContext,
+  { cluster, node }: Target,
+): Promise<string> {
+  const { apis, guest, signal } = context;
+  const responds = await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 3_000 });
+  return responds === true ? `${node} answers, and stays on` : fenceNode(context, guest, { cluster, node });
+}
+
+function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: Target): string {
+  return `bring ${node} back, or ${powerOffAdvice(inventory, `${cluster}/${node}`)}`;
+}
+
+/** `todo`: the next step for a person. */
+function deferredError(
+  { op }: OperationContext,
+  { from }: FailoverAction,
+  why: ProxwardenError,
+  todo: string,
+): DeferredError {
+  return new DeferredError(
+    `${op.container}: ${op.id} can't be undone yet, ${copyName(from)} stays stopped: ${messageOf(why)}`,
+    {
+      hint: `${todo}: the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
+      cause: why,
+    },
+  );
+}
+
+function partialCopyError({ op }: OperationContext, { node, vmid, type }: AttemptCopy): DeferredError {
+  return new DeferredError(
+    `${op.container}: ${op.id} can't be undone yet: ${guestLabel({ vmid, type })} on ${node} is left over from its restore, which was cut short`,
+    {
+      hint: `on ${node}, \`${guestCommand({ vmid, type }, 'unlock')}\`, \`${guestCommand({ vmid, type }, 'destroy')}\` (which also deletes the permissions and pool membership of that vmid): the next \`proxwarden check-and-failover\` then puts the original back`,
+    },
+  );
+}
+
+async function rollBackGuard(
+  context: OperationContext,
+  record: StepRecord,
+  action: FailoverAction,
+  copy: AttemptCopy,
+): Promise<string> {
+  // Another runner has found our guard, relies on it, and is making or running the copy.
+  const isOwn = copiesAbandonedBy(context).some(
+    (left) => isSameLocation(left, copy) && left.unstarted === true,
+  );
+  const there = isOwn ? null : await readCopy(context, await quorateApi(context, copy.cluster), copy);
+  if (there !== null && !isCopyOfOperation(context, there, copy))
+    return `the guard stays: ${guestLabel(copy)} on ${there.node} is another runner's copy, and needs it`;
+  if (action.standby !== undefined && (await hasCompetingCopy(context, action)))
+    return `the guard stays: another runner makes a copy, and needs it`;
+  const api = await quorateApi(context, action.from.cluster);
+  const isRemoved = await removeGuard(context, api, action.from, context.op.id);
+  const message = await restoreOnbootByShell(context, record, api, action.from);
+  if (message !== null) return message;
+  // The source is started even if there is no guard left to remove: the runner that removed it may have been killed before the
+  // start.
+  const started = action.sourceAlive ? null : await startUnguarded(context, record, api, action.from);
+  return `${isRemoved ? 'the guard is removed' : 'there is no guard to remove'}${started === null ? '' : `; ${started}`}`;
+}

@@ -1,0 +1,274 @@
+/** Lets a person power a node off or on. Nothing automatic uses this, and nothing else ever powers a node on (rule 5). */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { FailedError, InputError, StateError } from '../../util/errors.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { recordFenceVerified } from '../../decide/nodes/verified-fences.ts';
+import type { FenceConfig } from '../../model/inventory/fence.ts';
+import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
+import { quorateWithout } from '../../decide/nodes/quorum-without.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { Operation } from '../../model/operation.ts';
+import type { ActContext } from '../operation/context.ts';
+import { listed } from '../../util/text.ts';
+import { powerSwitches } from '../../fence/driver.ts';
+import type { PowerSwitch } from '../../fence/switch.ts';
+import { refuseOutdatedBoot } from './outdated-boot.ts';
+import { viewOf } from './overview.ts';
+import { createPveFence } from './pve.ts';
+import { createSshFence } from './ssh.ts';
+import type { NodeRef } from './confirm.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
+import { switchPower } from './switch-power.ts';
+
+/** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */
+const SHUT_DOWN_WITHIN_MS = 240_000;
+const POLL_MS = 1_000;
+/** A node that has just lost its power may still seem to answer. */
+const OFFLINE_WITHIN_MS = 15_000;
+
+interface PowerRequest {
+  readonly place: NodeRef;
+  /** The word that was typed after --yes. */
+  readonly yes: string | undefined;
+  /** Uses only this driver. */
+  readonly driver: string | undefined;
+  /** Only says what would be done. */
+  readonly dryRun: boolean;
+  /** Powers on a node although it would get quorum with outdated configs. */
+  readonly force?: boolean;
+}
+
+interface Candidate extends PowerSwitch {
+  readonly config: FenceConfig;
+  /** A device reports its "off", so that this is a proof. */
+  readonly proves: boolean;
+}
+
+/**
+ * Powers a node off with the first driver that succeeds. Throws InputError until the node's name has been typed once more, and
+ * lists what would go down; FailedError when no driver succeeds.
+ */
+export async function powerOffManually(context: ActContext, request: PowerRequest): Promise<string> {
+  const { place } = request;
+  const { cluster, node } = place;
+  const view = await viewOf(context, cluster);
+  const consequences = consequencesOf(view, node);
+  if (request.dryRun) return preview(request, 'off', consequences, selectDrivers(context, request, view));
+  assertNameConfirmed(request, 'off', consequences);
+  const candidates = selectDrivers(context, request, view);
+  const wasOnline = view !== null && apiResponds(view, node);
+  if (candidates.some((driver) => driver.proves)) await recordFenceAttempt(context, place, view);
+  const failures: string[] = [];
+  for (const driver of candidates) {
+    const { trouble, read } = await switchPower(context, driver, {
+      send: () => driver.off(context.signal),
+      isDone: (power) => (driver.proves ? power === 'off' : power !== 'on'),
+      ...(driver.proves ? {} : { withinMs: SHUT_DOWN_WITHIN_MS }),
+    });
+    if (driver.proves && read.power === 'off') {
+      await recordPowerChange(context, place, 'off');
+      const text = `${node} is off: ${driver.name} has read back ${read.detail}`;
+      return wasOnline ? `${text}${await waitUntilOffline(context, place, driver)}` : text;
+    }
+    if (!driver.proves && trouble === null && read.power !== 'on')
+      return `${node} was told to shut down and is silent now (${driver.name}); that is no proof that it is off: make sure that it is, then \`proxwarden fence confirm ${cluster}/${node}\``;
+    failures.push(
+      `${driver.name}: ${trouble ?? 'told to switch off'}, and it says ${read.power} (${read.detail})`,
+    );
+  }
+  throw new FailedError(`${node} could not be powered off: ${failures.join('; ')}`);
+}
+
+/** Powers a node on. Throws as `powerOffManually` does, and BlockedError while an operation relies on the node being off. */
+export async function powerOnManually(context: ActContext, request: PowerRequest): Promise<string> {
+  const { node } = request.place;
+  if (!request.dryRun) assertNameConfirmed(request, 'on', []);
+  if (request.force !== true) await refuseOutdatedBoot(context, request.place);
+  const waiting = await operationsToCancel(context, request.place);
+  const failures: string[] = [];
+  const able = selectDrivers(context, request, null).filter(({ on }) => on !== null);
+  if (request.dryRun && able.length > 0)
+    return preview(
+      request,
+      'on',
+      waiting.map((op) => `would cancel ${waitingText(op)}`),
+      able,
+    );
+  const cancelled = able.length === 0 ? [] : await revokeFenceProof(context, request.place, waiting);
+  for (const op of cancelled)
+    context.reporter.report({
+      kind: 'note',
+      level: 'warn',
+      container: op.container,
+      text: `cancelled ${waitingText(op)}`,
+    });
+  for (const driver of able) {
+    const { trouble, read } = await switchPower(context, driver, {
+      send: async () => driver.on?.(context.signal),
+      isDone: (power) => power === 'on',
+    });
+    if (read.power === 'on') {
+      await recordPowerChange(context, request.place, 'on');
+      return `${node} has power: ${driver.name} has read back ${read.detail}${request.force === true ? '' : '; it starts what it has, and the next run stops what has moved elsewhere'}`;
+    }
+    failures.push(`${driver.name}: ${trouble ?? 'ordered on'}, and it says ${read.power} (${read.detail})`);
+  }
+  throw new FailedError(
+    `${node} could not be powered on: ${failures.join('; ') || 'no driver of it can switch on'}`,
+  );
+}
+
+function waitingText({ id, container }: Operation): string {
+  return `the failover ${id} of ${container}, which is waiting for quorum`;
+}
+
+function preview(
+  { place: { node } }: PowerRequest,
+  turn: 'off' | 'on',
+  consequences: readonly string[],
+  drivers: readonly Candidate[],
+): string {
+  const means = drivers.map(({ name }) => name).join(', then ');
+  return [`would power ${node} ${turn} by ${means}`, ...consequences, 'nothing was switched'].join('; ');
+}
+
+function assertNameConfirmed(
+  { place, yes }: PowerRequest,
+  turn: 'off' | 'on',
+  consequences: readonly string[],
+): void {
+  const { cluster, node } = place;
+  if (yes === node || yes === `${cluster}/${node}`) return;
+  throw new InputError(
+    [`this powers ${node} ${turn}`, ...consequences].join('; ') +
+      (yes === undefined ? '' : `; --yes names ${yes}, not ${node}`),
+    { hint: `type its name once more: \`proxwarden fence ${turn} ${node} --yes ${node}\`` },
+  );
+}
+
+/** Lists everything that goes down with the node. */
+function consequencesOf(view: ClusterView | null, name: string): string[] {
+  if (view === null || view.via === null) return ['what runs on it can’t be seen now'];
+  const node = view.nodes.find((n) => n.name === name);
+  if (node === undefined) return [`${view.cluster} has no node ${name}`];
+  const guests = view.guests.filter((g) => g.node === name && g.status === 'running');
+  const running = guests.map((g) => `${guestLabel(g)} (${g.name})`);
+  return [
+    `it is ${node.online ? 'online' : 'offline'}, and runs ${listed(running, 12) || 'nothing'}`,
+    ...(view.standalone || quorateWithout(view.nodes, name, undefined)
+      ? []
+      : ['the other nodes have no quorum without it, unless a QDevice votes']),
+    ...(node.online ? ['what is protected there will be failed over'] : []),
+  ];
+}
+
+function selectDrivers(
+  context: ActContext,
+  { place, driver: named }: PowerRequest,
+  view: ClusterView | null,
+): Candidate[] {
+  const { inventory, apis, runtime } = context;
+  const { cluster, node } = place;
+  const configs = fencesOf(inventory, place).filter((c) => named === undefined || fenceName(c) === named);
+  const api = apis.get(cluster);
+  const shell = inventory.clusters[cluster]?.shell ?? null;
+  const found = configs.flatMap((config): Candidate[] => {
+    if (switchesPower(config))
+      return powerSwitches([config], runtime).map((powerSwitch) => ({
+        ...powerSwitch,
+        config,
+        proves: true,
+      }));
+    if (api === undefined) return [];
+    if (config.driver === 'pve') {
+      // The node itself could not answer any more, so another endpoint is asked.
+      const other = view?.endpoints.find((e) => e.ok && e.quorate && e.node !== node) ?? null;
+      if (other !== null) api.useEndpoint(other.endpoint);
+      return [{ ...createPveFence(api, node), config, proves: false }];
+    }
+    if (config.driver === 'ssh' && shell !== null)
+      return [{ ...createSshFence({ api, shell, node }, runtime), config, proves: false }];
+    return [];
+  });
+  if (found.length > 0) return found;
+  throw new InputError(
+    named === undefined
+      ? `the inventory names nothing that could switch ${node}: give it a fence`
+      : `${node} has no fence ${named} (${fencesOf(inventory, place).map(fenceName).join(', ') || 'none'})`,
+  );
+}
+
+/** Notes the fence on disk before it is ordered: if another node vanishes now, it was the wrong plug. */
+async function recordFenceAttempt(
+  { state, runtime }: ActContext,
+  place: NodeRef,
+  view: ClusterView | null,
+): Promise<void> {
+  const { cluster, node } = place;
+  const othersOnline = (view?.nodes ?? []).filter((n) => n.online && n.name !== node).map((n) => n.name);
+  const at = runtime.clock.now();
+  await state.update((s) => void (s.fenced[`${cluster}/${node}`] = { at, othersOnline }));
+}
+
+/**
+ * Waits until the node is silent, as a node without power is. Then this fence is known to take down this very node. Returns
+ * further remarks. Throws FailedError when the node goes on answering.
+ */
+async function waitUntilOffline(
+  context: ActContext,
+  place: NodeRef,
+  { name, config }: Pick<Candidate, 'name' | 'config'>,
+): Promise<string> {
+  const { apis, runtime, signal, state } = context;
+  const { cluster, node } = place;
+  const api = apis.get(cluster);
+  if (api === undefined) return '';
+  const until = runtime.clock.now() + OFFLINE_WITHIN_MS;
+  for (;;) {
+    const views = await Promise.all(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+    const other = views.find((view) => view.ok && view.node !== node);
+    if (other !== undefined) api.useEndpoint(other.endpoint);
+    const own = views.some((view) => view.ok && view.node === node);
+    if (!own && (other === undefined || !(await api.nodeAnswers(node, { signal })))) {
+      // If nobody answers any more, the plug may be that of a switch.
+      if (other === undefined)
+        return views.length === 1
+          ? ''
+          : '; nothing else of its cluster answers either, so the plug may be another one';
+      await state.update((s) => recordFenceVerified(s, `${cluster}/${node}`, config, runtime.clock.now()));
+      return '';
+    }
+    if (runtime.clock.now() >= until) {
+      await recordPowerChange(context, place, 'on');
+      throw new FailedError(
+        `the ${name} fence says off, and ${node} goes on answering: it does not take ${node} down`,
+        {
+          hint: 'is it the plug of another machine, is there a second power supply, or a battery?',
+        },
+      );
+    }
+    await runtime.clock.sleep(POLL_MS, signal);
+  }
+}
+
+/**
+ * Notes that the node was switched, so that people are reminded of a node that is off until it has power again. The node has
+ * been switched, even if this can't be written.
+ */
+async function recordPowerChange(
+  { state, runtime }: ActContext,
+  { cluster, node }: NodeRef,
+  power: 'on' | 'off',
+): Promise<void> {
+  try {
+    await state.update((s) => {
+      const record = s.fenced[`${cluster}/${node}`];
+      if (record === undefined) return;
+      if (power === 'off') record.offAt = runtime.clock.now();
+      else delete record.offAt;
+    });
+  } catch (error) {
+    if (!(error instanceof StateError)) throw error;
+  }
+}

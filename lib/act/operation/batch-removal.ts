@@ -1,0 +1,54 @@
+/** Removes several things one by one, in one journalled operation. If one removal fails, the others go on. */
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ActContext } from './context.ts';
+import { beginManualOperation, endManualOperation } from './manual-operation.ts';
+import { runStep, type Step } from './steps.ts';
+
+export interface RemovalBatch {
+  readonly kind: 'cleanup' | 'prune';
+  readonly reason: string;
+  /** The whole operation in a few words, for people. */
+  readonly what: string;
+  readonly verb: 'delete' | 'remove';
+  /** A step that has to come before all removals. */
+  readonly first?: Step;
+  /** The removals in their order. */
+  readonly each: readonly { readonly name: string; readonly run: Step['run'] }[];
+}
+
+export interface RemovalResult {
+  /** Names, in the order of their removal. */
+  readonly removed: readonly string[];
+  /** Sentences, one for each that could not be removed. */
+  readonly failures: readonly string[];
+}
+
+/** Throws errors that keep the operation from beginning at all, and those that only end this process's part (outcome.ts). */
+export async function removeEach(
+  context: ActContext,
+  guest: ProtectedGuest,
+  { kind, reason, what, verb, first, each }: RemovalBatch,
+): Promise<RemovalResult> {
+  const removed: string[] = [];
+  const failures: string[] = [];
+  const steps = [...(first === undefined ? [] : [first.name]), ...each.map(({ name }) => `${verb} ${name}`)];
+  const own = beginManualOperation(context, guest, { kind, reason, action: null }, { what, steps });
+  const message = (): string => [`${removed.length} of ${each.length} ${verb}d`, ...failures].join('; ');
+  try {
+    if (first !== undefined) await runStep(own, first);
+    for (const { name, run } of each)
+      try {
+        await runStep(own, { name: `${verb} ${name}`, run });
+        removed.push(name);
+      } catch (error) {
+        rethrowUnlessStepFailed(error, context.signal);
+        failures.push(`${name}: ${messageOf(error)}`);
+      }
+  } catch (error) {
+    if (context.signal?.aborted === true) endManualOperation(own, 'cancelled', message());
+    throw error;
+  }
+  endManualOperation(own, failures.length > 0 ? 'failed' : 'done', message());
+  return { removed, failures };
+}

@@ -1,0 +1,41 @@
+/** Cleans up after a Ctrl-C. */
+import { setMaxListeners } from 'node:events';
+import { DeadlineError, withDeadline } from '../../util/clock.ts';
+import { FailedError } from '../../util/errors.ts';
+import { createTimeoutCache } from '../../observe/timeout-cache.ts';
+import { formatDuration } from '../../util/units.ts';
+import type { OperationContext } from './steps.ts';
+
+/** Enough time to stop and delete a large container on a busy node. */
+const LIMIT_MS = 30 * 60_000;
+
+/**
+ * Runs `work` with a signal of its own, which aborts after `limitMs`. The command's signal may have been aborted, and
+ * everything that listens to it gives up at once, above all the looks that a start needs. A second Ctrl-C ends the process, and
+ * the next run goes on. Rejects as `work` does, and with FailedError when its time is up.
+ */
+export async function withCleanupSignal<T>(
+  context: OperationContext,
+  work: (own: OperationContext) => Promise<T>,
+  limitMs = LIMIT_MS,
+): Promise<T> {
+  const { clock } = context.runtime;
+  try {
+    return await withDeadline(clock, limitMs, undefined, async (signal) => {
+      // Every request and every probe in flight listens to this signal.
+      setMaxListeners(0, signal);
+      const silences = createTimeoutCache(clock, signal);
+      try {
+        return await work({ ...context, signal, silences });
+      } finally {
+        silences.close();
+      }
+    });
+  } catch (error) {
+    if (!(error instanceof DeadlineError)) throw error;
+    throw new FailedError(`clearing up has not ended within ${formatDuration(limitMs)}`, {
+      hint: 'the next `proxwarden check-and-failover` goes on with it',
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,77 @@
+/** Finds the current copy of a container for a person's request, and the backup to use. */
+import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
+import { chooseBackup } from '../../decide/backups/choose.ts';
+import { knownMacs } from '../../decide/backups/identity.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { BlockedError, FailedError, InconclusiveError, withSubject } from '../../util/errors.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { ActContext } from './context.ts';
+import { outdatedGate } from '../../decide/copies/outdated-view.ts';
+
+/** Throws InconclusiveError when the container's cluster can't be seen now, FailedError when the container is not there. */
+export function findCurrentCopy(
+  { state }: Pick<ActContext, 'state'>,
+  guest: ProtectedGuest,
+  observation: Observation,
+): Copies & { readonly current: Copy } {
+  const { name, vmid } = guest;
+  const seen = copiesOf(guest, observation, state.read().containers[name]);
+  const { current } = seen;
+  const cluster = current?.cluster ?? guest.cluster;
+  const view = observation.clusters[cluster];
+  if (view?.via == null)
+    throw new InconclusiveError(
+      ...withSubject(
+        name,
+        [`no node with quorum answers in cluster ${cluster}`, ...(view?.problems ?? [])].join('; '),
+      ),
+    );
+  if (current === null)
+    throw new FailedError(...withSubject(name, `vmid ${vmid} is not in cluster ${cluster}`));
+  return { ...seen, current };
+}
+
+/** Throws BlockedError if the guest, or its whole cluster, is seen through an outdated config database. */
+export function refuseOutdated(
+  { name }: ProtectedGuest,
+  observation: Observation,
+  current: Copy | null,
+): void {
+  const gate = outdatedGate(observation, current);
+  if (gate !== null)
+    throw new BlockedError(...withSubject(name, gate.evidence, { hint: gate.flip ?? undefined }));
+}
+
+/** The backup that a person has named, whatever its age, else the one that a failover would use. Throws FailedError. */
+export function usableBackup(
+  { runtime, state }: Pick<ActContext, 'runtime' | 'state'>,
+  {
+    guest,
+    current,
+    observation,
+    named,
+  }: {
+    readonly guest: ProtectedGuest;
+    readonly current: Copy;
+    readonly observation: Observation;
+    readonly named: string | undefined;
+  },
+): BackupView {
+  const { name, backup } = guest;
+  const { chosen, rejected } = chooseBackup(observation.backups, {
+    guest,
+    current,
+    macs: knownMacs(guest, current, observation, state.read().containers[name]),
+    now: runtime.clock.now(),
+    named: named === undefined ? undefined : { volid: named, acceptAgeMs: Number.POSITIVE_INFINITY },
+  });
+  if (chosen !== null) return chosen;
+  throw new FailedError(
+    ...withSubject(
+      name,
+      `no usable backup${named === undefined ? '' : ` ${named}`} on ${backup.storage}${rejected.map((r) => `; ${r.what}: ${r.why}`).join('')}`,
+    ),
+  );
+}

@@ -1,0 +1,93 @@
+/** For `cleanup: 7d`: automatically removes older copies that hold nothing of their own (decide/leftovers/redundant-copies.ts). */
+import { cleanupPlan, removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { volumeBytes } from '../../model/cluster/guest-config.ts';
+import { formatSize } from '../../util/units.ts';
+import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { whyMayHoldUniqueData } from '../copy/unique-data.ts';
+import type { ActContext } from '../operation/context.ts';
+import { deleteSupersededCopies, observeForCleanup } from './cleanup.ts';
+
+const DAY_MS = 86_400_000;
+const REMINDER_INTERVAL_MS = 30 * DAY_MS;
+
+/**
+ * Checks one container per run, and each at most once a day, since this is never urgent. `held`: names of containers that are
+ * busy, or that a person holds. People are told of failures, and they are tried again the next day.
+ */
+export async function removeRedundantCopies(
+  context: ActContext,
+  held: (name: string) => boolean,
+): Promise<void> {
+  const { inventory, runtime, state, reporter } = context;
+  const now = runtime.clock.now();
+  const { containers } = state.read();
+  const due = Object.values(inventory.guests).find(({ name, mode, cleanupMs }) => {
+    const record = containers[name];
+    if (mode !== 'protect' || cleanupMs == null || record === undefined || record.current === null)
+      return false;
+    const { current, clearedAt, resting } = record;
+    const isOldEnough =
+      current.epoch > 0 && now - current.since >= cleanupMs && Object.keys(resting).length > 0;
+    return (
+      isOldEnough && now - (clearedAt ?? 0) >= DAY_MS && record.verdict?.kind === 'healthy' && !held(name)
+    );
+  });
+  if (due === undefined) return;
+  await state.update((s) => {
+    const record = s.containers[due.name];
+    if (record !== undefined) record.clearedAt = now;
+  });
+  try {
+    const plan = await planAutoCleanup(context, due);
+    const toDelete = removableEntries(plan);
+    await remindOfOldCopies(context, due, plan);
+    if (toDelete.length > 0)
+      await deleteSupersededCopies(context, due, toDelete, {
+        reason: 'they hold nothing of their own (cleanup)',
+        plan: planAutoCleanup,
+      });
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    // Another run is doing it.
+    if (error instanceof LockedError) return;
+    const text = `its older copies could not be looked after (${messageOf(error)}); tried again tomorrow`;
+    reporter.report({ kind: 'note', level: 'warn', container: due.name, text });
+  }
+}
+
+/** Tells people once in a while which copies only a person may delete, and their size: above all those that a dead node has left. */
+async function remindOfOldCopies(
+  { runtime, state, reporter }: ActContext,
+  { name }: ProtectedGuest,
+  { gates, entries }: CleanupPlan,
+): Promise<void> {
+  const now = runtime.clock.now();
+  const remaining = entries.filter((e) => e.stays !== null && e.disks.length > 0);
+  const remindedAt = state.read().containers[name]?.keptToldAt ?? -Infinity;
+  if (remaining.length === 0 || gates.some((g) => !g.ok) || now - remindedAt < REMINDER_INTERVAL_MS) return;
+  await state.update((s) => {
+    const record = s.containers[name];
+    if (record !== undefined) record.keptToldAt = now;
+  });
+  const copies = remaining.map(({ old, disks, stays }) => {
+    const bytes = volumeBytes({ mounts: [...disks] });
+    return `${copyName(old)}${bytes === null ? '' : ` (${formatSize(bytes)})`}: ${stays ?? ''}`;
+  });
+  const text = `older copies are kept until you delete them: ${copies.join('; ')}. See what is in them with \`proxwarden cleanup ${name} --dry-run\``;
+  const title = `${name}: older copies wait for you to delete them`;
+  reporter.report({ kind: 'note', level: 'warn', container: name, title, text });
+}
+
+/** Plans like `cleanup` by hand, but keeps copies that may hold something of their own. */
+async function planAutoCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupPlan> {
+  const cleanupInput = await observeForCleanup(context, guest);
+  const { gates, entries } = cleanupPlan({ ...cleanupInput, afterMs: guest.cleanupMs ?? undefined });
+  const checked = entries.map(async (entry) =>
+    entry.stays === null
+      ? { ...entry, stays: await whyMayHoldUniqueData(context, cleanupInput, entry.old) }
+      : entry,
+  );
+  return { gates, entries: await Promise.all(checked) };
+}

@@ -1,0 +1,48 @@
+/** Gives a container the onboot that it had before a failover which did not get as far as giving it back. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import type { Copies } from '../../decide/copies/find-copies.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { quorateApi } from '../operation/steps.ts';
+import type { ReconcileFinding } from './finding.ts';
+import { RETIRED_TAG } from '../../model/copies/lineage.ts';
+
+/**
+ * A current copy that runs with onboot=0 because a failover has turned it off, or never turned it on: after the next boot of
+ * its node it would stay down. It gets its onboot back once no person has to look at that failover any more (`ack`).
+ */
+export function missingOnbootFinding(
+  record: GuestState | undefined,
+  guest: ProtectedGuest,
+  { current, pending, problems }: Copies,
+  observation: Observation,
+): ReconcileFinding | null {
+  if (record?.onbootOwed !== true || record.error !== null) return null;
+  if (current === null || pending.length > 0 || problems.length > 0) return null;
+  const { cluster, node } = current;
+  const detail = detailOfCopy(observation, current);
+  if (detail?.status !== 'running' || detail.onboot || detail.lock !== null) return null;
+  // leftovers.ts puts such a copy back as a whole.
+  if (detail.tags.includes(RETIRED_TAG)) return null;
+  const key = copyName(current, guest.cluster);
+  return {
+    container: guest.name,
+    text: `${key} has onboot=0, and had onboot=1 before it was last moved: it gets onboot=1 back`,
+    act: (context) =>
+      runReconcileOperation(context, guest, `give ${key} its onboot back`, () => [
+        {
+          name: 'onboot',
+          run: async (c) => {
+            const api = await quorateApi(c, cluster);
+            await setConfig(c, api, current, { onboot: true });
+            return `${guestLabel(current)} on ${node} has onboot=1`;
+          },
+        },
+      ]),
+  };
+}

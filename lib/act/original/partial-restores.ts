@@ -1,0 +1,104 @@
+/** Deletes the remains of ProxWarden's own interrupted restores, or names the commands that do. */
+import { deletionAdvice, isBareVm, isHalfRestored } from '../../decide/copies/half-restored.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import { configPath, guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
+import type { Operation, StepRecord } from '../../model/operation.ts';
+import { readCopy } from '../copy/restore-once.ts';
+import { ownRestoreStatus } from '../copy/interrupted-restore.ts';
+import { runDiscardCommand } from '../copy/partial-copy.ts';
+import { recordAttempt } from '../copy/abandoned.ts';
+import { keepPartialAsPlaceholder } from '../copy/placeholder.ts';
+import { hasOwnVmid, removePartialVm } from '../copy/remove.ts';
+import type { ActContext } from '../operation/context.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import { quorateApi, type OperationContext } from '../operation/steps.ts';
+import type { ReconcileFinding } from './finding.ts';
+import type { StepNote } from '../../model/step-note.ts';
+
+/** A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been pruned. */
+export function partialRestoreFinding(
+  { inventory }: ActContext,
+  guest: ProtectedGuest,
+  { remains, detail, op }: { remains: AbandonedCopy; detail: GuestDetail; op: Operation | undefined },
+): ReconcileFinding {
+  const key = copyName(remains, guest.cluster);
+  const what = `${key} is left over from the restore of ${remains.operation ?? '?'}, which was cut short`;
+  if (hasOwnVmid({ guest }, remains)) return placeholderFinding(guest, { remains, detail, what });
+  const isOwnVmid = remains.vmid === guest.vmid;
+  const hasShell = (inventory.clusters[remains.cluster]?.shell ?? null) !== null;
+  const canDelete = isBareVm(detail) || (hasShell && detail.lock === 'create');
+  if (op === undefined || isOwnVmid || !canDelete || remains.unproven === true)
+    return { container: guest.name, text: `${what}: ${deletionAdvice(detail, isOwnVmid)}`, act: null };
+  return {
+    container: guest.name,
+    text: `${what}: it is deleted`,
+    act: (context) =>
+      runReconcileOperation(context, guest, `delete what is left of ${key}`, () => [
+        { name: 'delete', run: (c, r) => deletePartialRestore(c, r, remains, op) },
+      ]),
+  };
+}
+
+/** The remains of a failback are never deleted (copy/placeholder.ts). */
+function placeholderFinding(
+  guest: ProtectedGuest,
+  { remains, detail, what }: { remains: AbandonedCopy; detail: GuestDetail; what: string },
+): ReconcileFinding {
+  const toFinding = (advice: string): ReconcileFinding => ({
+    container: guest.name,
+    text: `${what}: ${advice}`,
+    act: null,
+  });
+  if (detail.lock !== null)
+    return toFinding(
+      `when no restore of it runs any more, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would go with it`,
+    );
+  if (!isHalfRestored(detail)) return toFinding(deletionAdvice(detail, true));
+  return {
+    ...toFinding('it is marked as retired'),
+    act: (context) =>
+      runReconcileOperation(
+        context,
+        guest,
+        `retire what is left of ${copyName(remains, guest.cluster)}`,
+        () => [{ name: 'keep its vmid', run: (c) => keepPartialAsPlaceholder(c, remains) }],
+      ),
+  };
+}
+
+/** Throws BlockedError unless the node's task list proves that these are the remains of the restore that `op` has journaled. */
+async function deletePartialRestore(
+  context: OperationContext,
+  record: StepRecord,
+  remains: AbandonedCopy,
+  op: Operation,
+): Promise<StepNote> {
+  const { cluster, node, vmid, type } = remains;
+  const api = await quorateApi(context, cluster);
+  const there = await readCopy(context, api, remains);
+  if (there === null) return `there is no ${guestLabel(remains)}`;
+  const restore = await ownRestoreStatus({ ...context, op }, remains, there);
+  if (restore === 'running') throw new BlockedError(`its restore is still running on ${node}`);
+  if (restore !== 'interrupted') {
+    await recordAttempt(context, { ...remains, unproven: true });
+    throw new BlockedError(`it stays, because its newest task on ${node} is not that restore`);
+  }
+  const shell = context.inventory.clusters[cluster]?.shell ?? null;
+  if (shell === null || isBareVm(there)) return removePartialVm(context, record, remains);
+  await runDiscardCommand(context, api, { shell, node, vmid, type });
+  return `${guestLabel(remains)} on ${node} is deleted`;
+}
+
+/** A copy on a node that was removed with `pvecm delnode`. Its config stays, and no API call can delete it. */
+export function removedNodeFinding(guest: ProtectedGuest, copy: AbandonedCopy): ReconcileFinding {
+  const { node } = copy;
+  return {
+    container: guest.name,
+    text: `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster: make sure that ${node} stays off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
+    act: null,
+  };
+}

@@ -1,0 +1,67 @@
+/** Proves that a container's other copies are off, right before a step that depends on it. */
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { isProofSufficient, proofOf, stepsToRaiseProof } from '../../decide/proof/proof.ts';
+import { insufficientProofText, proofText } from '../../decide/proof/proof-text.ts';
+import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
+import { apiResponds, isNodeOnline } from '../../model/cluster/node-online.ts';
+import { BlockedError } from '../../util/errors.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+
+/**
+ * Proves, by fresh reads, that no other copy runs. Throws BlockedError with the missing parts. `at`: the time of the oldest
+ * read (epoch ms); `answers`: whether the source's node answers now; `isOff`: it is proven off (P3).
+ */
+export async function proveOtherCopiesOff(
+  context: OperationContext,
+  action: FailoverAction,
+): Promise<{
+  readonly said: string;
+  readonly at: number;
+  readonly answers: boolean;
+  readonly isOff: boolean;
+}> {
+  const { guest, inventory, runtime, state } = context;
+  const observeOptions = { neighbours: true, backups: false };
+  // The word of a living node needs no other sign. Meanwhile the container's addresses are listened to.
+  const brief = action.sourceAlive
+    ? await observeGuestFresh(context, guest, { ...observeOptions, services: false })
+    : null;
+  const othersIn = (seen: Observation): Copy[] => {
+    const { superseded } = copiesOf(guest, seen, state.read().containers[guest.name]);
+    return [action.from, ...superseded.filter((i) => !isSameLocation(i, action.from))];
+  };
+  const observation =
+    brief !== null && othersIn(brief).every((other) => apiResponds(brief.clusters[other.cluster], other.node))
+      ? brief
+      : await observeGuestFresh(context, guest, observeOptions);
+  const now = runtime.clock.now();
+  const message: string[] = [];
+  let isOff = false;
+  for (const other of othersIn(observation)) {
+    const proof = proofOf({
+      copy: other,
+      observation,
+      probes: observation.probes[guest.name] ?? [],
+      inventory,
+      state: state.read(),
+      now,
+    });
+    const text = proofText(proof, other, guest.cluster);
+    if (!isProofSufficient(proof, guest.failover))
+      throw new BlockedError(insufficientProofText(proof, other, guest), {
+        hint: stepsToRaiseProof(proof, guest.failover).join('; '),
+      });
+    message.push(text);
+    if (other === action.from) isOff = proof.level === 3;
+  }
+  const view = observation.clusters[action.from.cluster];
+  return {
+    said: message.join('; '),
+    at: view?.at ?? 0,
+    answers: view !== undefined && isNodeOnline(view, action.from.node),
+    isOff,
+  };
+}

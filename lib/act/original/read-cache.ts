@@ -1,0 +1,72 @@
+/** Notes which copies rest, and which one runs, as their own nodes have just said (decide/copies/read-cache.ts). */
+import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { isListed } from '../../decide/copies/find-copies.ts';
+import { findGuard } from '../../decide/nodes/ha-guard.ts';
+import { detailOf, detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestState } from '../../model/state/state.ts';
+
+/** The copies that rest. For those that were not read again now, the earlier facts stay. */
+export function cacheStoppedCopies(
+  { resting: before }: Pick<GuestState, 'resting'>,
+  { guest, copies }: Pick<Assessment, 'guest' | 'copies'>,
+  { clusters }: Observation,
+): GuestState['resting'] {
+  const after: GuestState['resting'] = {};
+  // The last onboot=0 has to be known from right before a node dies.
+  if (guest.failover.autostart === 'proxwarden') return after;
+  for (const old of copies.superseded) {
+    const key = `${old.cluster}/${old.node}/${old.vmid}`;
+    const detail = detailOf(clusters[old.cluster], old);
+    const known = before[key];
+    if (detail === undefined) {
+      if (known !== undefined) after[key] = known;
+      continue;
+    }
+    const { status, onboot, lock, readAt, tags, description } = detail;
+    const view = clusters[old.cluster];
+    // A copy with a guard is read each time, since a run that was cut off may have left a part of the guard.
+    const guarded = view !== undefined && findGuard(view, old) !== null;
+    const isCacheable = status === 'stopped' && !onboot && lock === null && isRetired(detail) && !guarded;
+    if (isCacheable && mayHaveVmid(guest, old.cluster, old.vmid))
+      after[key] = { readAt, ...storedKind(detail), tags, line: parseLineage(description) };
+  }
+  return after;
+}
+
+/** Forgets copies that were given up but not deleted, as soon as their cluster no longer has them. */
+export function dropDeletedAttempts(record: GuestState, observation: Observation): GuestState {
+  const still = attemptsOf(record).flatMap((attempt): AbandonedCopy[] => {
+    if (observation.clusters[attempt.cluster]?.quorate !== true) return [attempt];
+    if (!isListed(attempt, observation)) return [];
+    const detail = detailOfCopy(observation, attempt);
+    if (detail?.lock !== null) return [attempt];
+    // The copy that it was to replace is still there, or another operation has used the vmid since.
+    const madeBy = parseLineage(detail.description)?.operation ?? attempt.operation;
+    if (isRetired(detail) || madeBy !== attempt.operation) return [];
+    return [detail.status === 'running' ? { ...attempt, unstarted: undefined } : attempt];
+  });
+  return withAttempts(record, still);
+}
+
+/** The current copy, while it runs and needs nothing. For an original the inventory says everything. */
+export function cacheRunningCopy(
+  { running: before, onbootOwed }: Pick<GuestState, 'running' | 'onbootOwed'>,
+  { guest, copies: { current } }: Pick<Assessment, 'guest' | 'copies'>,
+  { clusters }: Observation,
+): GuestState['running'] {
+  if (guest.failover.autostart === 'proxwarden' || onbootOwed || current === null) return {};
+  const key = `${current.cluster}/${current.node}/${current.vmid}`;
+  const detail = detailOf(clusters[current.cluster], current);
+  const known = before[key];
+  if (detail === undefined) return known === undefined ? {} : { [key]: known };
+  const { status, lock, readAt, tags, description } = detail;
+  const line = parseLineage(description);
+  const settled =
+    status === 'running' && lock === null && line?.phase === 'live' && line.stopped === undefined;
+  return settled ? { [key]: { readAt, ...storedKind(detail), tags, line } } : {};
+}

@@ -1,0 +1,108 @@
+/** Gives an original its onboot back that was turned off while its node was dead (onboot-by-shell.ts), if its failover has failed. */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import type { Copy } from '../../model/decision.ts';
+import { parseOnbootNote, withOnbootNote, type OnbootNote } from '../../model/copies/onboot-note.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { setConfig } from '../operation/read-back.ts';
+import { firstQuorate } from '../../pve/quorate.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/onboot-by-shell.ts';
+import { startCurrentCopy } from './source.ts';
+
+/**
+ * Removes this operation from the note of an original that it has kept off. If no other operation relies on it, the container
+ * gets its onboot back, and is started at once if its node answers by now. Returns a sentence; null: there is no note of ours.
+ * Idempotent.
+ */
+export async function restoreOnbootByShell(
+  context: OperationContext,
+  record: StepRecord,
+  api: PveApi,
+  original: Copy,
+): Promise<string | null> {
+  const { op, signal } = context;
+  const { node } = original;
+  if (op.data.guard?.group !== BLOCKED_BY_SHELL) return null;
+  if (await api.nodeAnswers(node, { signal }))
+    return restoreOnbootByApi(context, record, api, original, op.id);
+  try {
+    const before = await readOnbootConfig(context, api, original);
+    if (before.note?.by.includes(op.id) !== true) return null;
+    const after = noteWithoutOperation(before.note, op.id);
+    await writeOnbootConfig(context, api, original, before, {
+      onboot: after === null && before.note.was,
+      note: after,
+    });
+    return after === null
+      ? `${guestLabel(original)} on ${node} has its onboot=${Number(before.note.was)} back`
+      : `${guestLabel(original)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    // `reconcile` finds the note later (leftovers.ts).
+    return `${guestLabel(original)} gets its onboot back, and is started, when ${node} is back (${messageOf(error)})`;
+  }
+}
+
+/**
+ * Does the same through the original's own node, which answers. `operation`: the one to remove from the note; undefined: all,
+ * since none relies on it any more. Idempotent.
+ */
+export async function restoreOnbootByApi(
+  context: OperationContext,
+  record: StepRecord,
+  api: PveApi,
+  current: Copy,
+  operation?: string,
+): Promise<string | null> {
+  const { node, vmid } = current;
+  const detail = await api.guestDetail(node, vmid, { signal: context.signal });
+  const note = parseOnbootNote(detail.description);
+  if (record.task === null) {
+    if (note === null || (operation !== undefined && !note.by.includes(operation))) return null;
+    const after = operation === undefined ? null : noteWithoutOperation(note, operation);
+    const description = withOnbootNote(detail.description, after);
+    if (after !== null) {
+      await setConfig(context, api, current, { description });
+      return `${guestLabel(current)} on ${node} keeps onboot=0 for ${after.by.join(', ')}`;
+    }
+    await setConfig(context, api, current, { description, onboot: note.was });
+    if (!note.was) return `${guestLabel(current)} on ${node} had onboot=0 before, and keeps it`;
+  }
+  const message = `${guestLabel(current)} on ${node} has its onboot=1 back`;
+  try {
+    return `${message}; ${await startCurrentCopy(context, record, api, { copy: current, ranHere: false })}`;
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    return `${message}; the next runs see to its start (${messageOf(error)})`;
+  }
+}
+
+/** Starts an original that its guard has kept down since its node booted; null: there is nothing to start. Idempotent. */
+export async function startUnguarded(
+  context: OperationContext,
+  record: StepRecord,
+  api: PveApi,
+  original: Copy,
+): Promise<string | null> {
+  const { node, vmid } = original;
+  const { signal } = context;
+  try {
+    // A question to a dead node itself would have to wait.
+    const view = await firstQuorate(api.endpoints.map((e) => api.endpointView(e, { signal })));
+    if (view?.online.includes(node) !== true) return null;
+    const { onboot, status } = await api.guestDetail(node, vmid, { signal });
+    if (!onboot || status !== 'stopped') return null;
+    return await startCurrentCopy(context, record, api, { copy: original, ranHere: false });
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    return `the next runs see to the start of ${guestLabel(original)} (${messageOf(error)})`;
+  }
+}
+
+/** The note without this operation; null: no other operation relies on it. */
+function noteWithoutOperation({ was, by }: OnbootNote, operation: string): OnbootNote | null {
+  const others = by.filter((one) => one !== operation);
+  return others.length === 0 ? null : { was, by: others };
+}

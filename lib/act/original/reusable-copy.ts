@@ -1,0 +1,39 @@
+/** Deletes a copy that was kept in case its original's node died again (decide/copies/reusable.ts), when nobody needs it any more. */
+import { whyNoLongerReusable } from '../../decide/copies/reusable.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { removeReusableCopy } from '../copy/reusable.ts';
+import type { ActContext } from '../operation/context.ts';
+import { runReconcileOperation } from '../operation/reconcile-operation.ts';
+import type { ReconcileFinding } from './finding.ts';
+
+/** Until then the copy's own runner deletes it, unless its state is lost. */
+const OTHER_HOST_GRACE_MS = 86_400_000;
+
+/** Null: the copy may still be needed, its node is silent, or another runner has to delete it. */
+export function reusableCopyFinding(
+  { operations, runtime }: Pick<ActContext, 'operations' | 'runtime'>,
+  assessment: Assessment,
+  kept: Copy,
+  observation: Observation,
+): ReconcileFinding | null {
+  const { guest } = assessment;
+  const { operation } = kept;
+  const why = whyNoLongerReusable(kept, { ...assessment, observation });
+  if (why === null || operation === null || !apiResponds(observation.clusters[kept.cluster], kept.node))
+    return null;
+  const isKnown = operations.list().operations.some(({ id }) => id === operation);
+  if (!isKnown && runtime.clock.now() - kept.since < OTHER_HOST_GRACE_MS) return null;
+  const key = copyName(kept, guest.cluster);
+  return {
+    container: guest.name,
+    text: `${key}, which ${operation} has restored and not started, is deleted: ${why}`,
+    act: (context) =>
+      runReconcileOperation(context, guest, `delete ${key}, which was never started`, () => [
+        { name: 'remove copy', run: (c, r) => removeReusableCopy(c, r, kept) },
+      ]),
+  };
+}

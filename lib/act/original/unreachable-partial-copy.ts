@@ -1,0 +1,91 @@
+/**
+ * Handles a half-made copy whose target died in the middle of its restore, so that nobody can look at it. If the original's
+ * node comes back meanwhile, the guard keeps the original down as long as that copy counts, since another runner may be at work
+ * on it.
+ */
+import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { copyName } from '../../decide/copies/names.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { findGuard } from '../../decide/nodes/ha-guard.ts';
+import { proofOf } from '../../decide/proof/proof.ts';
+import { isUnstarted, type Copies } from '../../decide/copies/find-copies.ts';
+import type { Copy, Proof } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { ActContext } from '../operation/context.ts';
+import type { ReconcileFinding } from './finding.ts';
+
+type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
+
+/**
+ * The unfinished copies that may still take over. A copy cannot if it is ProxWarden's own and its start was never requested. If
+ * another host may have restored it instead, its node must also be fenced.
+ */
+export function copiesThatMayTakeOver(
+  context: Context,
+  guest: ProtectedGuest,
+  { pending }: Copies,
+  observation: Observation,
+): readonly Copy[] {
+  const record = context.state.read().containers[guest.name];
+  return pending.filter((one) => {
+    if (isUnstarted(one, record)) return false;
+    return !isOperationAbandoned(context, one) || proofAt(context, guest, one, observation).level < 3;
+  });
+}
+
+/** Why an original stays down although its node is back, and the command that ends this; null: this copy is not the reason. */
+export function keptStoppedFinding(
+  context: Context,
+  guest: ProtectedGuest,
+  { current }: Copies,
+  partial: Copy,
+  observation: Observation,
+): ReconcileFinding | null {
+  const view = current === null ? undefined : observation.clusters[current.cluster];
+  if (current === null || view === undefined || !apiResponds(view, current.node)) return null;
+  if (apiResponds(observation.clusters[partial.cluster], partial.node)) return null;
+  if (detailOfCopy(observation, current)?.status !== 'stopped' || findGuard(view, current) === null)
+    return null;
+  const { node } = current;
+  const what = `${copyName(current, guest.cluster)} stays down, although ${node} is back: ${partial.node} died while ${partial.operation ?? 'another run'} restored ${guestLabel(partial)} there`;
+  const todo = isOperationAbandoned(context, partial)
+    ? `it starts once ${partial.node} is back or proven off: ${powerOffHint(context, guest, partial, observation)}`
+    : `if no other runner is at it, on ${node}: \`ha-manager remove ${haSid(current)}\`, \`${guestCommand(current, 'start')}\``;
+  return { container: guest.name, text: `${what}; ${todo}`, act: null };
+}
+
+function isOperationAbandoned({ operations }: Context, { operation }: Copy): boolean {
+  const op = operations.list().operations.find(({ id }) => id === operation);
+  return op !== undefined && op.status !== 'running' && !op.data.startAsked && op.data.started.length === 0;
+}
+
+function proofAt(
+  { inventory, runtime, state }: Context,
+  { name }: ProtectedGuest,
+  copy: Copy,
+  observation: Observation,
+): Proof {
+  return proofOf({
+    copy,
+    observation,
+    probes: observation.probes[name] ?? [],
+    inventory,
+    state: state.read(),
+    now: runtime.clock.now(),
+  });
+}
+
+function powerOffHint(
+  context: Context,
+  guest: ProtectedGuest,
+  partial: Copy,
+  observation: Observation,
+): string {
+  const { node } = partial;
+  return fencesOf(context.inventory, partial).some(({ driver }) => driver !== 'manual')
+    ? `\`proxwarden fence off ${node} --yes ${node}\``
+    : (proofAt(context, guest, partial, observation).raise[0] ?? `bring ${node} back`);
+}

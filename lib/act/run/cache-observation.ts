@@ -1,0 +1,149 @@
+/** Keeps what can be read only while a node answers, for the time when it doesn't. */
+import { checkedAddresses } from '../../decide/canaries.ts';
+import type { Assessment } from '../../decide/decision-input.ts';
+import { allCopies } from '../../decide/copies/find-copies.ts';
+import { detailOf, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
+import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
+import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
+import { missedFailoversIn, outdatedAt, outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { savedConfig } from '../../state/saved-configs.ts';
+import type { StateStore } from '../../state/store.ts';
+import { dropDeletedAttempts, cacheStoppedCopies, cacheRunningCopy } from '../original/read-cache.ts';
+
+/** Returns a guest's record with what the observation shows of its copies. An outdated view erases nothing. */
+export function cacheCopyFacts(
+  { savedConfig: _saved, ...before }: GuestState,
+  assessment: Assessment,
+  observation: Observation,
+  store: Pick<StateStore, 'local'>,
+): GuestState {
+  const { guest, copies } = assessment;
+  const outdated = outdatedCopy(observation, copies.current);
+  if (outdated !== undefined) {
+    const saved = savedConfig(store, guest.name, outdated.copy.epoch);
+    // A config is put back with onboot=0.
+    const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
+    return { ...before, onbootOwed, ...(saved === undefined ? {} : { savedConfig: saved }) };
+  }
+  const record = dropDeletedAttempts(withCurrentCopyFacts(before, assessment, observation), observation);
+  return {
+    ...record,
+    onbootOff: cacheOnboot(record, assessment, observation),
+    resting: cacheStoppedCopies(record, assessment, observation),
+    running: cacheRunningCopy(record, assessment, observation),
+  };
+}
+
+/** Records which nodes lack the config of each current copy. Call it before the nodes of this observation are noted as seen. */
+export function recordMissedFailovers(state: State, { clusters }: Observation): void {
+  for (const record of Object.values(state.containers)) {
+    const { current } = record;
+    if (current === null || current.epoch === 0) continue;
+    const view = clusters[current.cluster];
+    const inSync =
+      view?.quorate === true &&
+      missedFailoversIn(view).length === 0 &&
+      outdatedAt(view, current) === undefined;
+    const hasIt = (name: string): boolean =>
+      inSync && view.nodes.some((node) => node.name === name && node.online);
+    record.missedBy = {
+      epoch: current.epoch,
+      nodes: nodesThatMissedFailover(record, state).filter((name) => !hasIt(name)),
+    };
+  }
+}
+
+/** Caches the facts about a container that can be read only while its node answers. */
+function withCurrentCopyFacts(
+  record: GuestState,
+  { guest, copies }: Assessment,
+  observation: Observation,
+): GuestState {
+  const { current } = copies;
+  if (current === null) return record;
+  const detail = detailOf(observation.clusters[current.cluster], current);
+  const moved =
+    record.current !== null &&
+    (record.current.vmid !== current.vmid || record.current.cluster !== current.cluster);
+  // Copies that can't be read are known only from this cache, so a copy that is read now replaces only itself or an earlier
+  // epoch.
+  const keep = record.current !== null && record.current.epoch > current.epoch;
+  if (keep) return record;
+  // The container's onboot stays off if ProxWarden starts it after a boot.
+  const onbootOwed =
+    record.onbootOwed && detail?.onboot !== true && guest.failover.autostart !== 'proxwarden';
+  const known =
+    detail === undefined
+      ? moved
+        ? null
+        : record.identity
+      : {
+          cluster: current.cluster,
+          vmid: current.vmid,
+          macs: detail.macs,
+          ips: detail.ips,
+          ...checkedAddresses(guest, detail),
+          // The next copy gets the onboot that this one had before a failover turned it off.
+          onboot: detail.onboot || onbootOwed,
+          memMax: detail.memMax,
+          memUsed: memoryUsedBy(observation.clusters[current.cluster], current) ?? record.identity?.memUsed,
+          readAt: detail.readAt,
+        };
+  const diskUsed = diskUsedBy(observation.clusters[current.cluster], current) ?? record.identity?.diskUsed;
+  const identity = known === null || diskUsed === undefined ? known : { ...known, diskUsed };
+  return { ...record, current, identity, onbootOwed };
+}
+
+/** Notes the onboot of the container's copies, as their nodes say. For silent nodes it stays as it was. */
+function cacheOnboot(
+  { onbootOff: before }: GuestState,
+  { copies }: Assessment,
+  { clusters }: Observation,
+): GuestState['onbootOff'] {
+  const after = { ...before };
+  for (const { cluster, node, vmid } of allCopies(copies)) {
+    const detail = detailOf(clusters[cluster], { node, vmid });
+    const key = `${cluster}/${node}/${vmid}`;
+    if (detail?.onboot === false) after[key] = detail.readAt;
+    else if (detail !== undefined) delete after[key];
+  }
+  return after;
+}
+
+type KnownNodes = State['clusters'][string]['nodes'];
+
+/**
+ * The known nodes and their endpoints. An endpoint may be an address in another network, or a forwarded port, so only the
+ * node's own answer tells which node it belongs to.
+ */
+export function updateKnownNodes({ nodes, endpoints }: ClusterView, before: KnownNodes = []): KnownNodes {
+  return nodes.map(({ name, ip = null }) => {
+    const known = before.find((one) => one.name === name)?.endpoint;
+    const endpoint = endpoints.find(
+      (candidate) => candidate.node === name || (candidate.node === null && candidate.endpoint === known),
+    )?.endpoint;
+    return {
+      name,
+      ip,
+      ...(endpoint === undefined || isEndpointOfNode({ name, ip }, endpoint) ? {} : { endpoint }),
+    };
+  });
+}
+
+type Quorum = State['clusters'][string]['quorum'];
+
+/** The nodes that were there when the cluster last had quorum; undefined: nobody needs that. */
+export function lastQuorumOf(
+  { quorate, leftAlone, nodes }: ClusterView,
+  before: Quorum,
+  now: number,
+): Quorum {
+  if (leftAlone !== undefined && before !== undefined) return { ...before, at: now };
+  if (!quorate || nodes.every(({ bootedAt }) => bootedAt === undefined)) return before;
+  const booted = nodes.flatMap(({ name, online, bootedAt = before?.booted[name] }) =>
+    online && bootedAt !== undefined ? [[name, bootedAt] as const] : [],
+  );
+  return { at: now, booted: Object.fromEntries(booted) };
+}

@@ -1,0 +1,69 @@
+/** Finds the folders of the inventory and the state. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { installedDirs } from '../system/service-paths.ts';
+import type { Invocation } from './command.ts';
+import { findLabDir } from './lab-directory.ts';
+import type { LogLevel } from './arguments/options.ts';
+
+export interface CommonArgs {
+  readonly inventory?: string | undefined;
+  readonly state?: string | undefined;
+  readonly json: boolean;
+  readonly logLevel: LogLevel;
+  readonly dryRun?: boolean | undefined;
+}
+
+/** The usual places of both, for the Debian package and in the set-up page. */
+export const SYSTEM_DIRS = { inventory: '/etc/proxwarden/inventory', state: '/var/lib/proxwarden/state' };
+
+type DirectoryPair = typeof SYSTEM_DIRS;
+
+/** The folder of the inventory: the one in the flags or the environment; else the one here, else the system's. */
+export function inventoryDir(
+  args: Pick<CommonArgs, 'inventory'>,
+  invocation: Invocation,
+  system?: DirectoryPair,
+): string {
+  const { runtime, cwd } = invocation;
+  return (
+    systemDirs(args, invocation, system)?.inventory ??
+    resolve(cwd, args.inventory ?? runtime.env['PROXWARDEN_INVENTORY'] ?? 'inventory')
+  );
+}
+
+/** The folder of the state: the one in the flags or the environment; else the one that belongs to the inventory. */
+export function stateDir(args: CommonArgs, invocation: Invocation, system?: DirectoryPair): string {
+  const { runtime, cwd } = invocation;
+  const explicit = args.state ?? runtime.env['PROXWARDEN_STATE'];
+  if (explicit !== undefined) return resolve(cwd, explicit);
+  const dirs = systemDirs(args, invocation, system);
+  if (dirs !== null) return dirs.state;
+  // The lab's inventory has its state beside it, so that the lab never mixes with a real installation.
+  return join(findLabDir(inventoryDir(args, invocation, system)) ?? cwd, 'state');
+}
+
+/** The flags that make another process use the same folders. */
+export function directoryFlags(args: CommonArgs, invocation: Invocation): string[] {
+  return ['--inventory', inventoryDir(args, invocation), '--state', stateDir(args, invocation)];
+}
+
+/** The folders of the installed service, else the usual ones; null: one is named, or there is one here, or nowhere. */
+function systemDirs(
+  args: Pick<CommonArgs, 'inventory'>,
+  { runtime, cwd }: Invocation,
+  system?: DirectoryPair,
+): DirectoryPair | null {
+  if ((args.inventory ?? runtime.env['PROXWARDEN_INVENTORY']) !== undefined || hasInventory(cwd)) return null;
+  const dirs = system ?? installedDirs() ?? SYSTEM_DIRS;
+  return existsSync(dirs.inventory) ? dirs : null;
+}
+
+function hasInventory(folder: string): boolean {
+  try {
+    return readdirSync(resolve(folder, 'inventory')).some((name) => /\.ya?ml$/.test(name));
+  } catch {
+    // There is none, or `sudo -u proxwarden` was typed in a home that only its owner may enter.
+    return false;
+  }
+}

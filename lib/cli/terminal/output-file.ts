@@ -1,0 +1,26 @@
+/** Writes a result into a file that a person has named. */
+import { FailedError } from '../../util/errors.ts';
+import { errnoOf } from '../../state/durable.ts';
+import { rewriteFile } from '../../util/write-file.ts';
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: 'its folder is not there',
+  ENOTDIR: 'its folder is no folder',
+  EISDIR: 'it is a folder',
+  ENOTAFILE: 'it is no file',
+  EACCES: 'permission denied',
+  EPERM: 'operation not permitted',
+  EROFS: 'read-only file system',
+  ENOSPC: 'no space left on device',
+};
+
+/** Replaces the file in one step (util/write-file.ts). Throws FailedError with the next step for a person, and leaves the old file. */
+export function writeOutputFile(file: string, text: string, advice: string): void {
+  try {
+    rewriteFile(file, text);
+  } catch (error) {
+    const code = errnoOf(error);
+    if (code === undefined) throw error;
+    throw new FailedError(`cannot write ${file}: ${REASONS[code] ?? code}; ${advice}`, { cause: error });
+  }
+}

@@ -1,0 +1,119 @@
+/** The gates for every automatic action on a container, beyond those of the action itself. Pure. */
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../model/inventory/inventory.ts';
+import { formatDuration } from '../util/units.ts';
+import { unexpectedResponse } from './health/responses.ts';
+import { graceLeftMs, hasJustStarted } from './health/grace.ts';
+import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
+import { freshOffReading } from './proof/evidence.ts';
+import { inventoryGate, maintenanceGate, pauseGate, type SuspensionInput } from './suspensions.ts';
+import { automaticGates, safetyGates } from './gates.ts';
+import { fail, waitGate, pass } from './gate.ts';
+import type { Gate } from '../model/decision.ts';
+import { externalFailure } from './external-failure.ts';
+import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
+import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
+import { knownOffline } from './health/verdict.ts';
+import type { GuestCase } from './decision-input.ts';
+
+/** People's brakes on this container, and that of a broken inventory. */
+export function suspensionGates(guestCase: GuestCase): {
+  pause: Gate | null;
+  maintenance: Gate | null;
+  inventory: Gate | null;
+} {
+  if (guestCase.brakesOff === true) return { pause: null, maintenance: null, inventory: null };
+  const { guest, copies, inventory } = guestCase;
+  const at: SuspensionInput = { ...guestCase, container: guest.name, current: copies.current };
+  return {
+    pause: pauseGate(at),
+    maintenance: maintenanceGate(at),
+    inventory: inventoryGate(inventory, guest.name),
+  };
+}
+
+/**
+ * The gate for `mode`. With `observe` ProxWarden never acts, not even when a person asks: such an entry need not say
+ * where to restore.
+ */
+export function modeGate({ name, mode }: ProtectedGuest): Gate {
+  return mode === 'protect'
+    ? pass('mode', 'the inventory says protect')
+    : fail('mode', `the inventory says mode: ${mode}, which never acts`, `set mode: protect for ${name}`);
+}
+
+/** All gates for actions that nobody has asked for. */
+export function allAutomaticGates(guestCase: GuestCase): Gate[] {
+  const { pause, maintenance, inventory } = suspensionGates(guestCase);
+  return [
+    ...[pause, maintenance, inventory, dependencyGate(guestCase), impliedDependencyGate(guestCase)].filter(
+      (gate) => gate !== null,
+    ),
+    ...automaticGates(guestCase),
+    ...safetyGates(guestCase),
+    ...hiddenClusterGates(guestCase),
+  ];
+}
+
+/**
+ * The gate for a container that has failed often enough but may still come back by itself. Null: the time is over. A
+ * node that is read back as off does not come back.
+ */
+export function graceGate({ guest, copies, record, observation, now }: GuestCase): Gate | null {
+  const { current } = copies;
+  const what = current === null ? 'it' : guestLabel(current);
+  const flip = `wait, or run \`proxwarden failover ${guest.name}\``;
+  if (hasJustStarted(observation, current)) return waitGate('grace', `${what} has just been started`, flip);
+  const startMs = record.streak?.kind === 'failing' ? startGraceLeftMs(guest, record, now) : 0;
+  if (startMs > 0)
+    return waitGate(
+      'grace',
+      `${what} has been started, and its service gets another ${formatDuration(Math.ceil(startMs / 1000) * 1000)} to answer (${usualStartMs(record) === null ? 'rebootGrace' : 'as earlier starts took'})`,
+      flip,
+    );
+  const leftMs = graceLeftMs(guest, record.streak, now);
+  if (leftMs === 0) return null;
+  const isSilent = record.streak?.kind === 'silent';
+  const view = current === null ? undefined : observation.clusters[current.cluster];
+  if (isSilent && view !== undefined && freshOffReading(view, current?.node ?? '', now) !== null) return null;
+  const [who, key] = isSilent ? [current?.node ?? 'its node', 'nodeGrace'] : ['it', 'serviceGrace'];
+  const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
+  return waitGate('grace', `${who} gets another ${left} to come back by itself (${key})`, flip);
+}
+
+/** The gate for clusters that can't be seen and may hold a later copy. Then a start in place would make a second one, too. */
+export function hiddenClusterGates(guestCase: GuestCase): Gate[] {
+  const gate = clusterVisibilityGate({
+    ...guestCase,
+    cached: guestCase.record,
+    current: guestCase.copies.current,
+  });
+  return gate === null ? [] : [gate];
+}
+
+/**
+ * The gate for a running container that answers on a living node (rule 11): it is not moved for something that
+ * another node would not fix.
+ */
+export function respondingGuestGate(guestCase: GuestCase): Gate | null {
+  const { guest, observation } = guestCase;
+  const { current } = guestCase.copies;
+  if (current === null || knownOffline(observation, current.cluster, current.node)) return null;
+  const { name } = guest;
+  const probes = observation.probes[name] ?? [];
+  const other = unexpectedResponse(probes);
+  if (other !== null)
+    return fail(
+      'answers',
+      `${name} answers, but not as its check wants (${other.probe}: ${other.reason}), and it would answer the same on another node`,
+      `correct the check or the service, or move it all the same: \`proxwarden failover ${name}\``,
+    );
+  const external = externalFailure(guest, probes, guestCase);
+  return external === null
+    ? null
+    : fail(
+        'answers',
+        `${name} itself answers, and what fails is a check of something else (${external.probe}: ${external.reason}), which would fail on another node, too`,
+        `see to that, or move it all the same: \`proxwarden failover ${name}\``,
+      );
+}

@@ -1,0 +1,60 @@
+/** Begins a pause or a maintenance in the state. Pure. */
+import { InputError } from '../util/errors.ts';
+import type { Inventory } from '../model/inventory/inventory.ts';
+import { closestMatch } from '../inventory/problems.ts';
+import { plainText } from '../util/text.ts';
+import { Reason, type Suspension, type State } from '../model/state/state.ts';
+import { parseNodeKey } from '../model/cluster/node-key.ts';
+
+/**
+ * Joins a new brake with the present one. Repeating it never shortens it: a person who types `pause` relies on it
+ * until the end that was named. The new reason replaces the old one; it is one line.
+ */
+export function mergeSuspensions(present: Suspension | null | undefined, added: Suspension): Suspension {
+  const reason = Reason.parse(added.reason);
+  if (present === null || present === undefined) return { ...added, reason };
+  const until = present.until === null || added.until === null ? null : Math.max(present.until, added.until);
+  return { ...present, until, reason: reason === '' ? present.reason : reason };
+}
+
+/** All nodes (`cluster/node`) that the inventory names or that have been seen. */
+function knownNodes(inventory: Inventory, state: State): string[] {
+  const named = Object.values(inventory.clusters).flatMap(({ name, nodes }) =>
+    Object.keys(nodes).map((node) => `${name}/${node}`),
+  );
+  const targets = Object.values(inventory.guests).flatMap(({ nodes }) =>
+    nodes.map(({ cluster, node }) => `${cluster}/${node}`),
+  );
+  return [...new Set([...named, ...targets, ...Object.keys(state.lastSeenOnline)])].toSorted();
+}
+
+/**
+ * Finds a node by its name, or as `cluster/node`, and returns `cluster/node`. Throws InputError when there is none,
+ * or several.
+ */
+export function resolveNodeKey(inventory: Inventory, state: State, named: string): string {
+  const known = knownNodes(inventory, state);
+  const found = known.filter((place) => place === named || place.endsWith(`/${named}`));
+  const [only, second] = found;
+  if (second !== undefined)
+    throw new InputError(`${named} is a node of several clusters: name it ${found.join(' or ')}`);
+  if (only !== undefined) return only;
+  const suggestion = closestMatch(named, [...known, ...known.map((place) => parseNodeKey(place).node)]);
+  throw new InputError(
+    `there is no node ${plainText(named)} (${known.join(', ') || 'none is known: run `proxwarden check` first'})`,
+    suggestion === undefined ? {} : { hint: `did you mean ${suggestion}?` },
+  );
+}
+
+/**
+ * How long ago a node was last seen online (ms), if others of its cluster have been seen since. Null: it is not known
+ * to be off.
+ */
+export function offlineForMs(state: State, place: string, now: number): number | null {
+  const { cluster } = parseNodeKey(place);
+  const seen = Object.entries(state.lastSeenOnline).filter(
+    ([other]) => parseNodeKey(other).cluster === cluster,
+  );
+  const last = state.lastSeenOnline[place] ?? 0;
+  return seen.some(([, at]) => at > last) ? now - last : null;
+}

@@ -1,0 +1,247 @@
+/** Finds the copies of a container in the cluster views. Every run does this anew. Pure. */
+import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/abandoned-copy.ts';
+import { storedKind } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { guestOnOwnVmid } from './kind-change.ts';
+import { lineageClaims, macsOfCopies } from './trusted-lineage.ts';
+import { migratedCopies, locateKnownCopy } from './migrated.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { Lineage } from '../../model/copies/lineage.ts';
+import { isVolid } from '../../model/cluster/volid.ts';
+import { isSameLocation, viewsOf } from './clusters-and-vmids.ts';
+import { identifyOwnVmidOccupant } from './own-vmid.ts';
+import { copyKey, copyName, parseCopyKey } from './names.ts';
+import {
+  driftProblems,
+  unreadableConfigProblems,
+  missingLineageProblems,
+  sameVmidProblems,
+} from './problems.ts';
+import { outdatedAt } from '../../model/cluster/outdated-view.ts';
+
+export interface Copies {
+  /** The copy with the highest epoch whose start has been asked for; null: neither the original nor a copy can be seen. */
+  readonly current: Copy | null;
+  /** Copies with lower epochs. They must stay down. */
+  readonly superseded: readonly Copy[];
+  /**
+   * Restored copies that have not been started yet, with epochs above the current one: of an operation under way, or
+   * left by one that died.
+   */
+  readonly pending: readonly Copy[];
+  /** Copies that were restored whole and given up before their start (reusable.ts). They keep nothing else from starting. */
+  readonly kept: readonly Copy[];
+  /** Why these findings can't be trusted: two copies with one epoch, or a known copy that can't be read. */
+  readonly problems: readonly string[];
+  /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
+  readonly unread: readonly string[];
+}
+
+/** All copies, the current one first, and those that are being made last. */
+export function allCopies({
+  current,
+  superseded,
+  pending,
+}: Pick<Copies, 'current' | 'superseded' | 'pending'>): Copy[] {
+  return [...(current === null ? [] : [current]), ...superseded, ...pending];
+}
+
+/** Whether a copy's line says that the copy has taken over from `one`. */
+export function tookOverFrom(
+  { cluster, supersedes, epoch }: Lineage,
+  old: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
+): boolean {
+  const before = parseCopyKey(supersedes);
+  return (
+    before !== null &&
+    before.epoch === old.epoch &&
+    epoch > old.epoch &&
+    isSameLocation({ ...before, cluster: before.cluster ?? cluster }, old)
+  );
+}
+
+/**
+ * Finds all copies of `container` by the lineage lines and by the inventory's vmid in the view. The current
+ * incarnation that the state remembers is used only while its node is down and its config can't be read. `onlyLines`:
+ * the entry itself was made of those lines, so they can't be checked against it. `makers`: a copy that somebody is
+ * restoring right now is no problem.
+ */
+export function copiesOf(
+  guest: ProtectedGuest,
+  observation: Observation,
+  cached: GuestState | undefined,
+  { onlyLines = false, makers = false }: { readonly onlyLines?: boolean; readonly makers?: boolean } = {},
+): Copies {
+  const { believed, doubts } = lineageClaims(guest, observation, cached, { all: onlyLines });
+  const macs = macsOfCopies(guest, observation, cached);
+  const { known, problem: unseenMove } = locateKnownCopy(guest, observation, cached?.current ?? null);
+  const moves = [...migratedCopies(guest, observation).map(({ problem }) => problem), unseenMove];
+  const problems = [...moves.filter((problem) => problem !== null), ...doubts];
+  const found: Copy[] = believed.map(({ cluster, node, vmid, type, line }) => ({
+    cluster,
+    node,
+    vmid,
+    ...storedKind({ type }),
+    epoch: line.epoch,
+    phase: line.phase,
+    since: line.at,
+    operation: line.operation,
+    ...(line.was === undefined ? {} : { was: { epoch: line.was, since: line.wasSince ?? 0 } }),
+    ...(isVolid(line.source) ? { source: line.source } : {}),
+    ...(line.kept === undefined || line.phase === 'live' ? {} : { kept: true }),
+  }));
+  const home = observation.clusters[guest.cluster];
+  const views = viewsOf(guest, observation, cached);
+  const drift = driftProblems(guest, observation, found);
+  problems.push(...drift);
+  const taken = found.some((i) => i.cluster === guest.cluster && i.vmid === guest.vmid);
+  const { guest: original, doubt } = guestOnOwnVmid(guest, home, { copy: found[0], known });
+  if (doubt !== null) problems.push(doubt);
+  const type = (found[0] ?? original ?? known)?.type ?? 'lxc';
+  // If there are copies, a guest that no line names as their original belongs to somebody else and is not touched.
+  // With `same-vmid` the copy has the original's vmid, so a guest that the state knows as a later copy is no
+  // original.
+  const knownThere =
+    known !== null &&
+    known.epoch > 0 &&
+    original !== undefined &&
+    isSameLocation(known, { ...original, cluster: guest.cluster });
+  const attempts = attemptsOf(cached);
+  const own =
+    original === undefined ||
+    taken ||
+    knownThere ||
+    (drift.length > 0 && found.length > 0) ||
+    attempts.some((attempt) => isSameLocation(attempt, { ...original, cluster: guest.cluster }))
+      ? null
+      : identifyOwnVmidOccupant({
+          guest,
+          observation,
+          occupant: original,
+          highest: Math.max(0, known?.epoch ?? 0, ...found.map((i) => i.epoch)),
+          named: believed.flatMap(({ line }) => successorOnOwnVmid(line)),
+          macs,
+        });
+  if (own?.doubt != null) problems.push(own.doubt);
+  if (own?.is != null) found.push(own.is);
+  if (known !== null && known.epoch > 0 && !found.some((i) => i.epoch === known.epoch)) {
+    addUnreadableCopy(guest, known, observation.clusters[known.cluster], found, problems);
+  }
+  // The copy lacks its line since its restore was cut short, or its node is silent.
+  for (const attempt of attempts)
+    if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
+  const unread: string[] = [];
+  for (const view of views) {
+    const unreadHere = unreadableConfigProblems(guest, view, { observation, found, known, type });
+    unread.push(...unreadHere);
+    problems.push(...unreadHere, ...missingLineageProblems(guest, view, found, { macs, makers, type }));
+  }
+  const reported = own !== null && (own.doubt !== null || own.is?.epoch !== 0);
+  problems.push(...sameVmidProblems(guest, home, known, { type, taken: taken || reported }));
+  const kept = found.filter((i) => i.kept === true && !wasStarted(i, observation));
+  const others = found.filter((i) => !kept.includes(i));
+  return { ...classifyCopies(guest, others, problems), kept, unread };
+}
+
+/** The copy that has taken over under the container's own vmid, as this copy's line says. */
+function successorOnOwnVmid({ cluster, next, operation }: Lineage): Copy[] {
+  const key = next === undefined ? null : parseCopyKey(next);
+  return key === null
+    ? []
+    : [{ ...key, cluster: key.cluster ?? cluster, phase: 'live', since: 0, operation }];
+}
+
+/** Adds a known copy whose config can't be read now, as long as its node lists its vmid. */
+function addUnreadableCopy(
+  { name, cluster }: Pick<ProtectedGuest, 'name' | 'cluster'>,
+  known: Copy,
+  view: ClusterView | undefined,
+  found: Copy[],
+  problems: string[],
+): void {
+  // The copy's config was moved aside for the copy that has its vmid now.
+  const movedAside = found.some(
+    (i) =>
+      i.cluster === known.cluster &&
+      i.vmid === known.vmid &&
+      view?.lineages.some(
+        ({ node, vmid, line }) => node === i.node && vmid === i.vmid && line.supersedes === copyKey(known),
+      ) === true,
+  );
+  if (movedAside) return;
+  if (view !== undefined && (listsVmid(view, known) || outdatedAt(view, known) !== undefined))
+    found.push(known);
+  // A higher epoch in the cluster always beats the state.
+  else if (view?.quorate === true && !found.some((i) => i.epoch > known.epoch && i.phase === 'live'))
+    problems.push(
+      `the state knows ${name} as ${copyName(known, cluster)}, and the cluster does not: if that copy was removed on purpose, forget it with \`proxwarden ack ${name} --forget-copy\``,
+    );
+}
+
+function listsVmid(view: ClusterView, { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): boolean {
+  return guestsAt(view, vmid).some((guest) => guest.node === node);
+}
+
+/** The state's record of a copy that an operation of ours restored, gave up and could not delete. The copy before it wins. */
+export function attemptOf(one: Copy, record: Attempts | undefined): AbandonedCopy | undefined {
+  return attemptsOf(record).find(
+    (attempt) =>
+      one.phase === 'restored' &&
+      one.operation === attempt.operation &&
+      one.epoch === attempt.epoch &&
+      isSameLocation(one, attempt),
+  );
+}
+
+export function isAttempt(one: Copy, record: Attempts | undefined): boolean {
+  return attemptOf(one, record) !== undefined;
+}
+
+/** Whether a copy's start was never requested. It has no autostart either, so it does not keep the current copy stopped. */
+export function isUnstarted(one: Copy, record: Attempts | undefined): boolean {
+  return attemptOf(one, record)?.unstarted === true;
+}
+
+/** Whether the copy's cluster lists a guest with its vmid on its node. */
+export function isListed(one: Copy, observation: Observation): boolean {
+  const view = observation.clusters[one.cluster];
+  return view !== undefined && listsVmid(view, one);
+}
+
+/** Whether somebody has started the copy, now or earlier. Then it counts like any other. */
+function wasStarted(one: Copy, observation: Observation): boolean {
+  const view = observation.clusters[one.cluster];
+  const listed = view && guestsAt(view, one.vmid).find(({ node }) => node === one.node);
+  const detail = detailOfCopy(observation, one);
+  const task = detail?.lastTask ?? null;
+  return (
+    // A list calls a stopped virtual machine running while a backup saves it.
+    (detail?.status ?? listed?.status) === 'running' || (task !== null && task.endedAt >= one.since)
+  );
+}
+
+function classifyCopies(
+  { name, cluster }: Pick<ProtectedGuest, 'name' | 'cluster'>,
+  found: readonly Copy[],
+  problems: string[],
+): Omit<Copies, 'kept' | 'unread'> {
+  const sorted = found.toSorted((a, b) => b.epoch - a.epoch);
+  for (const [index, one] of sorted.entries()) {
+    const next = sorted[index + 1];
+    if (next !== undefined && next.epoch === one.epoch)
+      problems.push(
+        `two copies of ${name} have the epoch ${one.epoch}: ${copyName(one, cluster)} and ${copyName(next, cluster)}`,
+      );
+  }
+  const current = sorted.find((i) => i.phase !== 'restored') ?? null;
+  const epoch = current?.epoch ?? -1;
+  return {
+    current,
+    superseded: sorted.filter((i) => i !== current && i.epoch <= epoch),
+    pending: sorted.filter((i) => i.phase === 'restored' && i.epoch > epoch),
+    problems,
+  };
+}

@@ -1,0 +1,76 @@
+/**
+ * Copies that were restored whole and given up before their start, mostly because the original was back. They wait,
+ * stopped, until the container answers. If its node dies again before that, the next failover starts such a copy
+ * instead of restoring the same backup. Pure.
+ */
+import { volumeBytes } from '../../model/cluster/guest-config.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Attempts } from '../../model/copies/abandoned-copy.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { isAttempt, type Copies } from './find-copies.ts';
+
+/** Kept copies that the next failover may take over, or delete to make room: this state knows them, and their nodes answer. */
+export function reusableCopies({
+  copies,
+  observation,
+  record,
+}: {
+  readonly copies: Pick<Copies, 'kept'>;
+  readonly observation: Observation;
+  readonly record: Attempts;
+}): readonly Copy[] {
+  return copies.kept.filter(
+    (one) => isAttempt(one, record) && apiResponds(observation.clusters[one.cluster], one.node),
+  );
+}
+
+/**
+ * Returns the observation as it would be without the kept copies: their vmids are free, and so is the room that their
+ * disks may take.
+ */
+export function withoutReusableCopies(observation: Observation, kept: readonly Copy[]): Observation {
+  if (kept.length === 0) return observation;
+  const clusters: Record<string, ClusterView> = {};
+  for (const [name, view] of Object.entries(observation.clusters))
+    clusters[name] = kept.filter(({ cluster }) => cluster === name).reduce(viewWithoutCopy, view);
+  return { ...observation, clusters };
+}
+
+function viewWithoutCopy(view: ClusterView, { node, vmid }: Copy): ClusterView {
+  const detail = detailOf(view, { node, vmid });
+  const bytes = detail === undefined ? null : volumeBytes(detail.config);
+  return {
+    ...view,
+    guests: view.guests.filter((guest) => guest.node !== node || guest.vmid !== vmid),
+    storages: view.storages.map((storage) =>
+      storage.used !== null && storage.node === node && detail?.storages?.includes(storage.storage) === true
+        ? { ...storage, used: Math.max(storage.used - (bytes ?? 0), 0) }
+        : storage,
+    ),
+  };
+}
+
+/** Why nobody will start the kept copy any more; null: it may still be needed. */
+export function whyNoLongerReusable(
+  kept: Copy,
+  {
+    verdict,
+    copies: { current },
+    observation: { backups },
+  }: {
+    readonly verdict: Verdict;
+    readonly copies: Pick<Copies, 'current'>;
+    readonly observation: Pick<Observation, 'backups'>;
+  },
+): string | null {
+  if (verdict.kind === 'healthy') return 'the service answers';
+  if (current !== null && current.epoch > kept.epoch) return 'a later copy has taken over';
+  const own = backups.find(({ volid }) => archiveOf(volid) === archiveOf(kept.source ?? ''));
+  const isOld = backups.some(
+    ({ vmid, at, unfinished }) => unfinished === null && vmid === own?.vmid && at > own.at,
+  );
+  return isOld ? 'there is a newer backup' : null;
+}

@@ -1,0 +1,92 @@
+/**
+ * Decides which lines are believed. A line is text in a guest's notes, so anybody who may edit the notes of some
+ * other guest can write one there. A line counts only where it is at home, and only if its guest can be a copy at
+ * all: a copy keeps the MAC addresses of its original, and takes a vmid of the container's list. Pure.
+ */
+import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy, detailsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { mayHaveVmid } from './clusters-and-vmids.ts';
+
+export interface LineageClaim {
+  readonly cluster: string;
+  readonly node: string;
+  readonly vmid: number;
+  readonly type?: GuestKind | undefined;
+  readonly line: Lineage;
+}
+
+type Cached = Pick<GuestState, 'current' | 'attempt' | 'identity'>;
+
+/**
+ * Returns the believed lines, and a sentence for each line that is at home but not believed. `cached`: the copies
+ * that the state knows. `all`: believes every line that is at home.
+ */
+export function lineageClaims(
+  guest: ProtectedGuest,
+  observation: Observation,
+  cached: Cached | undefined,
+  { all = false }: { readonly all?: boolean } = {},
+): { readonly believed: readonly LineageClaim[]; readonly doubts: readonly string[] } {
+  const believed: LineageClaim[] = [];
+  const doubts: string[] = [];
+  for (const { cluster, lineages } of Object.values(observation.clusters))
+    for (const { node, vmid, line, type } of lineages) {
+      if (line.container !== guest.name || !lineageMatchesGuest(line, { cluster, node, vmid })) continue;
+      const claim = { cluster, node, vmid, type, line };
+      const doubt = all ? null : whyUntrusted(claim, guest, observation, cached);
+      if (doubt === null) believed.push(claim);
+      else
+        doubts.push(
+          `the notes of ${guestLabel({ vmid, type })} on ${cluster === guest.cluster ? node : `${cluster}/${node}`} say that it is a copy of ${guest.name} (epoch ${line.epoch}), which is not believed: ${doubt}`,
+        );
+    }
+  return { believed, doubts };
+}
+
+/** Why a guest can't be the copy that its notes name, with the way out; null: it can. */
+function whyUntrusted(
+  claim: LineageClaim,
+  guest: ProtectedGuest,
+  observation: Observation,
+  cached: Cached | undefined,
+): string | null {
+  const { cluster, vmid, line } = claim;
+  // ProxWarden made this copy, or it has taken over; a person may have changed its interfaces since.
+  const isRecorded = [cached?.current, cached?.attempt].some(
+    (known) =>
+      known != null && known.epoch === line.epoch && known.cluster === cluster && known.vmid === vmid,
+  );
+  if (isRecorded) return null;
+  const macs = detailOfCopy(observation, claim)?.macs;
+  const known = macsOfCopies(guest, observation, cached);
+  if (macs !== undefined && macs.length > 0 && known.size > 0)
+    return macs.some((mac) => known.has(mac))
+      ? null
+      : `its MAC is ${macs.join(', ')}, that of ${guest.name} ${[...known].join(', ')}; remove the line from its notes, or name its MAC with macs: in the inventory`;
+  return mayHaveVmid(guest, cluster, vmid)
+    ? null
+    : `${vmid} is none of its vmids (failover.vmids), and no MAC address says so; remove the line from its notes, or name the MAC of ${guest.name} with macs: in the inventory`;
+}
+
+/**
+ * The MAC addresses that a container's copies can have: those of the inventory, the state, and the guest on its own
+ * vmid. Empty: not known. (For its backups: `knownMacs`.)
+ */
+export function macsOfCopies(
+  { macs, cluster: home, vmid, name }: ProtectedGuest,
+  observation: Observation,
+  cached: Cached | undefined,
+): ReadonlySet<string> {
+  const view = observation.clusters[home];
+  const original =
+    view &&
+    detailsAt(view, vmid).find(({ node }) => {
+      const line = lineagesAt(view, vmid).find((l) => l.node === node)?.line;
+      return line === undefined || line.container === name;
+    });
+  return new Set([...macs, ...(cached?.identity?.macs ?? []), ...(original?.macs ?? [])]);
+}

@@ -1,0 +1,86 @@
+/** Recognises a container that somebody has stopped. That is no failure, whatever its checks say. Pure. */
+import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
+import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { isGuardInPlace, hasGuardComment } from '../nodes/ha-guard.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy, Verdict } from '../../model/decision.ts';
+import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
+
+/** The clocks of the nodes and of this machine may differ, and a service answers while it is shut down. */
+const SHUTDOWN_SLACK_MS = 5 * 60_000;
+
+/** Identifies the copy that somebody stopped, for the state. The node is left out, since a stopped copy can be migrated. */
+export function stoppedCopyKey({ cluster, vmid, epoch }: Copy): string {
+  return `${cluster}/${vmid}@${epoch}`;
+}
+
+/** Whether somebody has stopped the guest itself, and not only its node for a while: then it is left alone until somebody starts it. */
+export function isGuestStoppedManually({ kind, until }: Verdict): boolean {
+  return kind === 'stopped-by-hand' && until === undefined;
+}
+
+/** Who stopped this very copy, as far as the state remembers. Stops of other copies don't count. */
+export function recordedManualStop(
+  record: Pick<GuestState, 'stoppedByHand' | 'stoppedCopy' | 'current'> | undefined,
+  current: Copy | null,
+): string | null {
+  if (record === undefined || current === null) return null;
+  const of = record.stoppedCopy ?? (record.current === null ? null : stoppedCopyKey(record.current));
+  return of === stoppedCopyKey(current) ? record.stoppedByHand : null;
+}
+
+/**
+ * Who stopped the current copy, as a clause; null: nobody, as far as is known. A living node's task log says so. For
+ * a silent node ProxWarden uses the state, the cluster's list of tasks, and the wish of the HA manager.
+ */
+export function manualStopReason(
+  observation: Observation,
+  current: Copy,
+  remembered: string | null,
+  { kept, lastHealthyAt }: Pick<NodeStopInput, 'kept'> & { readonly lastHealthyAt: number | null },
+): string | null {
+  const { cluster, node, vmid } = current;
+  const view = observation.clusters[cluster];
+  if (view === undefined) return null;
+  const detail = detailOf(view, current);
+  const listed = view.guests.find((g) => g.vmid === vmid && g.node === node)?.status;
+  if (detail === undefined ? listed === 'running' : detail.status !== 'stopped') return null;
+  const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
+  if (detail?.lock === 'suspended')
+    return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'it is hibernated';
+  // A copy that ProxWarden has stopped itself (its probes never passed) counts as down, whatever the task log says.
+  if (task !== null && (!isStopTask(task) || task.ours === true)) return null;
+  if (task?.forBackup === true) return null;
+  // A backup in mode "stop" shuts a virtual machine down by such a task, and starts it again without one.
+  if (
+    current.type === 'qemu' &&
+    task !== null &&
+    lastHealthyAt !== null &&
+    lastHealthyAt > task.endedAt + SHUTDOWN_SLACK_MS
+  )
+    return null;
+  // Remembered, and no start since.
+  if (remembered !== null)
+    return detail === undefined ? `${remembered}; ${node} can't be asked now` : remembered;
+  const entry = isGuardInPlace(view, node, vmid)
+    ? undefined
+    : view.ha.find((e) => isHaSidOf(e.sid, current.vmid));
+  const wanted = entry === undefined || hasGuardComment(entry) ? undefined : entry.state;
+  if (wanted === 'stopped' || wanted === 'disabled')
+    return `the HA manager has been told to keep it ${wanted}`;
+  if (task === null) return stopBeforeMove(observation, current);
+  if (!task.ok) return null;
+  if (stoppedWithNode(task, { kept, view, node, now: observation.at })) return null;
+  return `stopped by ${task.user} (${task.type})${detail === undefined ? ` before ${node} fell silent` : ''}`;
+}
+
+/** Who stopped the container before it was moved, for a copy that was never started here. */
+function stopBeforeMove(observation: Observation, current: Copy): string | null {
+  const line = observation.clusters[current.cluster]?.lineages.find(
+    (l) => l.vmid === current.vmid && l.node === current.node,
+  )?.line;
+  return line?.stopped === 'by-hand' && line.epoch === current.epoch
+    ? `stopped by hand before ${line.operation} moved it to ${current.node}`
+    : null;
+}

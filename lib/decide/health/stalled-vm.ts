@@ -1,0 +1,22 @@
+/**
+ * Explains why the guest of a virtual machine does nothing although the machine is called running. This reason takes precedence
+ * over the results of its checks. Pure.
+ */
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+
+/** `VM 201 stands still, since local on pve1 has no room left`; null: no such reason is known. */
+export function stallReason(observation: Observation, current: Copy | null): string | null {
+  const detail = current === null ? undefined : detailOfCopy(observation, current);
+  if (detail?.standstill === undefined) return null;
+  return detail.standstill === 'no-room'
+    ? `${guestLabel(detail)} stands still, since ${fullStorageText(detail)} on ${detail.node} has no room left`
+    : `the QEMU of ${guestLabel(detail)} does not answer`;
+}
+
+/** If there are several storages, it is not known which one is full. */
+export function fullStorageText({ storages = [] }: Pick<GuestDetail, 'storages'>): string {
+  return storages.length === 0 ? 'its storage' : storages.join(' or ');
+}

@@ -1,0 +1,107 @@
+/**
+ * Decides which superseded copies hold nothing that is missing elsewhere, so that `cleanup: 7d` may remove them
+ * without a person: ProxWarden stopped them, backed all of them up, and restored the next copy from that very backup,
+ * and nobody has used them since. The next copy's line says so. Copies that a dead node left behind are never among
+ * them. Pure.
+ */
+import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
+import { isTask } from '../../model/cluster/guest-kind.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { lineageMatchesGuest, type Lineage } from '../../model/copies/lineage.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import type { Copy } from '../../model/decision.ts';
+import { isTransientPath } from '../backups/fresh-backup.ts';
+import { isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
+import { mountEntryDataSource, isDiskDevice } from '../target/host-data.ts';
+
+/** Names the data of a container that no backup holds; none: a backup holds everything. `leftOut`: the node's `exclude-path`. */
+export function dataNotInBackup(
+  { mounts, unused = [], raw, devices }: Pick<ArchivedConfig, 'mounts' | 'unused' | 'raw' | 'devices'>,
+  leftOut: readonly string[],
+): string[] {
+  return [
+    ...[...mounts, ...unused].filter((m) => !m.backup).map(({ key }) => key),
+    ...raw
+      .filter(({ key, value }) => isMount(key) && mountEntryDataSource(value) !== null)
+      .map(({ key }) => key),
+    ...devices.filter(({ path }) => isDiskDevice(path)).map(({ key }) => key),
+    ...leftOut.filter((path) => !isTransientPath(path)),
+  ];
+}
+
+/**
+ * Whether a raw key mounts data: `lxc.mount.entry`, or a key that adds entries or a root of its own. `lxc.mount.auto`
+ * only mounts what the kernel shows.
+ */
+function isMount(key: string): boolean {
+  return (key.startsWith('lxc.mount') && key !== 'lxc.mount.auto') || key.startsWith('lxc.rootfs');
+}
+
+export interface RedundancyInput {
+  readonly container: string;
+  readonly old: Copy;
+  readonly copies: Pick<Copies, 'current'>;
+  readonly observation: Observation;
+  readonly detail: Pick<GuestDetail, 'config'>;
+  /** The tasks of the copy's vmid, as its node lists them now. */
+  readonly tasks: readonly { readonly type: string; readonly startedAt: number }[];
+  readonly snapshots: readonly string[];
+}
+
+/** Why a copy may hold data that is nowhere else; null: it holds none. */
+export function whyNotRedundant(input: RedundancyInput): string | null {
+  const { old, detail, tasks } = input;
+  // An interrupted backup leaves its temporary snapshot behind.
+  const snapshots = input.snapshots.filter((name) => name !== BACKUP_SNAPSHOT || old.type === 'qemu');
+  // The copy was restored for a way home that failed, and never started, so it holds no more than its archive.
+  const unused = old.phase === 'restored';
+  const next = unused ? null : fullSuccessorOf(input, old);
+  if (next === null && !unused) return 'it may hold what was written after its last backup';
+  const missing = dataNotInBackup(detail.config, []);
+  if (missing.length > 0) return `no backup holds its ${missing.join(', ')}`;
+  if (snapshots.length > 0) return `it has snapshots (${snapshots.join(', ')})`;
+  // A node forgets old tasks. If the task of the backup (or restore) is missing from its list, later ones may be,
+  // too.
+  const [verb, until] = next === null ? (['restore', Infinity] as const) : (['dump', next.at] as const);
+  const known = Math.max(
+    ...tasks.filter((t) => isTask(t, verb) && t.startedAt <= until).map((t) => t.startedAt),
+  );
+  if (known === -Infinity) return `${old.node} does not remember any more what was done with it`;
+  const since = tasks.find((t) => !isTask(t, 'dump') && t.startedAt > known);
+  return since === undefined
+    ? null
+    : `somebody has worked on it since its ${unused ? 'restore' : 'backup'} (${since.type})`;
+}
+
+/**
+ * The line of the copy that took over all data, if the current copy descends from it; else null. Each later copy was
+ * restored from a backup, which by then held the data of the one before.
+ */
+function fullSuccessorOf(input: RedundancyInput, old: Copy): Lineage | null {
+  const next = successorOf(input, old);
+  if (next?.whole !== 'yes') return null;
+  const { current } = input.copies;
+  for (let line: Lineage | null = next; line !== null;) {
+    if (current !== null && line.epoch === current.epoch && isSameLocation(line, current)) return next;
+    line = successorOf(input, line);
+  }
+  return null;
+}
+
+/** The line of the one copy that has been live after this one; null: there is none, or there are several. */
+function successorOf(
+  { container, observation: { clusters, backups } }: RedundancyInput,
+  old: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
+): Lineage | null {
+  const isNext = (line: Lineage): boolean => line.container === container && tookOverFrom(line, old);
+  const [next, second] = Object.values(clusters).flatMap(({ cluster, lineages }) =>
+    lineages.flatMap(({ node, vmid, line }) =>
+      lineageMatchesGuest(line, { cluster, node, vmid }) && isNext(line) ? [line] : [],
+    ),
+  );
+  // A copy that made room for one that came home is known only from its backups.
+  const gone = backups.flatMap(({ archived }) => archived?.lineage ?? []).find(isNext);
+  const line = next ?? gone;
+  return line?.phase === 'live' && second === undefined ? line : null;
+}

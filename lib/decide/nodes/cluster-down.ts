@@ -1,0 +1,56 @@
+/**
+ * Reports a cluster that is silent as a whole while this machine's network works: which nodes, and what a person does
+ * first. Pure.
+ */
+import { switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { formatAgo } from '../../util/units.ts';
+import { canaryShortfall } from '../canaries.ts';
+import { powerOnAdvice, poweredOffTime } from './switched-off.ts';
+
+export interface ClusterDownInput {
+  readonly inventory: Pick<Inventory, 'clusters'>;
+  readonly observation: Observation;
+  readonly state: Pick<State, 'fenced' | 'lastSeenOnline' | 'containers' | 'outside' | 'namesOutside'>;
+}
+
+/** Null: something in the cluster answers, or the silence may be this machine's own. */
+export function clusterDownAlert(
+  { inventory, observation, state }: ClusterDownInput,
+  view: ClusterView,
+): { readonly text: string; readonly next: string } | null {
+  const { cluster, remembered, nodes } = view;
+  if (remembered === undefined || nodes.length < 2) return null;
+  const { canaries } = observation;
+  if (
+    !canaries.some(({ answered }) => answered) ||
+    canaryShortfall(inventory, observation, cluster, { state }) !== null
+  )
+    return null;
+  const off = nodes.flatMap(({ name }) => {
+    const place = `${cluster}/${name}`;
+    const at = poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0);
+    return at === null ? [] : [{ name, at }];
+  });
+  const others = nodes.flatMap(({ name }) => (off.some((one) => one.name === name) ? [] : [name]));
+  const switched = off.map(
+    ({ name, at }) => `; ProxWarden has switched ${name} off ${formatAgo(at, observation.at)}`,
+  );
+  const [first] = off;
+  const text = `none of its nodes answers (${listed(nodes.map(({ name }) => name))}), but the canaries do${switched.join('')}`;
+  if (first === undefined) {
+    const canReadPower = nodes.some(({ name }) =>
+      fencesOf(inventory, { cluster, node: name }).some(switchesPower),
+    );
+    const how = canReadPower ? ': `proxwarden fence status`' : '';
+    return { text, next: `see which of them have power${how}; then see to their switch` };
+  }
+  const power = powerOnAdvice(inventory, { cluster, node: first.name }, first.name);
+  const see = `see to the power and the switch of ${listed(others)}`;
+  // The node that was switched off has the oldest configs, so it boots last.
+  return { text, next: others.length === 0 ? power : `${see}; after the boot has finished, ${power}` };
+}

@@ -1,0 +1,185 @@
+/**
+ * Decides whether the last of two nodes may go on alone. Without a third vote it has no quorum when the other node is
+ * silent, so nothing can be restored there until `pvecm expected 1` lowers the votes that it expects (PROXMOX.md,
+ * “Quorum”). That also starts the guests in its configs, so it is allowed only where the configs are those of the
+ * last quorum, and never from a machine that is on one of the two. Pure.
+ */
+import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { formatAgo } from '../../util/units.ts';
+import { canaryRatio, canaryShortfall } from '../canaries.ts';
+import { maxPollGapMs } from './unreachable-since.ts';
+import { inspectNodeAdvice } from './power-off-advice.ts';
+import { unverifiedFences } from './verified-fences.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+
+/** At most this many guests are named. */
+const LIST_MAX = 30;
+
+/** Facts about the node that is left, as it says itself. */
+export interface SurvivorFacts {
+  readonly cluster: string;
+  readonly node: string;
+  /** The silent node. */
+  readonly other: string;
+  /** When the node was started, epoch ms by its own clock. */
+  readonly bootedAt: number;
+  /** Votes in the cluster's configuration, without those of a QDevice. */
+  readonly votes: number;
+  /** `unheard`: there is a QDevice, and the node's corosync-qdevice has ended. */
+  readonly device: 'none' | 'silent' | 'unheard';
+  /** `CT 101 (web)`, and its MAC addresses. */
+  readonly guests: readonly { readonly name: string; readonly macs: readonly string[] }[];
+}
+
+/** The machine that ProxWarden runs on. */
+export interface HostIdentity {
+  readonly addresses: readonly string[];
+  readonly macs: readonly string[];
+}
+
+interface SurvivorContext {
+  readonly inventory: Pick<Inventory, 'guests'>;
+  readonly state: Pick<State, 'clusters'>;
+  readonly now: number;
+}
+
+/**
+ * Why ProxWarden never lowers this node's votes, whatever becomes of the other one; null: it may. `old`: the node's
+ * configs may be old.
+ */
+export function whyNeverLowerVotes(
+  left: SurvivorFacts,
+  known: SurvivorContext & {
+    readonly machine: HostIdentity;
+    /** Of the two nodes. */ readonly addresses: readonly string[];
+  },
+): { readonly why: string; readonly old: boolean } | null {
+  const { node, guests } = left;
+  const { machine, addresses } = known;
+  if (left.device === 'unheard')
+    return {
+      why: `its corosync-qdevice has ended, so the third vote does not count: type \`systemctl restart corosync-qdevice\` on ${node}`,
+      old: false,
+    };
+  if (left.device === 'silent')
+    return {
+      why: 'the QDevice does not vote either',
+      old: false,
+    };
+  if (left.votes !== 2) return { why: 'they have not one vote each', old: false };
+  const own = guests.find(({ macs }) => macs.some((mac) => machine.macs.includes(mac)));
+  if (own !== undefined || machine.addresses.some((address) => addresses.includes(address)))
+    return {
+      why: `this machine is ${own === undefined ? 'one of the two' : `${own.name} on ${node}`}: only a third one may decide which of them is dead`,
+      old: false,
+    };
+  const why = whyConfigsOutdated(left, known);
+  return why === null ? null : { why, old: true };
+}
+
+/** Tells people which guests a node with old configs would start. `starts` null: the node could not be asked. */
+export function outdatedConfigsText(node: string, starts: readonly string[] | null): string {
+  const what = starts === null ? 'whatever has onboot=1' : listed(starts, LIST_MAX) || 'nothing';
+  return `so its configs may be old. \`pvecm expected 1\` on ${node} would start there, wherever it lives by now: ${what}`;
+}
+
+/** Tells the same about a node that had quorum alone when it went down. */
+export function newestConfigsText(node: string, other: string, starts: readonly string[]): string {
+  return `which was not there before either, so its configs are the newest: see that ${other} is off, then \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, LIST_MAX) || 'nothing'}`;
+}
+
+/** Why the node's configs may differ from those of the cluster; null: they are the same. */
+function whyConfigsOutdated(
+  { cluster, node, bootedAt }: SurvivorFacts,
+  { inventory, state: { clusters }, now }: SurvivorContext,
+): string | null {
+  const last = clusters[cluster]?.quorum;
+  if (last === undefined) return 'nobody has seen it with quorum';
+  const booted = last.booted[node];
+  if (booted === undefined)
+    return `it was not there when the cluster last had quorum (${formatAgo(last.at, now)})`;
+  if (Math.abs(bootedAt - booted) > SAME_BOOT_MS) return 'it has booted since it last had quorum';
+  // While no runs came, the other node may have gone on alone.
+  const age = now - last.at;
+  return age > maxPollGapMs(inventory, cluster) || age < -MAX_CLOCK_SKEW_MS
+    ? `nobody has watched it since ${formatAgo(last.at, now)}`
+    : null;
+}
+
+/**
+ * Why nobody powers the other node off, or lowers the votes, as things are now, and what would change that; null:
+ * both may be done.
+ */
+export function whyNotContinueAlone(
+  view: ClusterView,
+  {
+    inventory,
+    observation,
+    state,
+  }: {
+    readonly inventory: Inventory;
+    readonly observation: Observation;
+    readonly state: Pick<State, 'takesDown' | 'containers' | 'outside' | 'namesOutside'>;
+  },
+): { readonly why: string; readonly flip: string } | null {
+  const { leftAlone } = view;
+  if (leftAlone === undefined) return null;
+  const { other } = leftAlone;
+  if (canaryRatio(inventory, observation, view.cluster, { state }).total === 0)
+    return {
+      why: `no canary vouches for this machine's own network, and nobody else says that ${other} is dead`,
+      flip: 'name canaries: the gateway, the NAS',
+    };
+  const lost = canaryShortfall(inventory, observation, view.cluster, { state });
+  if (lost !== null)
+    return {
+      why: `only ${lost.count} of ${lost.total} canaries answer: what is silent for this machine may be well`,
+      flip: "mend this machine's own network",
+    };
+  const place = `${view.cluster}/${other}`;
+  if (view.fences.some((f) => f.node === other && f.driver === 'manual' && f.power === 'off')) return null;
+  const fences = fencesOf(inventory, { cluster: view.cluster, node: other });
+  const isOn = view.fences.some((f) => f.node === other && f.power === 'on') && fences.some(switchesPower);
+  const [fence] = unverifiedFences(state, place, fences);
+  if (fence === undefined && fences.some(switchesPower)) return null;
+  return {
+    why:
+      fence === undefined
+        ? `${other} has no fence that could prove it off`
+        : `the ${fenceName(fence)} fence of ${other} has never been seen to take it down, so its “off” may be that of something else`,
+    // The other node's power is on, so a loose cable is likelier than a death.
+    flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `type \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}see that ${other} is off, then type \`proxwarden fence confirm ${place}\``,
+  };
+}
+
+/** Returns the observation without the guests of a node that has no quorum yet: nothing can be cleaned up there. */
+export function withoutSurvivorGuests(observation: Observation): Observation {
+  // The same object lets the stages of a run share one assessment.
+  if (Object.values(observation.clusters).every(({ leftAlone }) => leftAlone === undefined))
+    return observation;
+  const clusters = Object.fromEntries(
+    Object.entries(observation.clusters).map(([name, view]): [string, ClusterView] => [
+      name,
+      view.leftAlone === undefined
+        ? view
+        : {
+            ...view,
+            via: null,
+            nodes: [],
+            guests: [],
+            ha: [],
+            lineages: [],
+            unread: [],
+            details: [],
+            fences: [],
+          },
+    ]),
+  );
+  return { ...observation, clusters };
+}

@@ -1,0 +1,130 @@
+/** Knows how long nodes have been silent, by the runs of this runner. Pure. */
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
+import { wasShutDownManually } from './shutdown.ts';
+
+/** If more than this many intervals lie between two looks, nobody has seen what happened in between. */
+const GAP_INTERVALS = 3;
+const MIN_INTERVAL_MS = 5 * 60_000;
+
+type Silence = State['silent'][string];
+type ReachabilityState = Pick<
+  State,
+  'silent' | 'lastSeenOnline' | 'clusters' | 'fenced' | 'nodeStops' | 'returned'
+>;
+
+/** Whether there is any sign of life of the machine itself. */
+export function showsSignOfLife(node: NodeView): boolean {
+  return node.online || node.apiAnswers === true || node.pingAnswers === true;
+}
+
+/** Notes in the state which nodes of a view were seen, and which were silent, at `now`: the time that its observation bears. */
+export function recordReachability(
+  state: ReachabilityState,
+  view: ClusterView,
+  inventory: Pick<Inventory, 'guests'>,
+  now: number,
+): void {
+  if (view.via === null) {
+    for (const place of poweredNodes(state, view)) delete state.fenced[place]?.offAt;
+    return;
+  }
+  for (const node of view.nodes) {
+    const place = `${view.cluster}/${node.name}`;
+    const before = state.silent[place] ?? state.clusters[view.cluster]?.silent;
+    if (showsSignOfLife(node)) {
+      if (before !== undefined) recordReturn(state, place, before.since, now);
+      state.lastSeenOnline[place] = now;
+      delete state.silent[place];
+    } else state.silent[place] = extendSilence(before, maxPollGapMs(inventory, view.cluster), now);
+  }
+}
+
+function recordReturn(state: ReachabilityState, place: string, silentSince: number, now: number): void {
+  const outageAt = wasShutDownManually(state, place, silentSince) ? state.returned?.[place]?.outageAt : now;
+  state.returned = {
+    ...state.returned,
+    [place]: { at: now, ...(outageAt === undefined ? {} : { outageAt }) },
+  };
+}
+
+/**
+ * Nodes (`cluster/node`) of a cluster without quorum that have power again, whoever switched them off before. A node
+ * that has booted alone refuses connections to its API (PROXMOX.md, “Quorum”).
+ */
+export function poweredNodes(
+  { clusters }: Pick<State, 'clusters'>,
+  { cluster, endpoints }: ClusterView,
+): string[] {
+  const up = endpoints.filter(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true));
+  return (clusters[cluster]?.nodes ?? [])
+    .filter((node) =>
+      up.some(({ endpoint }) => isEndpointOfNode(node, endpoint) || node.endpoint === endpoint),
+    )
+    .map(({ name }) => `${cluster}/${name}`);
+}
+
+/** Notes the silence of a stand-alone node. Only the runner sees that node, so its silence is that of its cluster. */
+export function recordUnreachableStandalone(
+  { clusters }: Pick<State, 'clusters'>,
+  { cluster }: ClusterView,
+  inventory: Pick<Inventory, 'guests'>,
+  now: number,
+): void {
+  const known = clusters[cluster];
+  if (known !== undefined) known.silent = extendSilence(known.silent, maxPollGapMs(inventory, cluster), now);
+}
+
+function extendSilence(before: Silence | undefined, gap: number, now: number): Silence {
+  return before !== undefined && isStillValid(before, gap, now)
+    ? { since: before.since, at: Math.max(before.at, now) }
+    : { since: now, at: now };
+}
+
+/**
+ * Until when (epoch ms) a container on that node may have written: up to the first run that found the node silent, if
+ * all runs since have. It is now if the node lives, or if nobody has watched it (no runs, a lost state).
+ */
+export function mayHaveWrittenUntil(
+  { silent, clusters }: Pick<State, 'silent' | 'clusters'>,
+  inventory: Pick<Inventory, 'guests'>,
+  { cluster, node }: { readonly cluster: string; readonly node: string },
+  now: number,
+): number {
+  const record = silent[`${cluster}/${node}`] ?? clusters[cluster]?.silent;
+  return record !== undefined && isStillValid(record, maxPollGapMs(inventory, cluster), now)
+    ? Math.min(record.since, now)
+    : now;
+}
+
+/** How long (ms) the node has been silent without a sign of life in between; null: nobody has watched that. */
+export function unreachableForMs(
+  { silent }: Pick<State, 'silent'>,
+  inventory: Pick<Inventory, 'guests'>,
+  { cluster, node }: { readonly cluster: string; readonly node: string },
+  now: number,
+): number | null {
+  const record = silent[`${cluster}/${node}`];
+  return record === undefined || !isStillValid(record, maxPollGapMs(inventory, cluster), now)
+    ? null
+    : now - record.since;
+}
+
+/**
+ * Whether a remembered silence still counts. A look in the future was made before the clock was set back; one too
+ * long ago, before the clock jumped or the runs stopped.
+ */
+function isStillValid({ since, at }: Silence, gap: number, now: number): boolean {
+  return since <= at && at <= now + MAX_CLOCK_SKEW_MS && now - at <= gap;
+}
+
+/** If two looks are further apart than this (ms), anything may have happened in between. */
+export function maxPollGapMs({ guests }: Pick<Inventory, 'guests'>, cluster: string): number {
+  const intervals = Object.values(guests)
+    .filter((c) => c.cluster === cluster)
+    .map((c) => c.intervalMs);
+  return GAP_INTERVALS * Math.max(MIN_INTERVAL_MS, ...intervals);
+}

@@ -1,0 +1,149 @@
+/** Decides whether, and how, an original can be kept from starting by itself later (rule 1, last gate). Pure. */
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import {
+  isGuardInPlace,
+  guardObstacle,
+  hasGuardComment,
+  isHaStartRequested,
+  type GuardObstacle,
+} from '../nodes/ha-guard.ts';
+import { copyThatTookVmid } from '../copies/same-vmid.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
+import type { State } from '../../model/state/state.ts';
+import { fail, pass } from '../gate.ts';
+import { hasNoConfig } from '../copies/outdated-view.ts';
+
+/** The part of the state about nodes that can't be asked any more. */
+export type OfflineNodeState = Pick<State, 'containers' | 'lastSeenOnline'>;
+
+/**
+ * The onboot counts if it was read in this many last runs, which come once a minute at most, before the node fell
+ * silent. After that, it can only have been changed at the node itself.
+ */
+const RECENT_INTERVALS = 3;
+const MIN_INTERVAL_MS = 60_000;
+
+/**
+ * Whether the original is known to have onboot=0 from the time when its node could be asked. This is for containers
+ * whose onboot ProxWarden keeps off, since it starts them itself (autostart: proxwarden). A lost state knows nothing.
+ */
+function onbootKnownOff(
+  { name, intervalMs, failover }: ProtectedGuest,
+  { cluster, node, vmid }: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>,
+  { containers, lastSeenOnline }: OfflineNodeState,
+): boolean {
+  if (failover.autostart !== 'proxwarden') return false;
+  const readAt = containers[name]?.onbootOff[`${cluster}/${node}/${vmid}`];
+  const seenAt = lastSeenOnline[`${cluster}/${node}`];
+  return (
+    readAt !== undefined &&
+    seenAt !== undefined &&
+    seenAt - readAt <= RECENT_INTERVALS * Math.max(intervalMs, MIN_INTERVAL_MS)
+  );
+}
+
+/**
+ * Whether a root shell turns off the original's onboot once its node is proven off, so that no guard is needed. With
+ * `offline-accepted` the node may live on, and only a guard stops the guests that run there.
+ */
+export function needsNoGuard(
+  { failover }: Pick<ProtectedGuest, 'failover'>,
+  view: ClusterView,
+  { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>,
+): boolean {
+  return (
+    failover.proof === 'stopped' &&
+    view.via !== null &&
+    !view.standalone &&
+    view.haProblem === undefined &&
+    view.offByShell?.includes(node) === true &&
+    !view.ha.some(({ sid }) => isHaSidOf(sid, vmid))
+  );
+}
+
+/** Why nothing keeps an original down whose node is dead; null: a root shell or a guard does. */
+export function autostartBlockObstacle(
+  guest: Pick<ProtectedGuest, 'failover'>,
+  view: ClusterView,
+  original: Copy,
+): GuardObstacle | null {
+  return needsNoGuard(guest, view, original) ? null : guardObstacle(view, original);
+}
+
+/** How the original will be kept down, the gate that says so, and whether this is done already. */
+interface Retirement {
+  readonly retire: FailoverAction['retire'];
+  readonly gate: Gate;
+  readonly settled: boolean;
+}
+
+/** Decides how to keep the original down. `sourceAlive`: its node answers. */
+export function decideRetirement(
+  guest: ProtectedGuest,
+  original: Copy,
+  view: ClusterView,
+  sourceAlive: boolean,
+  memory: OfflineNodeState,
+): Retirement {
+  const what = `${guestLabel(original)} on ${original.node}`;
+  if (sourceAlive) return passingRetirement('onboot-off', `${what} will be stopped and get onboot=0`, false);
+  if (hasNoConfig(view, original))
+    return passingRetirement('nothing-to-do', `${what} has no config in this cluster`, true);
+  const copy = copyThatTookVmid(view, original);
+  if (copy !== null)
+    return passingRetirement('config-moved', `the config of ${what} has been moved aside for ${copy}`, true);
+  if (isGuardInPlace(view, original.node, original.vmid))
+    return passingRetirement('ha-guard', `the HA guard of ${what} is in place`, true);
+  const obstacle = autostartBlockObstacle(guest, view, original);
+  // The HA manager starts its own entries whatever their onboot says.
+  const entry = view.ha.find(({ sid }) => isHaSidOf(sid, original.vmid));
+  const isOff = view.onbootOff?.some(({ node, vmid }) => node === original.node && vmid === original.vmid);
+  if (
+    isOff === true &&
+    (entry === undefined ||
+      entry.state === 'ignored' ||
+      (hasGuardComment(entry) && !isHaStartRequested(entry)))
+  )
+    return passingRetirement(
+      'ha-guard',
+      `${what} has onboot=0, so it stays down when its node returns`,
+      true,
+    );
+  const off = onbootKnownOff(guest, original, memory);
+  const accepted = guest.failover.returnRisk === 'accepted';
+  if (obstacle === null)
+    return passingRetirement(
+      'ha-guard',
+      `${what} will be kept from starting when its node returns`,
+      off || accepted,
+    );
+  if (off)
+    return passingRetirement(
+      'onboot-known-off',
+      `${what} had onboot=0 when its node last answered (autostart: proxwarden), so it stays down when that returns`,
+      true,
+    );
+  if (accepted)
+    return passingRetirement(
+      'risk-accepted',
+      `${what} may start when its node returns (${obstacle.why}); the inventory accepts that: returnRisk: accepted`,
+      true,
+    );
+  return {
+    retire: 'nothing-to-do',
+    settled: false,
+    gate: fail(
+      'return',
+      `${what} would start by itself when its node returns, and it can't be prevented: ${obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
+      // The risk is for cases where nothing else helps, and while the node has no power there is none.
+      obstacle.fix ??
+        `unplug ${original.node}, so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,
+    ),
+  };
+}
+
+function passingRetirement(retire: FailoverAction['retire'], evidence: string, settled: boolean): Retirement {
+  return { retire, gate: pass('return', evidence), settled };
+}

@@ -1,0 +1,31 @@
+/** The proof for a silent node whose fence may belong to another machine: it says why, and how a person can settle it. Pure. */
+import type { Proof } from '../../model/decision.ts';
+import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { listed } from '../../util/text.ts';
+import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
+import { fenceDoubt } from '../nodes/wrong-plug.ts';
+import type { ProofInput } from './evidence.ts';
+
+/** Returns the proof with that doubt, if there is one. `asksToConfirm`: its first way up is a confirmation for that node alone. */
+export function withFenceDoubt(proof: Proof, input: ProofInput, asksToConfirm: boolean): Proof {
+  const { copy, observation, inventory, state } = input;
+  const { cluster, node } = copy;
+  const view = observation.clusters[cluster];
+  if (proof.level > 1 || view?.nodes.some(({ name, online }) => name === node && !online) !== true)
+    return proof;
+  const doubt = fenceDoubt(state, view, node);
+  if (doubt === null) return proof;
+  const places = [`${cluster}/${node}`, ...doubt.others];
+  const isOn = (place: string): boolean =>
+    view.fences.some((read) => read.node === parseNodeKey(place).node && read.power === 'on');
+  const message = confirmOffAdvice(inventory, places, isOn);
+  const together =
+    places.length === 1
+      ? `make sure that ${node} is off, then ${message}`
+      : `look at ${listed(places.map((place) => parseNodeKey(place).node))}: if all of them are off, ${message}; else give power back to those that should run`;
+  return {
+    ...proof,
+    rests: [...(asksToConfirm ? [`node ${node} is silent`] : proof.rests), doubt.why],
+    raise: asksToConfirm ? proof.raise.with(0, together) : proof.raise,
+  };
+}

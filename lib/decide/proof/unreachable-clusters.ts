@@ -1,0 +1,98 @@
+/**
+ * Applies rule 1 across clusters: if a cluster can't be seen in which a container's copies may be, it could hold a
+ * later copy that another runner has made. Pure.
+ */
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { fail, pass } from '../gate.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { Gate, Copy } from '../../model/decision.ts';
+import { freshOffReading } from './evidence.ts';
+import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
+import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
+
+export interface UnreachableClustersInput {
+  readonly guest: ProtectedGuest;
+  readonly observation: Observation;
+  readonly cached: GuestState | undefined;
+  /** The current copy. If it is on a stand-alone node, the proof of that copy judges the node. */
+  readonly current: Copy | null;
+  readonly now: number;
+}
+
+/** Clusters that are not seen, unless all their nodes are read to be off. */
+function unreachableClusters({
+  guest,
+  observation,
+  cached,
+  current,
+  now,
+}: UnreachableClustersInput): string[] {
+  return clustersOf(guest, cached).filter((name) => {
+    const view = observation.clusters[name];
+    if (view?.via != null) return false;
+    if (name === current?.cluster && isUnreachableStandalone(view)) return false;
+    return view === undefined || !areAllNodesOff(view, now);
+  });
+}
+
+/** Whether the cluster was known before, and every node of it reads "off" now. */
+function areAllNodesOff(view: ClusterView, now: number): boolean {
+  return (
+    view.remembered !== undefined &&
+    view.nodes.length > 0 &&
+    view.nodes.every(({ name }) => freshOffReading(view, name, now) !== null)
+  );
+}
+
+/**
+ * Why no copy may be started now, one sentence per cluster; empty: no cluster can hide a copy, or the inventory
+ * accepts the risk.
+ */
+export function unreachableClusterProblems(input: UnreachableClustersInput): string[] {
+  if (input.guest.failover.unseenRisk === 'accepted') return [];
+  return unreachableClusters(input).map(
+    (name) => `cluster ${name} can't be seen, and may hold a later copy of ${input.guest.name}`,
+  );
+}
+
+/** The same as a gate; null: the container's copies can only be in one cluster. */
+export function clusterVisibilityGate(
+  input: UnreachableClustersInput & { readonly inventory: Pick<Inventory, 'clusters'> },
+): Gate | null {
+  const { guest, observation, cached, current, now } = input;
+  const clusters = clustersOf(guest, cached);
+  if (clusters.length < 2) return null;
+  const hidden = unreachableClusters(input);
+  if (hidden.length === 0) {
+    const off = clusters.filter((name) => {
+      const view = observation.clusters[name];
+      return (
+        view?.via == null && name !== current?.cluster && view !== undefined && areAllNodesOff(view, now)
+      );
+    });
+    return pass(
+      'clusters',
+      off.length === 0
+        ? 'all clusters that a later copy could be in are accounted for'
+        : `no later copy can run in ${off.join(', ')}: all of it is off`,
+    );
+  }
+  const what = `${hidden.join(', ')} can't be seen, and may hold a later copy of ${guest.name}`;
+  if (guest.failover.unseenRisk === 'accepted')
+    return pass('clusters', `${what}; the inventory accepts that: unseenRisk: accepted`);
+  const places = hidden.flatMap((name) =>
+    (observation.clusters[name]?.nodes ?? []).map((node) => `${name}/${node.name}`),
+  );
+  return fail(
+    'clusters',
+    what,
+    [
+      `make ${hidden.join(', ')} reachable`,
+      places.length === 0
+        ? `set failover.unseenRisk: accepted for ${guest.name}`
+        : `make sure that it is off, then ${confirmOffAdvice(input.inventory, places)}`,
+    ].join('; or '),
+  );
+}

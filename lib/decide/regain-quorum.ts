@@ -1,0 +1,210 @@
+/**
+ * Decides whether ProxWarden may type `pvecm expected 1` once more on the last of two nodes. That node had quorum
+ * alone, since the other one is off, and has been rebooted: without quorum nothing starts there. ProxWarden types it
+ * only where the other node has certainly had no power ever since. Else that node may have gone on meanwhile, and the
+ * containers that start here would run twice, or go on from old data. Pure.
+ */
+import { findOffReading, switchesPower } from '../model/inventory/fence.ts';
+import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
+import type { Inventory, Target } from '../model/inventory/inventory.ts';
+import type { BootedAlone, OffSince } from '../model/cluster/two-node.ts';
+import { fencesOf } from '../model/cluster/node-key.ts';
+import type { ClusterView, FenceStatus, Observation } from '../model/cluster/observation.ts';
+import { labelWithName } from '../model/rehearsal.ts';
+import type { State } from '../model/state/state.ts';
+import { formatAgo } from '../util/units.ts';
+import { nodeInMaintenance, pauseText } from './suspensions.ts';
+import { mayHaveVmid } from './copies/clusters-and-vmids.ts';
+import { canaryRatio, canaryShortfall } from './canaries.ts';
+import { maxPollGapMs, poweredNodes, showsSignOfLife } from './nodes/unreachable-since.ts';
+import { unverifiedFences } from './nodes/verified-fences.ts';
+
+/** When two nodes were started no further apart than this, both had lost their power and got it back together. */
+const SAME_POWER_CUT_MS = 600_000;
+/** After a longer power cut a person has to look: somebody may have put back a state that old. */
+const POWER_CUT_MAX_MS = 86_400_000;
+
+type ClusterRecord = State['clusters'][string];
+
+/** The node of two that was missing when the cluster last had quorum; null: both were there, or there are not two. */
+export function missingPeerOf(known: Pick<ClusterRecord, 'nodes' | 'quorum'> | undefined): string | null {
+  const { nodes = [], quorum } = known ?? {};
+  const there = Object.keys(quorum?.booted ?? {});
+  const [gone, second] = nodes.filter(({ name }) => !there.includes(name));
+  return nodes.length === 2 && there.length === 1 && second === undefined ? (gone?.name ?? null) : null;
+}
+
+/** The reads of a node's plugs. People's words and Proxmox VE's own watchdog don't count. */
+export function powerReadingsOf({ fences }: Pick<ClusterView, 'fences'>, node: string): FenceStatus[] {
+  return fences.filter((f) => f.node === node && f.driver !== 'manual' && f.driver !== 'ha-watchdog');
+}
+
+/** Combines the reads of a node's plugs: any "on" wins. */
+export function combinedPower(
+  inventory: Pick<Inventory, 'clusters'>,
+  view: Pick<ClusterView, 'cluster' | 'fences'>,
+  node: string,
+): FenceStatus['power'] {
+  if (!fencesOf(inventory, { cluster: view.cluster, node }).some(switchesPower)) return 'unknown';
+  const reads = powerReadingsOf(view, node);
+  if (reads.some(({ power }) => power === 'on')) return 'on';
+  return findOffReading(reads) === null ? 'unknown' : 'off';
+}
+
+/** The same for the node that should be off: any sign of life outweighs its plugs. */
+export function observedPeerPower(
+  inventory: Pick<Inventory, 'clusters'>,
+  state: Pick<State, 'clusters'>,
+  view: ClusterView,
+  node: string,
+): FenceStatus['power'] {
+  const isReachable =
+    view.nodes.some((candidate) => candidate.name === node && showsSignOfLife(candidate)) ||
+    (view.bootedAlone?.other === node && view.bootedAlone.otherAnswers) ||
+    poweredNodes(state, view).includes(`${view.cluster}/${node}`);
+  return isReachable ? 'on' : combinedPower(inventory, view, node);
+}
+
+export interface PeerPoll {
+  readonly now: number;
+  /** The power of the other node, as its plugs say. */
+  readonly power: FenceStatus['power'];
+  /** The node that is left has quorum now. */
+  readonly hasQuorum: boolean;
+  /** When two runs are further apart than this (ms), nobody has seen what happened in between. */
+  readonly gapMs: number;
+  /** How long this machine and the node that is left have run; null: not known. */
+  readonly upMs: number | null;
+  readonly nodeUpMs: number | null;
+}
+
+/** Returns the record after one more look; undefined: the other node may have had power since the last quorum. */
+export function trackPeerOff(before: OffSince | undefined, poll: PeerPoll): OffSince | undefined {
+  const { now, power, hasQuorum } = poll;
+  if (power === 'on') return undefined;
+  if (hasQuorum && power === 'off') return { at: now };
+  // A plug that does not answer, or a clock that is not set yet, says nothing now but may do so soon.
+  if (before === undefined || power === 'unknown' || before.at > now + MAX_CLOCK_SKEW_MS) return before;
+  if (now - before.at <= poll.gapMs) return { ...before, at: now };
+  return afterPowerCut(before, poll);
+}
+
+/** No run came for long. That is forgiven once, if this machine had no power itself. */
+function afterPowerCut(
+  before: OffSince,
+  { now, upMs, nodeUpMs, gapMs: gap }: PeerPoll,
+): OffSince | undefined {
+  const hadNone = upMs !== null && now - upMs > before.at && upMs <= gap;
+  if (before.cut !== undefined || !hadNone || now - before.at > POWER_CUT_MAX_MS) return undefined;
+  // The node may need longer to boot.
+  if (nodeUpMs === null) return before;
+  return Math.abs(upMs - nodeUpMs) < SAME_POWER_CUT_MS ? { at: now, cut: now } : undefined;
+}
+
+export interface RegainQuorumInput {
+  readonly inventory: Inventory;
+  readonly observation: Observation;
+  /** The state as the runs before this one have left it. */
+  readonly state: State;
+  readonly cluster: string;
+  readonly alone: BootedAlone;
+  /** The machine that ProxWarden runs on. */
+  readonly machine: { readonly addresses: readonly string[]; readonly upMs: number };
+  readonly now: number;
+}
+
+/** Why ProxWarden does not type the command, as a sentence without a beginning; null: it does. */
+export function whyNotRegainQuorum(question: RegainQuorumInput): string | null {
+  const { inventory, observation, state, cluster, alone, machine, now } = question;
+  const { node, other } = alone;
+  const view = observation.clusters[cluster];
+  const known = state.clusters[cluster];
+  if (view === undefined || known === undefined || missingPeerOf(known) !== other)
+    return `${node} was not alone when the cluster last had quorum`;
+  if (alone.votes === 'two-node') return 'corosync is set to `two_node: 1`';
+  if (alone.votes === 'device') return 'the cluster has a third vote';
+  if (known.nodes.some(({ ip }) => ip !== null && machine.addresses.includes(ip)))
+    return 'this machine is one of the two nodes';
+  return (
+    suspensionReason(question) ??
+    whyPeerMayHaveRun(question, view, known) ??
+    outdatedAutostartGuest(question) ??
+    (canaryShortfall(inventory, observation, cluster, { state }) !== null ||
+    canaryRatio(inventory, observation, cluster, { state }).total === 0
+      ? 'the canaries do not answer'
+      : null) ??
+    (now < known.at - MAX_CLOCK_SKEW_MS ? 'the clock of this machine is wrong' : null)
+  );
+}
+
+function suspensionReason({
+  inventory,
+  observation,
+  state,
+  cluster,
+  alone,
+  now,
+}: RegainQuorumInput): string | null {
+  if (state.paused !== null) return `ProxWarden is ${pauseText(state.paused, now)}`;
+  if (inventory.standIn !== undefined) return 'the inventory is broken';
+  const maintenances = [alone.node, alone.other].map((node) =>
+    nodeInMaintenance({ state, observation, now }, { cluster, node }),
+  );
+  return maintenances.find((one) => one !== null)?.why ?? null;
+}
+
+/**
+ * Why the other node may have had power. Its plugs have to say "off" now, in the run before, and in all others since
+ * the last quorum.
+ */
+function whyPeerMayHaveRun(
+  {
+    inventory,
+    state,
+    cluster,
+    alone: { node, other, otherAnswers, upMs: nodeUpMs },
+    machine,
+    now,
+  }: RegainQuorumInput,
+  view: ClusterView,
+  { otherOff }: ClusterRecord,
+): string | null {
+  const place = { cluster, node: other };
+  const fences = fencesOf(inventory, place).filter(switchesPower);
+  if (fences.length === 0) return `${other} has no plug`;
+  if (unverifiedFences(state, `${cluster}/${other}`, fences).length > 0)
+    return `the plug of ${other} has never been seen to take it down`;
+  const power = combinedPower(inventory, view, other);
+  if (power !== 'off') return `the plug of ${other} ${power === 'on' ? 'says on' : 'does not say off'}`;
+  if (otherAnswers) return `something answers at the address of ${other}`;
+  if (combinedPower(inventory, view, node) === 'off')
+    return `the plug of ${node} says off, and it runs: the plugs may be swapped`;
+  if (otherOff === undefined) return `not every run since the last quorum has found ${other} off`;
+  const gap = maxPollGapMs(inventory, cluster);
+  if (otherOff.at <= now + MAX_CLOCK_SKEW_MS && now - otherOff.at <= gap) return null;
+  const poll = { now, power, hasQuorum: false, gapMs: gap, upMs: machine.upMs, nodeUpMs };
+  return trackPeerOff(otherOff, poll)?.at === now
+    ? `after a power cut it looks at the plug of ${other} once more, in the next run`
+    : `nobody has looked at the plug of ${other} since ${formatAgo(otherOff.at, now)}`;
+}
+
+/**
+ * Names a guest that would start there although it may be an older copy. The node's configs are the newest of this
+ * cluster, but a container may have moved to another cluster since.
+ */
+function outdatedAutostartGuest({ inventory, state, cluster, alone }: RegainQuorumInput): string | null {
+  const at: Target = { cluster, node: alone.node };
+  const current = Object.entries(state.containers).map(([name, record]) => ({ name, at: record.current }));
+  for (const ref of alone.guests) {
+    const { vmid } = ref;
+    const isCurrent = current.some(
+      (one) => one.at?.cluster === at.cluster && one.at.node === at.node && one.at.vmid === vmid,
+    );
+    const owner = Object.values(inventory.guests).find(
+      (guest) => guest.mode !== 'off' && mayHaveVmid(guest, cluster, vmid),
+    );
+    if (!isCurrent && owner !== undefined)
+      return `${labelWithName(ref)} would start there, and ${owner.name} was last seen elsewhere`;
+  }
+  return null;
+}

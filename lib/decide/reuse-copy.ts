@@ -1,0 +1,26 @@
+/** Decides on a failover for which an earlier one has kept a copy (copies/reusable.ts): it starts that copy, or replaces it. Pure. */
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { reusableCopies, withoutReusableCopies } from './copies/reusable.ts';
+import type { GuestCase } from './decision-input.ts';
+import { decideFailover, type FailoverOutcome } from './failover.ts';
+import { archiveOf } from '../model/cluster/volid.ts';
+
+/** Like `decideFailover`, as if the kept copies were not there. */
+export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {
+  const usable = reusableCopies(input);
+  const outcome = decideFailover({ ...input, observation: withoutReusableCopies(input.observation, usable) });
+  const { action } = outcome;
+  const kept = usable.find(({ cluster, vmid }) => cluster === action?.target.cluster && vmid === action.vmid);
+  if (action === null || kept === undefined) return outcome;
+  const isReusable =
+    action.standby === undefined &&
+    kept.node === action.target.node &&
+    archiveOf(kept.source ?? '') === archiveOf(action.volid ?? '?');
+  return {
+    ...outcome,
+    action: { ...action, kept },
+    why: isReusable
+      ? `${outcome.why}; ${guestLabel(kept)} holds that backup already, so it is only started`
+      : outcome.why,
+  };
+}

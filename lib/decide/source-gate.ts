@@ -1,0 +1,83 @@
+/** The first gate of a failover: the state of the source. Pure. */
+import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { detailOf } from '../model/cluster/guest-lookup.ts';
+import type { GuestCase } from './decision-input.ts';
+import { fail, pass } from './gate.ts';
+import { isNodeOnline } from '../model/cluster/node-online.ts';
+import { powerOffAdvice } from './nodes/power-off-advice.ts';
+import type { ClusterView } from '../model/cluster/observation.ts';
+import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
+import { outdatedAt } from '../model/cluster/outdated-view.ts';
+
+/** Decides whether the source is alive (stop it, back it up), dead (prove it, take a backup), or in between (hands off). */
+export function sourceGate(
+  input: GuestCase,
+  view: ClusterView,
+  current: Copy,
+): { readonly gate: Gate; readonly alive: boolean } {
+  if (outdatedAt(view, current)?.cause === 'lost')
+    return {
+      alive: false,
+      gate: pass(
+        'source',
+        `${guestLabel(current)} on ${current.node} has no config, so it can't be backed up`,
+      ),
+    };
+  const alive = isNodeOnline(view, current.node);
+  return {
+    alive,
+    gate: alive ? onlineSourceGate(input, view, current) : unreachableSourceGate(input, view, current),
+  };
+}
+
+function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterView, current: Copy): Gate {
+  const { name } = guest;
+  const where = `${guestLabel(current)} on ${current.node}`;
+  if (sourceStoppedBy({ request, verdict }, view, current) !== undefined)
+    return pass('source', `${where} is stopped: it is backed up, and its copy is not started`);
+  if (request?.mode === 'by-hand' && verdict.kind === 'healthy')
+    return fail(
+      'source',
+      `${where} is healthy (${verdict.reason})`,
+      `move it with \`proxwarden failover ${name} --planned\``,
+    );
+  if (request === undefined && guest.backup.beforeFailover === 'never')
+    return fail(
+      'source',
+      `${where} is on a living node, and beforeFailover: never rules out a fresh backup; only a person may choose an older one`,
+      `set backup.beforeFailover: when-source-alive, or name a backup: \`proxwarden failover ${name} --backup VOLID --accept-data-loss AGE\``,
+    );
+  return pass('source', `${where} is on a living node: it is stopped and backed up first`);
+}
+
+/** Who stopped the container, if a planned move finds it stopped and leaves it so; undefined: the copy is to run. */
+export function sourceStoppedBy(
+  { request, verdict }: Pick<GuestCase, 'request' | 'verdict'>,
+  view: ClusterView,
+  current: Copy,
+): FailoverAction['stopped'] {
+  const detail = detailOf(view, current);
+  if (request?.mode !== 'planned' || detail?.status !== 'stopped') return undefined;
+  return verdict.kind === 'stopped-by-hand' ? 'by-hand' : 'by-itself';
+}
+
+function unreachableSourceGate(
+  { guest, inventory, request }: GuestCase,
+  view: ClusterView,
+  current: Copy,
+): Gate {
+  const { node } = current;
+  if (request?.mode === 'planned')
+    return fail(
+      'source',
+      `--planned needs the source alive, and ${node} does not answer`,
+      `run \`proxwarden failover ${guest.name}\` without --planned`,
+    );
+  if (!view.standalone && view.nodes.find((n) => n.name === node)?.online === true)
+    return fail(
+      'source',
+      `node ${node} is in the cluster, but its API does not answer`,
+      `restart pveproxy on ${node}, or ${powerOffAdvice(inventory, `${view.cluster}/${node}`)}`,
+    );
+  return pass('source', `node ${node} is silent`);
+}

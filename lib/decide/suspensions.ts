@@ -1,0 +1,215 @@
+/**
+ * People's brakes: the pause of everything, and the maintenance of a container or a node. Pure. A brake holds as long
+ * as it is in the state. The first counting run after its end removes it and begins with fresh counts.
+ */
+import type { Inventory } from '../model/inventory/inventory.ts';
+import type { Suspension, GuestState, State } from '../model/state/state.ts';
+import type { Operation } from '../model/operation.ts';
+import { formatAgo, formatUntil } from '../util/units.ts';
+import { fail } from './gate.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
+import { recordWrongPlugs } from './nodes/wrong-plug.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import type { Gate, Copy } from '../model/decision.ts';
+import { parseNodeKey } from '../model/cluster/node-key.ts';
+
+/** The state with the brakes, and the container's current copy. */
+export interface SuspensionInput {
+  readonly state: Pick<State, 'paused' | 'maintenance'>;
+  readonly observation: Pick<Observation, 'clusters'>;
+  readonly container: string;
+  readonly current: Pick<Copy, 'cluster' | 'node'> | null;
+  readonly now: number;
+}
+
+type NodeSuspensionInput = Pick<SuspensionInput, 'observation' | 'now'> & {
+  readonly state: Pick<State, 'maintenance'>;
+};
+
+/**
+ * After this time a brake may have been forgotten: people are told, and a run under a pause without an end is no
+ * longer a calm one.
+ */
+export const LONG_SUSPENSION_MS = 86_400_000;
+
+/** Whether a pause without an end has lasted longer than a day, so that its author may have forgotten it. */
+export function isStalePause(paused: Suspension | null, now: number): boolean {
+  return paused !== null && paused.until === null && now - paused.since >= LONG_SUSPENSION_MS;
+}
+
+/** `paused by anna 5 min ago (14:00), for another 55 min, until 15:00 (new switch)`. */
+export function pauseText(paused: Suspension, now: number): string {
+  return `paused by ${paused.by} ${formatAgo(paused.since, now)}, ${suspensionEndText(paused, now)}`;
+}
+
+/** `for another 55 min, until 15:00 (new switch)`. */
+export function suspensionEndText({ until, reason }: Suspension, now: number): string {
+  const rest =
+    until === null
+      ? 'until somebody ends it'
+      : until > now
+        ? `for another ${formatUntil(until, now)}`
+        : 'over with the next counting run';
+  return reason === '' ? rest : `${rest} (${reason})`;
+}
+
+/** The gate of a pause; null: nothing is paused. */
+export function pauseGate({ state, now }: Pick<SuspensionInput, 'state' | 'now'>): Gate | null {
+  return state.paused === null
+    ? null
+    : fail('pause', pauseText(state.paused, now), 'wait for its end, or `proxwarden unpause`');
+}
+
+/** The gate of a maintenance of the container or its node; null: neither is in maintenance. */
+export function maintenanceGate(input: SuspensionInput): Gate | null {
+  const { state, container, current, now } = input;
+  const own = state.maintenance[container];
+  if (own !== undefined)
+    return fail(
+      'maintenance',
+      `${container} is in maintenance by ${own.by}, ${suspensionEndText(own, now)}`,
+      `wait for its end, or \`proxwarden maintenance end ${container}\``,
+    );
+  const node = current === null ? null : nodeInMaintenance(input, current);
+  if (current === null || node === null) return null;
+  const isThere = apiResponds(input.observation.clusters[current.cluster], current.node);
+  return fail(
+    'maintenance',
+    node.why,
+    isThere
+      ? `${node.flip}; \`proxwarden failover ${container} --planned\` moves it away while its node answers`
+      : node.flip,
+  );
+}
+
+/** The gate for a container that broken inventory files leave in doubt; null: there is no doubt. */
+export function inventoryGate({ standIn }: Pick<Inventory, 'standIn'>, guest: string): Gate | null {
+  const why = standIn?.held[guest];
+  return why === undefined
+    ? null
+    : fail(
+        'inventory',
+        `the inventory is broken, so ${guest} is only watched: ${why}`,
+        'mend the inventory: `proxwarden validate` says what is wrong',
+      );
+}
+
+/** Whether a node is in maintenance, by ProxWarden's state or Proxmox VE's, and how to end that. Null: it isn't. */
+export function nodeInMaintenance(
+  { state, observation, now }: NodeSuspensionInput,
+  { cluster, node }: { readonly cluster: string; readonly node: string },
+): { readonly why: string; readonly flip: string } | null {
+  const message = state.maintenance[`${cluster}/${node}`];
+  if (message !== undefined)
+    return {
+      why: `node ${node} is in maintenance by ${message.by}, ${suspensionEndText(message, now)}`,
+      flip: `wait for its end, or \`proxwarden maintenance end --node ${node}\``,
+    };
+  return observation.clusters[cluster]?.nodes.find((n) => n.name === node)?.maintenance === true
+    ? {
+        why: `Proxmox VE has node ${node} in maintenance mode`,
+        flip: `\`ha-manager crm-command node-maintenance disable ${node}\` ends it`,
+      }
+    : null;
+}
+
+/** The brake that holds an operation under way: the pause, or the maintenance of its container or node. Null: there is none. */
+export function suspensionGate(
+  state: SuspensionInput['state'],
+  { container, action, data }: Pick<Operation, 'container' | 'action' | 'data'>,
+  now: number,
+): Gate | null {
+  const current = action?.from ?? data.inPlace;
+  const at = { state, observation: { clusters: {} }, container, current, now };
+  return pauseGate(at) ?? maintenanceGate(at);
+}
+
+/**
+ * The gate that keeps nodes in maintenance powered on: a power cut may destroy a node while somebody works on it (a
+ * firmware update), and no failover is worth that.
+ */
+export function fenceMaintenanceGate(input: NodeSuspensionInput, places: readonly string[]): Gate | null {
+  for (const place of places) {
+    const found = nodeInMaintenance(input, parseNodeKey(place));
+    if (found !== null) return fail('maintenance', `${found.why}: it is not powered off`, found.flip);
+  }
+  return null;
+}
+
+/** Returns the record with fresh counts. */
+export function resetCounts(record: GuestState): GuestState {
+  return { ...record, failures: 0, successes: 0 };
+}
+
+export interface EndedSuspension {
+  readonly container: string | null;
+  readonly text: string;
+}
+
+/**
+ * Removes brakes from `state` that are over, or whose container or node is gone. The containers that they held begin
+ * with fresh counts. Returns messages for people.
+ */
+export function endExpiredSuspensions(
+  state: State,
+  { inventory, observation, now }: { inventory: Inventory; observation: Observation; now: number },
+): EndedSuspension[] {
+  const ended: EndedSuspension[] = [];
+  const { paused } = state;
+  if (paused !== null && isExpired(paused, now)) {
+    endPause(state);
+    ended.push({
+      container: null,
+      text: `the pause by ${paused.by} is over: ProxWarden acts again`,
+    });
+  }
+  for (const [key, brake] of Object.entries(state.maintenance)) {
+    const container = key.includes('/') ? null : key;
+    const what = container ?? `node ${parseNodeKey(key).node}`;
+    const gone = whyTargetIsGone(key, inventory, observation);
+    if (gone === null && !isExpired(brake, now)) continue;
+    endMaintenance(state, key);
+    ended.push({
+      container,
+      text:
+        gone === null
+          ? `the maintenance of ${what} by ${brake.by} is over`
+          : `the maintenance of ${what} by ${brake.by} is cleared: ${gone}`,
+    });
+  }
+  // A fence under suspicion is a brake, too, though nobody has put it on.
+  for (const view of Object.values(observation.clusters))
+    ended.push(...recordWrongPlugs(state, view).map((text) => ({ container: null, text })));
+  return ended;
+}
+
+function isExpired({ until }: Suspension, now: number): boolean {
+  return until !== null && until <= now;
+}
+
+function whyTargetIsGone(key: string, inventory: Inventory, observation: Observation): string | null {
+  if (!key.includes('/'))
+    return Object.hasOwn(inventory.guests, key) ? null : 'it is not in the inventory any more';
+  const { cluster, node } = parseNodeKey(key);
+  if (!Object.hasOwn(inventory.clusters, cluster))
+    return `cluster ${cluster} is not in the inventory any more`;
+  const view = observation.clusters[cluster];
+  if (view === undefined || view.via === null || view.nodes.some((n) => n.name === node)) return null;
+  return `there is no such node in cluster ${cluster} any more`;
+}
+
+/** Ends the pause. Every container begins with fresh counts. */
+export function endPause(state: State): void {
+  state.paused = null;
+  for (const [name, record] of Object.entries(state.containers)) state.containers[name] = resetCounts(record);
+}
+
+/** Ends the maintenance of a container or of a `cluster/node`. Its containers begin with fresh counts. */
+export function endMaintenance(state: State, key: string): void {
+  delete state.maintenance[key];
+  for (const [name, record] of Object.entries(state.containers)) {
+    const at = record.current;
+    if (name === key || (at !== null && `${at.cluster}/${at.node}` === key))
+      state.containers[name] = resetCounts(record);
+  }
+}

@@ -1,0 +1,65 @@
+/** Keeps containers apart: finds where the others of a container's groups are, or are going. Pure. */
+import type { ProtectedGuest, Inventory, Target } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
+import { copiesOf } from '../copies/find-copies.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { PendingCopy } from '../../model/copies/pending-copy.ts';
+
+/** A node that another container of its group uses. */
+export interface OccupiedNode {
+  readonly target: Target;
+  readonly by: string;
+  readonly group: string;
+  /** The other container is still on its way there. */
+  readonly coming: boolean;
+}
+
+export interface AntiAffinityInput {
+  readonly guest: ProtectedGuest;
+  readonly keepApart: Inventory['keepApart'];
+  /** All containers of the inventory, including those that get no decision. */
+  readonly guests: Inventory['guests'];
+  readonly observation: Observation;
+  readonly state: Pick<State, 'containers'>;
+  readonly pendingCopies: readonly PendingCopy[];
+  /** By container: targets that this run has chosen already. */
+  readonly chosen: ReadonlyMap<string, Target>;
+}
+
+/** The nodes that the others of its groups are on, or are going to. */
+export function nodesOccupiedByGroup(input: AntiAffinityInput): OccupiedNode[] {
+  const { guest, keepApart, guests, observation, state, pendingCopies, chosen } = input;
+  return Object.entries(keepApart).flatMap(([group, names]) =>
+    !names.includes(guest.name)
+      ? []
+      : names
+          .filter((name) => name !== guest.name)
+          .flatMap((by): OccupiedNode[] => {
+            const other = guests[by];
+            const current =
+              other === undefined ? null : copiesOf(other, observation, state.containers[by]).current;
+            const going = [
+              // A restore that a person wants to look into has no vmid here, and serves nobody.
+              ...pendingCopies
+                .filter((copy) => copy.container === by && copy.vmid !== null)
+                .map((copy) => copy.target),
+              ...[chosen.get(by)].filter((target) => target !== undefined),
+            ];
+            return [
+              ...(current === null ? [] : [{ target: current, by, group, coming: false }]),
+              ...going.map((target) => ({ target, by, group, coming: true })),
+            ];
+          }),
+  );
+}
+
+/** Why a container can't be there; null: no other container of its groups is. */
+export function antiAffinityConflict(
+  taken: readonly OccupiedNode[],
+  { cluster, node }: Target,
+): string | null {
+  const there = taken.find(({ target }) => target.cluster === cluster && target.node === node);
+  return there === undefined
+    ? null
+    : `${there.by} ${there.coming ? 'is going there' : 'is there'}, and they are kept apart (keepApart.${there.group})`;
+}

@@ -1,0 +1,248 @@
+/**
+ * Finds problems of a restore on a node before anything is stopped for it. Pure. Where Proxmox's answer is not in the
+ * recordings it is taken from its source (pve-container: API2/LXC.pm, LXC/Create.pm), unmeasured.
+ */
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
+import { roleInView } from '../../model/copies/guest-role.ts';
+import {
+  blockingIssue,
+  lossIssue,
+  type ReservedSpace,
+  type RestoreIssue,
+  type RestorePrivileges,
+  type RestoreTarget,
+} from './issue.ts';
+import { explicitMounts } from './mounts.ts';
+import { mountEntryDataSource, isDiskDevice } from './host-data.ts';
+import { vmIssues } from './vm-issues.ts';
+
+/** The facts about one node of a view. `reserved`: bytes that are promised to others there. */
+export function restoreTarget(
+  view: ClusterView,
+  node: string,
+  reserved: {
+    readonly memory: number;
+    readonly memoryUsed: number;
+    readonly disk: (storage: StorageView) => ReservedSpace;
+  } = { memory: 0, memoryUsed: 0, disk: () => ({ size: 0, need: 0 }) },
+): RestoreTarget {
+  const seen = view.nodes.find((n) => n.name === node);
+  const plus = (used: number | null, more: number): number | null => (used === null ? null : used + more);
+  return {
+    node,
+    storages: view.storages.filter((s) => s.node === node).map((s) => ({ ...s, promised: reserved.disk(s) })),
+    bridges: seen?.bridges ?? null,
+    memory: {
+      total: seen?.memTotal ?? null,
+      used: plus(seen?.memUsed ?? null, reserved.memory),
+      promised: reserved.memory,
+      held: committedMemory(view, node) + reserved.memoryUsed,
+    },
+    machine: seen?.machine ?? null,
+    machines: seen?.machines ?? null,
+    flags: seen?.flags ?? null,
+    maySysModify: view.maySysModify,
+    mayNameDisks: view.mayNameDisks,
+  };
+}
+
+/** Memory that Proxmox VE itself needs to run. */
+const SYSTEM_BYTES = 1024 ** 3;
+
+/**
+ * Memory that stays taken. Most of what a node shows as used may be a cache (ZFS takes half of it all), so only its guests
+ * count. A test copy makes way as soon as a failover begins, so it must not prevent one.
+ */
+function committedMemory(view: ClusterView, name: string): number {
+  const { nodes, guests } = view;
+  const here = guests.filter(
+    (guest) => guest.node === name && guest.status === 'running' && roleInView(view, guest) !== 'test',
+  );
+  const guestsUse = here.reduce((sum, { memUsed }) => sum + (memUsed ?? 0), SYSTEM_BYTES);
+  return Math.min(guestsUse, nodes.find((n) => n.name === name)?.memUsed ?? guestsUse);
+}
+
+/** The token's rights have not been read, so nothing is refused because of them. */
+export const UNKNOWN_PRIVILEGES: RestorePrivileges = { maySysModify: null, mayNameDisks: null };
+
+/**
+ * The parts of an inventory entry that the container's own issues depend on. `vmid`: that of today's copy, which people have to
+ * correct.
+ */
+type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
+  readonly failover: Pick<
+    ProtectedGuest['failover'],
+    'restoreVia' | 'acceptLoss' | 'restoreStorage' | 'mountStorage'
+  >;
+};
+
+/** The issues of the container itself, on any node. */
+export function guestIssues(
+  guest: RestoredGuest,
+  archived: ArchivedConfig,
+  rights: RestorePrivileges,
+): RestoreIssue[] {
+  if (archived.vm !== undefined) return vmIssues(guest, archived);
+  const token = guest.failover.restoreVia === 'api';
+  return [
+    ...(archived.template
+      ? [blockingIssue('it is a template, and so would its copy be', 'protect a container made from it')]
+      : []),
+    ...(archived.privileged && token && rights.maySysModify === false
+      ? [
+          blockingIssue(
+            'it is a privileged container, which a token restores only with Sys.Modify on /',
+            "give the token's role Sys.Modify on / (`pveum role modify`), or failover.restoreVia: shell, or make it unprivileged (a backup, restored with --unprivileged 1)",
+          ),
+        ]
+      : []),
+    ...(token && rights.mayNameDisks === false && namesDisks(guest, archived)
+      ? [
+          blockingIssue(
+            'its disks do not all go to one storage as the archive has them, and a token names them only with VM.Config.Disk on /vms',
+            "give the token's role VM.Config.Disk (`pveum role modify`), or let all disks go to one storage",
+          ),
+        ]
+      : []),
+    ...archived.mounts.flatMap((mount) => mountIssues(guest, mount, token)),
+    ...rawIssues(guest, archived, token),
+    ...diskIssues(guest, archived),
+    ...(token ? rootOnlySettingIssues(archived) : []),
+  ];
+}
+
+/** Whether the restore call names mount points. A bind mount has an issue of its own. */
+function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): boolean {
+  const barred = archived.mounts.some(
+    ({ key, kind }) => kind !== 'volume' && !failover.acceptLoss.includes(key),
+  );
+  return !barred && explicitMounts(failover, archived) !== null;
+}
+
+/** The issue for data that no backup holds: a loss if the inventory accepts it by name, else it blocks. */
+function notBackedUpIssue(guest: RestoredGuest, name: string, what: string, fix: string): RestoreIssue {
+  return guest.failover.acceptLoss.includes(name)
+    ? lossIssue(what, null)
+    : blockingIssue(what, `${fix}; failover.acceptLoss: [${name}] accepts it`);
+}
+
+function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): RestoreIssue[] {
+  const { key, kind, source, path } = mount;
+  const { vmid } = guest;
+  const name = key === 'rootfs' ? key : `${key} (${path})`;
+  if (kind === 'volume') {
+    const found: RestoreIssue[] = [];
+    if (mount.bytes === null)
+      found.push(
+        blockingIssue(
+          `${name} has no size in the config, so Proxmox VE cannot make its disk anew`,
+          `\`pct rescan --vmid ${vmid}\` on its node writes it down; then make a new backup`,
+        ),
+      );
+    if (!mount.backup)
+      found.push(
+        notBackedUpIssue(
+          guest,
+          key,
+          `${name} is left out of backups: the copy gets an empty disk there`,
+          `set backup=1 on ${key} and make a new backup`,
+        ),
+      );
+    return found;
+  }
+  // The mount's owner says that every node has it, and a root shell binds it there.
+  if (!token && kind === 'bind' && key !== 'rootfs' && mount.options['shared'] === '1') return [];
+  const bound = kind === 'device' ? `the node's device ${source}` : `a bind mount of the node's ${source}`;
+  if (key === 'rootfs')
+    return [
+      blockingIssue(`its root disk is ${bound}, which Proxmox VE does not restore`, 'move it to a storage'),
+    ];
+  return token
+    ? [
+        notBackedUpIssue(
+          guest,
+          key,
+          `${name} is ${bound}, which no backup holds and a token cannot restore${guest.failover.acceptLoss.includes(key) ? ': the copy comes up without it' : ''}`,
+          'failover.restoreVia: shell',
+        ),
+      ]
+    : [
+        notBackedUpIssue(
+          guest,
+          key,
+          `${name} is ${bound}, which no backup holds: ${hostPathText(source)}`,
+          kind === 'bind'
+            ? `where every node of its list has the same data at ${source}, shared=1 on ${key} says so from the next backup on`
+            : `have the same data at ${source} of every node of its list`,
+        ),
+      ];
+}
+
+/** Issues of raw lines: a restore by token drops them with a warning (`WARNINGS: 1`), one by root keeps them. */
+function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean): RestoreIssue[] {
+  const found: RestoreIssue[] = [];
+  for (const { key, value } of raw) {
+    const data = key === 'lxc.mount.entry' ? mountEntryDataSource(value) : null;
+    if (data === null) continue;
+    found.push(
+      notBackedUpIssue(
+        guest,
+        key,
+        `the raw line lxc.mount.entry mounts ${data}, which no backup holds${token ? ' and a token does not restore: the copy comes up without it' : `: ${hostPathText(data)}`}`,
+        token ? 'failover.restoreVia: shell' : 'have the same data there on every node of its list',
+      ),
+    );
+  }
+  const names = [...new Set(raw.map(({ key }) => key))];
+  if (token && names.length > 0)
+    found.push(
+      lossIssue(
+        `${names.length === 1 ? 'the raw line' : 'the raw lines'} ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} dropped when a token restores`,
+        'failover.restoreVia: shell keeps them',
+      ),
+    );
+  return found;
+}
+
+/** Explains which file or disk a copy gets for the same path on another node. */
+function hostPathText(path: string): string {
+  if (isDiskDevice(path)) return 'the copy gets the disk of that name of its own node, and may write to it';
+  return path.startsWith('/') ? 'the copy gets what is there on its own node' : 'its own node mounts it anew';
+}
+
+/** Issues of disks that are passed through as devices (`dev0`): every restore keeps them, and on another node they name another disk. */
+function diskIssues(guest: RestoredGuest, { devices }: ArchivedConfig): RestoreIssue[] {
+  return devices
+    .filter(({ path }) => isDiskDevice(path))
+    .map(({ key, path }) =>
+      notBackedUpIssue(
+        guest,
+        key,
+        `${key} is the node's disk ${path}, which no backup holds: ${hostPathText(path)}`,
+        `have the same data at ${path} of every node of its list`,
+      ),
+    );
+}
+
+/**
+ * Issues of settings that only root may change, but that every restore takes over from an archive, by Proxmox's source (it only
+ * checks the call's own parameters). Unmeasured, and documented otherwise, so people are only told.
+ */
+function rootOnlySettingIssues({ features, devices, hookscript }: ArchivedConfig): RestoreIssue[] {
+  const rare = [
+    ...features.filter((feature) => feature !== 'nesting').map((feature) => `feature ${feature}`),
+    ...devices.map(({ key, path }) => `${key} (${path})`),
+    ...(hookscript === null ? [] : [`hookscript ${hookscript}`]),
+  ];
+  return rare.length === 0
+    ? []
+    : [
+        lossIssue(
+          `${rare.join(', ')} can only be set by root: a token should keep ${rare.length === 1 ? 'it' : 'them'} in a restore, but that is not measured`,
+          'failover.restoreVia: shell is sure to keep them',
+        ),
+      ];
+}

@@ -1,0 +1,64 @@
+/** The memory and the disk space that a copy takes on its target. Pure. */
+import type { ResourceDemand } from '../../model/decision.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
+import type { StorageView } from '../../model/cluster/storage.ts';
+import { guestForCluster } from '../copies/clusters-and-vmids.ts';
+import { requiredDiskBytes, type RestoreContent } from './disk-space.ts';
+import { storageForDisk } from './mounts.ts';
+import type { PlacementInput } from './placement.ts';
+import { diskNeedKey } from './reservations.ts';
+
+/** The room that a copy will take on its target: memory up to its limit, and disks up to their size, not the archive's. */
+export function resourceDemandOf(input: PlacementInput, { cluster, node }: Target): ResourceDemand {
+  const { guest, current, memory, config, observation, reserved } = input;
+  const { failover } = guestForCluster(guest, cluster);
+  const disks: Record<string, number> = {};
+  for (const { kind, key, bytes } of config?.mounts ?? []) {
+    if (kind !== 'volume') continue;
+    const storage = storageForDisk(failover, key);
+    disks[storage] = (disks[storage] ?? 0) + (bytes ?? 0);
+  }
+  const needs: ResourceDemand['needs'] = {};
+  for (const storage of observation.clusters[cluster]?.storages ?? []) {
+    if (storage.node !== node || disks[storage.storage] === undefined) continue;
+    const usedBefore = (storage.used ?? 0) + (reserved.get(diskNeedKey(cluster, storage)) ?? 0);
+    needs[storage.storage] = { bytes: requiredBytesOn(cluster, storage, input), node, usedBefore };
+  }
+  const memoryUsed = usedMemory(input);
+  return {
+    memory,
+    ...(memoryUsed === null ? {} : { memoryUsed }),
+    disks,
+    needs,
+    backups: guestForCluster(guest, current.cluster).backup.storage,
+  };
+}
+
+export function usedMemory({ current, observation, memoryUsed }: PlacementInput): number | null {
+  return memoryUsedBy(observation.clusters[current.cluster], current) ?? memoryUsed ?? null;
+}
+
+/** What is known about the data that the copy will get. */
+export function restoreContentOf({ backup, current, observation, diskUsed }: PlacementInput): RestoreContent {
+  return { backup, rootUsed: diskUsedBy(observation.clusters[current.cluster], current) ?? diskUsed ?? null };
+}
+
+/** The space that the copy is known to need on a storage. An old copy that it replaces frees up to the size of its disks. */
+export function requiredBytesOn(cluster: string, storage: StorageView, input: PlacementInput): number {
+  const { guest, config, observation, over = null } = input;
+  const need = requiredDiskBytes(
+    storage,
+    guestForCluster(guest, cluster).failover,
+    config,
+    restoreContentOf(input),
+  );
+  const old = over?.node === storage.node ? detailOfCopy(observation, over) : undefined;
+  // On LVM, a container's new disks are created before the old ones are deleted.
+  if (old === undefined || (storage.type === 'lvm' && old.type !== 'qemu')) return need;
+  const freed = old.config.mounts.filter(({ source }) => source.startsWith(`${storage.storage}:`));
+  return Math.max(
+    freed.reduce((rest, { bytes }) => rest - (bytes || Infinity), need),
+    0,
+  );
+}

@@ -1,0 +1,77 @@
+/** Looks as closely as `doctor` once a day during check-and-failover, so that people hear of lost protection before they need it. */
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { releaseBackups } from '../../../act/backup/release.ts';
+import { earlyWarnings } from '../decide/early-warnings.ts';
+import { withoutSuspensions } from '../decide/consequences.ts';
+import { buildDoctorContext } from '../decide/context.ts';
+import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { runDiagnosis } from './diagnose.ts';
+import type { Session } from '../../../cli/session.ts';
+import { reportTrialWeek } from './trial-week.ts';
+
+const DAY_MS = 86_400_000;
+/** After this time, an impossible look is tried again. */
+const RETRY_MS = 3_600_000;
+
+/**
+ * Returns the state, with new findings if a look was due. The first look comes a day after the first run, which spreads those
+ * of many installations. While failures are being counted or an operation runs, the cluster gets no other questions.
+ */
+export async function runDailyCheck(session: Session, result: RunResult): Promise<RunResult['state']> {
+  const { inventory, state, runtime, invocation, reporter } = session;
+  const { ahead } = result.state;
+  const now = runtime.clock.now();
+  const isDue = ahead !== null && Math.abs(now - ahead.at) >= DAY_MS;
+  // People have been told of a broken inventory already, and it is no reason to release a backup.
+  if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
+  try {
+    const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
+    const { facts, diagnosis } = await runDiagnosis(input, invocation);
+    const found = earlyWarnings(inventory, result.state, {
+      findings: diagnosis.findings,
+      // People are told of brakes in another way, and everything else goes on meanwhile.
+      consequences: withoutSuspensions(inventory, facts, diagnosis.consequences),
+    });
+    // Nobody can predict the fate of a container that is down, so earlier findings stay meanwhile.
+    if (result.decisions.some(({ verdict }) => verdict.kind === 'unhealthy'))
+      found.push(...ahead.found.filter(({ key }) => found.every((one) => one.key !== key)));
+    const known = new Set(ahead.found.map(({ key }) => key));
+    for (const { key, title, text } of found)
+      if (!known.has(key))
+        reporter.report({
+          kind: 'note',
+          level: 'warn',
+          container: null,
+          text: text === '' ? title : `${title}: ${text}`,
+        });
+    const ifNodeDies = Object.fromEntries(
+      diagnosis.consequences
+        .filter(({ event }) => event === 'node-dies')
+        .map(({ container, outcome }) => [container, outcome]),
+    );
+    const after = await state.update((s) => void (s.ahead = { at: now, found, ifNodeDies }));
+    const { clusters } = buildDoctorContext(inventory, facts);
+    await releaseBackups(
+      session,
+      clusters.flatMap(({ containers }) => containers),
+    );
+    return await reportTrialWeek(session, after);
+  } catch (error) {
+    rethrowUnlessExpected(error, invocation.signal);
+    reporter.report({
+      kind: 'note',
+      level: 'warn',
+      container: null,
+      text: `whether a failover would work can't be looked at: ${messageOf(error)}`,
+    });
+    return state.update((s) => void (s.ahead = { ...ahead, at: now - DAY_MS + RETRY_MS }));
+  }
+}
+
+function isQuietRun({ decisions, outcomes, observation }: RunResult): boolean {
+  return (
+    outcomes.length === 0 &&
+    decisions.every(({ kind }) => kind === 'none' || kind === 'blocked') &&
+    Object.values(observation.clusters).every(({ quorate }) => quorate)
+  );
+}

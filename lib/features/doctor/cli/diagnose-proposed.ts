@@ -1,0 +1,53 @@
+/**
+ * Shows the effect of another version of the inventory, such as a pull request's. That version is only data: nothing from it is
+ * run, and only hosts that the present one names are asked, with the present token.
+ */
+import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
+import type { DoctorFacts } from '../decide/facts.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import type { ProbeResult } from '../../../model/cluster/observation.ts';
+import type { Invocation } from '../../../cli/command.ts';
+import { runDiagnosis, type DiagnosisInput } from './diagnose.ts';
+
+/** `inventory`: the present one. Containers of clusters that it does not know are left out. */
+export async function diagnoseProposed(
+  proposed: Inventory,
+  { inventory, ...input }: DiagnosisInput,
+  invocation: Invocation,
+): Promise<{ readonly facts: DoctorFacts; readonly diagnosis: Diagnosis }> {
+  const readable = readOnlyVariant(inventory, proposed);
+  const { facts: seen } = await runDiagnosis({ inventory: readable, ...input }, invocation);
+  const inKnownClusters = <T>(table: Readonly<Record<string, T>>): Record<string, T> =>
+    Object.fromEntries(Object.entries(table).filter(([name]) => Object.hasOwn(inventory.clusters, name)));
+  const hypothetical = {
+    ...proposed,
+    clusters: inKnownClusters(proposed.clusters),
+    guests: pickGuests(proposed, readable),
+  };
+  const probes = Object.fromEntries(
+    Object.values(hypothetical.guests).map(({ name, checks }) => [name, checks.map(assumedPass)]),
+  );
+  const facts = { ...seen, observation: { ...seen.observation, probes } };
+  return { facts, diagnosis: diagnose(hypothetical, facts, input.only) };
+}
+
+/** The other version's containers, without programs and addresses to ask, in clusters that are reached as now. */
+function readOnlyVariant(now: Inventory, proposed: Inventory): Inventory {
+  const guests = Object.values(proposed.guests)
+    .filter(({ cluster }) => Object.hasOwn(now.clusters, cluster))
+    .map((guest): [string, ProtectedGuest] => [
+      guest.name,
+      { ...guest, checks: [], hooks: { before: [], after: [] } },
+    ]);
+  return { ...now, guests: Object.fromEntries(guests) };
+}
+
+function pickGuests({ guests }: Inventory, subset: Inventory): Record<string, ProtectedGuest> {
+  return Object.fromEntries(Object.entries(guests).filter(([name]) => Object.hasOwn(subset.guests, name)));
+}
+
+/** A good answer for a check that is not asked, since present failures don't matter for predictions. */
+function assumedPass({ label }: ProbeSpec): ProbeResult {
+  return { probe: label, ok: true, answered: true, latencyMs: null, reason: 'not asked', attempts: 0 };
+}

@@ -1,0 +1,97 @@
+/** Looks at everything that a failover needs, for `doctor` and `report`. Reads only. */
+import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
+import type { DoctorFacts } from '../decide/facts.ts';
+import { messageOf, ProxwardenError } from '../../../util/errors.ts';
+import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
+import { collectFacts, type ClusterAccess } from '../observe/collect-facts.ts';
+import { runnerFacts } from '../observe/runner-facts.ts';
+import { emptyState } from '../../../model/state/state.ts';
+import { openOperations } from '../../../state/operations.ts';
+import { readDrillResults } from '../../../state/drill-results.ts';
+import { readStandbys } from '../../../state/standbys.ts';
+import { openState } from '../../../state/store.ts';
+import type { Invocation } from '../../../cli/command.ts';
+import { connectCluster } from '../../../cli/connect.ts';
+
+export interface DiagnosisInput {
+  readonly inventory: Inventory;
+  /** The state folder. An unreadable state is a finding, and counts as empty. */
+  readonly stateDir: string;
+  /** `--cluster`. */
+  readonly cluster: string | undefined;
+  /** Only these containers; undefined: all. */
+  readonly only: ReadonlySet<string> | undefined;
+}
+
+/** Returns the facts and the findings about them. A cluster without usable credentials is a finding. */
+export async function runDiagnosis(
+  { inventory, stateDir, cluster, only }: DiagnosisInput,
+  invocation: Invocation,
+): Promise<{ readonly facts: DoctorFacts; readonly diagnosis: Diagnosis }> {
+  const { runtime, signal } = invocation;
+  const wanted = new Set(
+    only === undefined
+      ? Object.keys(inventory.clusters)
+      : [
+          ...(cluster === undefined ? [] : [cluster]),
+          ...[...only].flatMap((name) => inventory.guests[name]?.cluster ?? []),
+        ],
+  );
+  const access = new Map<string, ClusterAccess>();
+  for (const one of Object.values(inventory.clusters))
+    if (wanted.has(one.name)) access.set(one.name, await openAccess(one, invocation));
+  let runner = runnerFacts(stateDir);
+  let state = emptyState();
+  let drilled: DoctorFacts['drilled'];
+  let drilling: DoctorFacts['drilling'];
+  let journals: DoctorFacts['journals'];
+  let standbys: DoctorFacts['standbys'];
+  try {
+    const store = openState(stateDir, { clock: runtime.clock });
+    state = store.read();
+    drilled = readDrillResults(stateDir);
+    standbys = readStandbys(stateDir);
+    const [operations = [], refreshes = [], drills = [], rehearsals = []] = (
+      ['operations', 'standbys', 'drills', 'rehearsals'] as const
+    ).map((folder) => openOperations(stateDir, { clock: runtime.clock, folder }).list().operations);
+    drilling = [...refreshes, ...drills, ...rehearsals].flatMap(({ status, data }) =>
+      status === 'running' ? (data.rehearsal?.vmids ?? data.vmid ?? []) : [],
+    );
+    journals = [...operations, ...refreshes, ...drills];
+    if (runner.stateFs.kind !== 'refused') store.assertWritable();
+  } catch (error) {
+    if (!(error instanceof ProxwardenError)) throw error;
+    runner = { ...runner, stateProblem: messageOf(error) };
+  }
+  try {
+    const facts = await collectFacts({
+      inventory,
+      state,
+      drilled,
+      drilling,
+      standbys,
+      journals,
+      access,
+      runner,
+      runtime,
+      signal,
+      only,
+    });
+    return { facts, diagnosis: diagnose(inventory, facts, only) };
+  } finally {
+    await Promise.all(
+      [...access.values()].flatMap((clusterAccess) =>
+        'api' in clusterAccess ? [clusterAccess.api.close()] : [],
+      ),
+    );
+  }
+}
+
+async function openAccess(cluster: Cluster, invocation: Invocation): Promise<ClusterAccess> {
+  try {
+    return await connectCluster(cluster, invocation);
+  } catch (error) {
+    if (!(error instanceof ProxwardenError)) throw error;
+    return { problem: { text: messageOf(error), fix: error.hint ?? null } };
+  }
+}

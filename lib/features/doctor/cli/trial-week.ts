@@ -1,0 +1,63 @@
+/** Tells people once, after a week of only watching, what ProxWarden would have done. */
+import { readRegularFile } from '../../../util/read-file.ts';
+import { withAutoEnabled } from '../../../inventory/edit-auto.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import type { State } from '../../../model/state/state.ts';
+import { readDrillResults } from '../../../state/drill-results.ts';
+import { trialText } from '../tell/trial-week.ts';
+import { recordedEvents } from '../../../cli/event-log.ts';
+import type { Session } from '../../../cli/session.ts';
+
+const WEEK_MS = 7 * 86_400_000;
+/** The state's key: since when it has been watching, and later that people have been told. */
+const TRIAL_KEY = 'trial';
+const REPORTED = 'told';
+
+type TrialContext = Pick<Session, 'inventory' | 'state' | 'reporter'> & {
+  readonly runtime: Pick<Session['runtime'], 'clock'>;
+};
+
+/** The protected containers that ProxWarden never moves by itself. */
+export function manualFailoverGuests({ guests }: Pick<Inventory, 'guests'>): ProtectedGuest[] {
+  return Object.values(guests).filter(({ mode, failover }) => mode === 'protect' && !failover.auto);
+}
+
+/** Names of containers whose test restore has passed, and whose own entry has no `auto`. Throws StateError. */
+export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: string): ReadonlySet<string> {
+  const drilled = readDrillResults(stateDir);
+  const passed = guests.filter(({ name }) => drilled[name]?.passed != null);
+  return new Set(
+    passed
+      .filter(
+        ({ file, name }) => withAutoEnabled(readRegularFile(file).bytes.toString('utf8'), name) !== null,
+      )
+      .map(({ name }) => name),
+  );
+}
+
+/** Checks once a day whether to tell people. Returns the changed state. Throws StateError and LockedError. */
+export async function reportTrialWeek(
+  { inventory, runtime, state, reporter }: TrialContext,
+  before: State,
+): Promise<State> {
+  const guests = manualFailoverGuests(inventory);
+  const since = before.told[TRIAL_KEY];
+  if (since === REPORTED || guests.length === 0) return before;
+  const now = runtime.clock.now();
+  if (since === undefined) return state.update((s) => void (s.told[TRIAL_KEY] = String(now)));
+  if (now - Number(since) < WEEK_MS) return before;
+  reporter.report({
+    kind: 'note',
+    level: 'info',
+    container: null,
+    title: 'ProxWarden has watched for a week',
+    text: trialText({
+      events: recordedEvents(state.local).events,
+      guests,
+      tested: eligibleForAuto(guests, state.dir),
+      ifNodeDies: before.ahead?.ifNodeDies ?? {},
+      since: Number(since),
+    }),
+  });
+  return state.update((s) => void (s.told[TRIAL_KEY] = REPORTED));
+}

@@ -1,0 +1,109 @@
+/** The common input of `doctor`'s checks: the facts, the containers to check, and where they are. Pure. */
+import { knownMacs } from '../../../decide/backups/identity.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
+import type { Cluster, Inventory, Target } from '../../../model/inventory/inventory.ts';
+import { homeOf } from '../../../decide/copies/home.ts';
+import { chooseBackup, type BackupChoice } from '../../../decide/backups/choose.ts';
+import { assess } from '../../../decide/decide.ts';
+import type { Assessment } from '../../../decide/decision-input.ts';
+import type { ClusterView, GuestDetail } from '../../../model/cluster/observation.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import {
+  FINDINGS,
+  type ClusterFacts,
+  type DoctorFacts,
+  type DoctorFinding,
+  type FindingId,
+  type Subject,
+} from './facts.ts';
+import { addTo } from '../../../util/lists.ts';
+
+export interface DoctorContext {
+  readonly inventory: Inventory;
+  readonly facts: DoctorFacts;
+  readonly clusters: readonly ClusterContext[];
+}
+
+export interface ClusterContext {
+  readonly name: string;
+  /** The inventory has no other cluster. */
+  readonly isOnly: boolean;
+  readonly config: Cluster;
+  readonly facts: ClusterFacts;
+  /** null: there is no quorate view. */
+  readonly view: ClusterView | null;
+  /** Protected and observed containers. */
+  readonly containers: readonly GuestContext[];
+}
+
+export interface GuestContext extends Assessment {
+  /** The current copy, when it is in this cluster. */
+  readonly at: Copy | null;
+  /** Null: nothing says where the container belongs. */
+  readonly home: Target | null;
+  readonly detail: GuestDetail | null;
+  /** The container's backups as a failover would see them, newest first. */
+  readonly backups: readonly BackupView[];
+  readonly choice: BackupChoice | null;
+  readonly isProtected: boolean;
+}
+
+/** Prepares the checks for the containers in `only`, or for all, in clusters that have been asked. */
+export function buildDoctorContext(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  only?: ReadonlySet<string>,
+): DoctorContext {
+  const assessments = assess(inventory, facts.observation, facts.state);
+  const clusters = Object.entries(facts.clusters).flatMap(([name, own]): ClusterContext[] => {
+    const config = inventory.clusters[name];
+    if (config === undefined) return [];
+    const seen = facts.observation.clusters[name];
+    const view = seen === undefined || !seen.quorate ? null : seen;
+    const containers = assessments
+      .filter((a) => a.guest.cluster === name && (only?.has(a.guest.name) ?? true))
+      .map((a): GuestContext => {
+        const at = a.copies.current;
+        const cluster = at?.cluster ?? name;
+        const detail = at === null ? null : (detailOfCopy(facts.observation, at) ?? null);
+        const { storage } = guestForCluster(a.guest, cluster).backup;
+        const backups = facts.observation.backups
+          .filter((b) => b.cluster === cluster && b.vmid === at?.vmid && b.storage === storage)
+          .toSorted((x, y) => y.at - x.at);
+        const record = facts.state.containers[a.guest.name];
+        const macs = at === null ? [] : knownMacs(a.guest, at, facts.observation, record);
+        const choice =
+          at === null
+            ? null
+            : chooseBackup(
+                facts.observation.backups.filter((b) => b.cluster === cluster && b.storage === storage),
+                { guest: a.guest, current: at, macs, now: facts.at },
+              );
+        const home = homeOf(a.guest, a.copies, facts.observation);
+        return { ...a, at, home, detail, backups, choice, isProtected: a.guest.mode === 'protect' };
+      });
+    const isOnly = Object.keys(inventory.clusters).length === 1;
+    return [{ name, isOnly, config, facts: own, view, containers }];
+  });
+  return { inventory, facts, clusters };
+}
+
+/** Makes a finding about one subject. */
+export function finding(
+  id: FindingId,
+  subject: Subject,
+  text: string,
+  fix: string | null = null,
+  commands: readonly string[] = [],
+): DoctorFinding {
+  return { ...subject, id, level: FINDINGS[id][0], text, fix, commands };
+}
+
+/** Groups containers by their node. Those that are nowhere are left out. */
+export function groupByNode<T extends { readonly at: Copy | null }>(looks: readonly T[]): Map<string, T[]> {
+  const found = new Map<string, T[]>();
+  for (const context of looks) if (context.at !== null) addTo(found, context.at.node, context);
+  return found;
+}

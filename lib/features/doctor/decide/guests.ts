@@ -1,0 +1,240 @@
+/** Checks each container: does it exist, does it answer, could ProxWarden act on it, would its original stay down. Pure. */
+import { guestLabel, isHaSidOf, guestCommand } from '../../../model/cluster/guest-kind.ts';
+import { formatAgo } from '../../../util/units.ts';
+import { probesPass } from '../../../decide/health/verdict.ts';
+import type { HaEntry } from '../../../model/cluster/ha.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
+import { checkNodeReturn } from './node-return.ts';
+import { isLoopback } from '../../../util/address.ts';
+import { probeHost } from '../../../model/inventory/probe.ts';
+import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
+import { listed } from '../../../util/text.ts';
+import { isHaStartRequested } from '../../../decide/nodes/ha-guard.ts';
+import { offlineNodes } from './simulate.ts';
+
+export function checkGuests(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) =>
+    cluster.view === null
+      ? []
+      : cluster.containers.flatMap((guest) => {
+          const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
+          if (guest.at === null) return missingGuestFindings(cluster, guest, about);
+          return [
+            ...checkCondition(cluster, guest, context, about),
+            ...checkHealth(guest, context, about),
+            ...(guest.isProtected ? checkNativeAlternatives(cluster, guest, about) : []),
+            // Another finding says that HA manages the container, and what to do.
+            ...(guest.isProtected && activeHaEntry(cluster, guest.at) === undefined
+              ? checkNodeReturn(cluster, guest, context.facts.state, about)
+              : []),
+          ];
+        }),
+  );
+}
+
+function missingGuestFindings(
+  cluster: ClusterContext,
+  { guest, copies }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  return [
+    finding(
+      'container-missing',
+      about,
+      `vmid ${guest.vmid} is not in cluster ${cluster.name}, or the token may not see it${copies.problems.length > 0 ? ` (${copies.problems.join('; ')})` : ''}`,
+      `correct vmid or cluster (${guest.file}:${guest.line}), or take it out; the token needs VM.Audit on /vms`,
+    ),
+  ];
+}
+
+/** Unlocking a guest during its backup would let others change or stop it, so that is never advised. */
+function lockFinding({ view }: ClusterContext, detail: GuestDetail, about: Subject): DoctorFinding {
+  const { node, vmid, lock } = detail;
+  const what = `${guestLabel(detail)} on ${node} is locked (${lock ?? ''})`;
+  const staleLock = view?.backupLocks?.find(
+    (backupLock) => backupLock.node === node && backupLock.vmid === vmid,
+  )?.cut;
+  if (staleLock === false)
+    return {
+      ...finding('container-locked', about, `${what} while a backup is running there`, null),
+      level: 'note',
+    };
+  if (staleLock === undefined && lock === 'backup')
+    return {
+      ...finding(
+        'container-locked',
+        about,
+        `${what}, and whether its backup is still running could not be verified`,
+        'run `proxwarden doctor` again when its tasks have ended',
+      ),
+      level: 'warn',
+    };
+  return finding(
+    'container-locked',
+    about,
+    `${what}: it can be neither backed up, stopped nor started`,
+    `if no task is at work on it (a lock outlives a crash), on ${node}:`,
+    [guestCommand(detail, 'unlock')],
+  );
+}
+
+function checkCondition(
+  cluster: ClusterContext,
+  { guest, at, detail, copies, isProtected }: GuestContext,
+  { facts }: DoctorContext,
+  about: Subject,
+): DoctorFinding[] {
+  const found: DoctorFinding[] = [];
+  if (copies.problems.length > 0)
+    found.push(
+      finding(
+        'drift',
+        about,
+        copies.problems.join('; '),
+        'correct the inventory, or the notes of that copy, then',
+        [`proxwarden ack ${guest.name}`],
+      ),
+    );
+  const record = facts.state.containers[guest.name];
+  if (record?.error != null)
+    found.push(
+      finding(
+        'hands-off',
+        about,
+        `nothing is done for it until somebody has looked: ${record.error.operation} failed ${formatAgo(record.error.at, facts.at)}: ${record.error.reason}`,
+        'look into it, then',
+        [`proxwarden ack ${guest.name}`],
+      ),
+    );
+  if (detail === null) return found;
+  if (detail.template)
+    found.push(
+      finding(
+        'container-template',
+        about,
+        `${guestLabel(detail)} is a template: it never runs`,
+        'correct its vmid',
+      ),
+    );
+  // Restoring a hibernated virtual machine is blocked (target/vm-issues.ts), and unlocking or starting it doesn't help.
+  const isHibernated = detail.lock === 'suspended';
+  if (detail.lock !== null && !isHibernated && isProtected) found.push(lockFinding(cluster, detail, about));
+  if (detail.status === 'stopped' && !isHibernated && !detail.template)
+    found.push(
+      finding(
+        'container-stopped',
+        about,
+        `${guestLabel(detail)} is stopped${detail.lastTask === null ? '' : `, by ${detail.lastTask.user} (${detail.lastTask.type})`}: one that a person has stopped is left alone`,
+        `start it, or set mode: off; on ${at?.node ?? 'its node'}:`,
+        [guestCommand(detail, 'start')],
+      ),
+    );
+  if (isProtected && !guest.failover.auto)
+    found.push(
+      finding(
+        'auto-off',
+        about,
+        'it is watched, and failed over only by hand (failover.auto: false)',
+        'set failover.auto: true when nothing else is left to do here',
+      ),
+    );
+  const ha = activeHaEntry(cluster, at);
+  if (ha !== undefined && isProtected)
+    found.push(
+      finding(
+        'ha-managed',
+        about,
+        `Proxmox VE's own HA manager runs it (${ha.sid}, ${ha.state}), and two masters are one too many`,
+        'leave it to HA and take it out of the inventory, or',
+        [`ha-manager remove ${ha.sid}`],
+      ),
+    );
+  return found;
+}
+
+/** The entry with which the HA manager keeps the container running. */
+function activeHaEntry({ view }: ClusterContext, at: GuestContext['at']): HaEntry | undefined {
+  const entry = view?.ha.find((e) => isHaSidOf(e.sid, at?.vmid ?? 0));
+  return isHaStartRequested(entry) ? entry : undefined;
+}
+
+function checkHealth(
+  { guest, at, detail, isProtected }: GuestContext,
+  context: DoctorContext,
+  about: Subject,
+): DoctorFinding[] {
+  const probes = context.facts.observation.probes[guest.name] ?? [];
+  const found: DoctorFinding[] = [];
+  const bad = probes.filter((p) => !p.ok);
+  const isOff = detail?.status === 'stopped';
+  const down = at !== null && offlineNodes(context.facts.observation.clusters[at.cluster]).includes(at.node);
+  if (bad.length > 0 && down)
+    found.push(
+      finding('check-fails', about, `it is down with its node ${at.node}`, 'what it waits for:', [
+        `proxwarden status ${guest.name}`,
+      ]),
+    );
+  else if (bad.length > 0)
+    found.push({
+      ...finding(
+        'check-fails',
+        about,
+        listed(bad.map((p) => `${p.probe}: ${p.reason}`)),
+        isOff
+          ? `first ${detail.lock === 'suspended' ? 'wake' : 'start'} it`
+          : 'mend the service or the check: as it is, it counts towards a failover',
+      ),
+      level: probesPass(guest, probes) ? 'warn' : 'fail',
+    });
+  if (isProtected && hasOnlyStatusCheck(guest))
+    found.push(
+      finding(
+        'only-runs',
+        about,
+        `${STATUS_ONLY_TEXT}: one that hangs stays as it is, and after a failover it has to start and stay up, no more`,
+        'name a port of it in checks, or install qemu-guest-agent in it and write agent: ping',
+      ),
+    );
+  // In a lab all addresses are on this machine, and none of them outlives its container.
+  if (!isProtected || detail === null || detail.ips.every(isLoopback)) return found;
+  const hosts = guest.checks.map((spec) => probeHost(spec)).filter((host) => isIpAddress(host));
+  // The container may have an address of the other family that its config doesn't show (SLAAC, DHCP).
+  const known = (host: string): boolean =>
+    isLoopback(host) || detail.ips.some((ip) => ip.includes(':') === host.includes(':'));
+  const foreignHosts = [...new Set(hosts.filter((host) => !detail.ips.includes(host) && known(host)))];
+  if (foreignHosts.length > 0)
+    found.push(
+      finding(
+        'check-elsewhere',
+        about,
+        `its checks go to ${listed(foreignHosts)}, and its own address is ${listed(detail.ips)}: ${foreignHosts.every(isLoopback) ? 'a forwarding on this machine' : 'a proxy'} may answer when it is dead, and that blocks a failover`,
+        'let them go to its own address',
+      ),
+    );
+  return found;
+}
+
+/** Whether the host is an address. Names are not resolved, since their addresses can change. */
+function isIpAddress(host: string): boolean {
+  return /^\d+\.\d+\.\d+\.\d+$/.test(host) || host.includes(':') || isLoopback(host);
+}
+
+/** Cases in which Proxmox VE itself would do better. */
+function checkNativeAlternatives(
+  { facts, view }: ClusterContext,
+  { at, detail }: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  const found: DoctorFinding[] = [];
+  const better =
+    'Proxmox VE’s own HA can restart it elsewhere without the loss since the last backup (three votes needed): `ha-manager add`';
+  if (at !== null && facts.replicated?.includes(at.vmid) === true)
+    found.push(finding('replicated', about, 'it has a storage replication job', better));
+  const storages = new Set(detail?.storages);
+  const common = [...storages].filter((id) => view?.storages.some((s) => s.storage === id && s.shared));
+  if (storages.size > 0 && common.length === storages.size)
+    found.push(finding('disk-shared', about, `its disks are on shared storage (${listed(common)})`, better));
+  return found;
+}

@@ -1,0 +1,273 @@
+/** Checks the machine that ProxWarden runs on, and the canaries that tell its own trouble from the cluster's. Pure. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { isPublic } from '../../../util/address.ts';
+import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import { formatAgo } from '../../../util/units.ts';
+import { pauseText } from '../../../decide/suspensions.ts';
+import {
+  countLifetimeMs,
+  measuredIntervalMs,
+  slowPollingWarning,
+  rarePollingProblem,
+} from '../../../decide/health/poll-rate.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './context.ts';
+import { addressesOnNode } from './addresses.ts';
+import { probeHost } from '../../../model/inventory/probe.ts';
+import { listed } from '../../../util/text.ts';
+
+const SILENT_INTERVALS = 3;
+
+export function checkHost(context: DoctorContext): DoctorFinding[] {
+  const { runner } = context.facts;
+  const about: Subject = { cluster: null, kind: 'runner', name: 'this machine' };
+  const found: DoctorFinding[] = [];
+  if (runner.stateProblem !== null)
+    found.push(
+      finding(
+        'state-unusable',
+        about,
+        `the state folder ${runner.stateDir} can't be used: ${runner.stateProblem}`,
+        'make it writable for the user that runs ProxWarden, or name another one: --state DIR or $PROXWARDEN_STATE',
+      ),
+    );
+  found.push(
+    ...checkStateFilesystem(context, about),
+    ...checkSchedule(context, about),
+    ...checkPause(context, about),
+    ...checkHostLocation(context, about),
+  );
+  return found;
+}
+
+/** Reports how well the state folder's file system suits it. */
+function checkStateFilesystem(context: DoctorContext, about: Subject): DoctorFinding[] {
+  const { facts } = context;
+  const { stateDir, stateFs } = facts.runner;
+  const on = `the state folder ${stateDir} is on ${stateFs.type ?? 'an unknown file system'}`;
+  const useLocalDisk = 'name a folder on a disk of this machine: --state DIR or $PROXWARDEN_STATE';
+  switch (stateFs.kind) {
+    case 'own':
+      return [];
+    case 'cluster':
+      return checkSingleHost(context, about);
+    case 'refused':
+      return [finding('state-unsafe', about, `${on}: ${stateFs.why}; nothing is done with it`, useLocalDisk)];
+    case 'volatile':
+      return [
+        finding(
+          'state-volatile',
+          about,
+          `${on}, which goes with its container or at the next boot: counts begin anew then, and pauses, maintenance and hands-off are forgotten`,
+          useLocalDisk,
+        ),
+      ];
+    case 'shared':
+      return [
+        finding(
+          'state-shared',
+          about,
+          `${on}: runners on several machines may share it; one that dies while it holds the lock, for milliseconds, keeps the others waiting until its machine is back or somebody frees it`,
+          null,
+        ),
+      ];
+    case 'unknown':
+      return [
+        finding('state-untried', about, `${on}, which nobody has tried: let one runner alone use it`, null),
+      ];
+  }
+}
+
+function checkSchedule({ facts, inventory }: DoctorContext, about: Subject): DoctorFinding[] {
+  const automatic = Object.values(inventory.guests).filter((c) => c.mode === 'protect' && c.failover.auto);
+  if (automatic.length === 0) return [];
+  const { lastRunAt: last, recentRuns, everyMs } = facts.state;
+  const fix = 'let it run by itself:';
+  if (last === null)
+    return [
+      finding('cron-never', about, 'check-and-failover has never run with this state folder', fix, [
+        INSTALL_COMMAND,
+      ]),
+    ];
+  const age = facts.at - last;
+  const rare = automatic.flatMap((c) => rarePollingProblem(c, recentRuns) ?? []);
+  const slow = automatic.flatMap(
+    (c) => slowPollingWarning(c, everyMs ?? measuredIntervalMs(recentRuns)) ?? [],
+  );
+  if (rare[0] !== undefined)
+    return [finding('cron-rare', about, rare[0], 'every minute it does with', [INSTALL_COMMAND])];
+  if (age > Math.max(...automatic.map((c) => countLifetimeMs(c, recentRuns))))
+    return [
+      finding(
+        'cron-silent',
+        about,
+        `check-and-failover ran last ${formatAgo(facts.at - age, facts.at)}: nothing is watched`,
+        fix,
+        [INSTALL_COMMAND],
+      ),
+    ];
+  return slow[0] === undefined
+    ? []
+    : [
+        finding('cron-slow', about, slow[0], 'look several times a minute:', [
+          `${INSTALL_COMMAND} --every 10s`,
+        ]),
+      ];
+}
+
+function checkPause({ facts: { state, at } }: DoctorContext, about: Subject): DoctorFinding[] {
+  return state.paused === null
+    ? []
+    : [
+        finding(
+          'paused',
+          about,
+          `${pauseText(state.paused, at)}: nothing is failed over`,
+          'end it when the work is done',
+          ['proxwarden unpause'],
+        ),
+      ];
+}
+const INSTALL_COMMAND = 'proxwarden install';
+
+function checkHostLocation({ clusters, facts }: DoctorContext, about: Subject): DoctorFinding[] {
+  const { addresses, macs, stateFs } = facts.runner;
+  const found: DoctorFinding[] = [];
+  for (const cluster of clusters) {
+    const node = cluster.facts.nodes.find((n) => n.ip !== null && addresses.includes(n.ip));
+    const hosts = new Set(cluster.containers.filter((c) => c.isProtected).map((c) => c.at?.node));
+    // If all nodes share the state, the other runners go on.
+    if (node !== undefined && hosts.has(node.name) && stateFs.kind !== 'cluster')
+      found.push(
+        finding(
+          'runner-on-node',
+          about,
+          `this machine is node ${node.name} of ${cluster.name}: when it dies nobody is left to fail over what runs on it`,
+          'run ProxWarden on a machine that is none of the protected nodes: a Raspberry Pi, the NAS, the QDevice',
+        ),
+      );
+    for (const { guest, detail } of cluster.containers.filter((c) => c.isProtected))
+      if (
+        detail?.macs.some((mac) => macs.includes(mac)) === true ||
+        detail?.ips.some((ip) => addresses.includes(ip)) === true
+      )
+        found.push(
+          finding(
+            'runner-in-container',
+            about,
+            `this machine is ${guest.name} (${guestLabel(detail)}) itself: it can't restore itself`,
+            'run ProxWarden outside of what it protects',
+          ),
+        );
+  }
+  return found;
+}
+
+/** Finds a state that all nodes share while at most one of them runs check-and-failover. */
+function checkSingleHost({ facts, inventory }: DoctorContext, about: Subject): DoctorFinding[] {
+  const interval = Math.max(60_000, ...Object.values(inventory.guests).map((c) => c.intervalMs));
+  const live = Object.entries(facts.state.runners)
+    .filter(([, at]) => facts.at - at <= SILENT_INTERVALS * interval)
+    .map(([host]) => host);
+  return live.length > 1
+    ? []
+    : [
+        finding(
+          'runner-alone',
+          about,
+          `the nodes share the state, and ${live[0] === undefined ? 'none of them runs' : `only ${live[0]} runs`} check-and-failover: when it dies nobody is left to go on`,
+          'let cron run `proxwarden check-and-failover` on every node',
+        ),
+      ];
+}
+
+export function checkCanaries(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
+    const about: Subject = { cluster: cluster.name, kind: 'canaries', name: 'canaries' };
+    const { canaries } = cluster.config;
+    const fix =
+      'name things outside of the nodes that answer as long as the runner’s network works: the gateway, the NAS, the backup server';
+    const found: DoctorFinding[] = [];
+    if (canaries.length === 0)
+      found.push(
+        finding(
+          'canaries-none',
+          about,
+          'there are no canaries: when this machine loses its network every service looks dead to it',
+          fix,
+        ),
+      );
+    if (canaries.length === 1)
+      found.push(
+        finding(
+          'canaries-one',
+          about,
+          `there is one canary (${canaries[0]?.label ?? ''}): when it alone fails, nothing is done any more`,
+          fix,
+        ),
+      );
+    if (canaries.length > 0 && canaries.every((spec) => isPublic(addressOf(spec, context))))
+      found.push(
+        finding(
+          'canaries-outside',
+          about,
+          'all canaries lie behind one router, on the internet: while that line is down, nothing in the house vouches for this machine’s network but a cluster of three votes or more',
+          fix,
+        ),
+      );
+    const results = new Map(context.facts.observation.canaries.map((probe) => [probe.probe, probe]));
+    for (const { label } of canaries) {
+      const result = results.get(label);
+      if (result !== undefined && !result.ok)
+        found.push(
+          finding(
+            'canary-silent',
+            about,
+            `${label} does not answer (${result.reason}): with half of them silent nothing is done`,
+            'mend it, or take it out of canaries',
+          ),
+        );
+    }
+    found.push(...checkCanariesOnNodes(cluster, context, about, fix));
+    return found;
+  });
+}
+
+/** The address of a canary's name, if it has answered. */
+function addressOf(spec: ProbeSpec, { facts }: DoctorContext): string {
+  return facts.observation.canaries.find(({ probe }) => probe === spec.label)?.address ?? probeHost(spec);
+}
+
+/** Canaries that fall silent together with a node: if fewer than half are left, its death looks like trouble of the runner. */
+function checkCanariesOnNodes(
+  cluster: ClusterContext,
+  { facts }: DoctorContext,
+  about: Subject,
+  fix: string,
+): DoctorFinding[] {
+  const { canaries } = cluster.config;
+  const guests = new Set(cluster.containers.flatMap(({ detail }) => detail?.ips ?? []));
+  return cluster.facts.nodes.flatMap(({ name }) => {
+    const addresses = addressesOnNode(facts, cluster.name, name);
+    // By the cluster's own word, a guest goes down with this node, so it does not count as a canary.
+    const counting = canaries.filter(
+      (spec) => !addresses.has(probeHost(spec)) || !guests.has(probeHost(spec)),
+    );
+    const affected = counting.filter((spec) => addresses.has(probeHost(spec)));
+    if (affected.length === 0 || (counting.length - affected.length) * 2 >= counting.length) return [];
+    return [
+      finding(
+        'canary-inside',
+        about,
+        `${listed(affected.map((spec) => spec.label))} ${affected.length === 1 ? 'is' : 'are'} on ${name}: when it dies fewer than half of the canaries answer, and nothing is done`,
+        fix,
+      ),
+    ];
+  });
+}
+
+/** The text for a subject without findings. */
+export function canariesSummary(context: DoctorContext, cluster: string): string {
+  const labels = context.clusters.find((c) => c.name === cluster)?.config.canaries.map((c) => c.label) ?? [];
+  return `${listed(labels)} answer${labels.length === 1 ? 's' : ''}`;
+}

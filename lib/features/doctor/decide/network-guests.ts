@@ -1,0 +1,101 @@
+/** Finds a guest that is the router or the name server of the house: everything that needs it is silent until it is back. Pure. */
+import { isIP } from 'node:net';
+import { isLoopback, isPublic } from '../../../util/address.ts';
+import type { Cluster } from '../../../model/inventory/inventory.ts';
+import type { FenceConfig } from '../../../model/inventory/fence.ts';
+import type { NotifyChannel } from '../../../model/inventory/notify.ts';
+import { probeHost } from '../../../model/inventory/probe.ts';
+import { listed } from '../../../util/text.ts';
+import { hostIn } from '../../../util/url.ts';
+import { checkedAddresses } from '../../../decide/canaries.ts';
+import type { DoctorFinding } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './context.ts';
+
+/** A canary that is a guest counts as such a guest, since people usually name their gateway and name server as canaries. */
+export function checkNetworkGuests({ clusters, inventory }: DoctorContext): DoctorFinding[] {
+  const reported = inventory.notify.to.map(({ via }) => hostOfChannel(via));
+  const losesNotifications =
+    reported.length > 0 && reported.every((host) => host !== null && (isHostname(host) || isPublic(host)));
+  return clusters.flatMap((cluster) => {
+    const names = [...new Set(requiredHosts(cluster.config).filter((host) => isHostname(host)))];
+    const lost = [
+      ...(names.length === 0
+        ? []
+        : [`ProxWarden may not find ${listed(names)}, which the inventory calls by name`]),
+      ...(losesNotifications ? ['nobody is told of it, because all messages go through the internet'] : []),
+    ];
+    const help = [
+      ...(names.length === 0 ? [] : ['write addresses in place of the names']),
+      ...(losesNotifications
+        ? ['add a way to tell people that stays in the house, such as your own ntfy']
+        : []),
+    ];
+    return lost.length === 0
+      ? []
+      : canariesThatAreGuests(cluster).map(({ name, canary }) =>
+          finding(
+            'canary-guest',
+            { cluster: cluster.name, kind: 'container', name },
+            `it is the canary ${canary}: if that is your router or name server, then while it is down ${lost.join(', and ')}`,
+            help.join(', and '),
+          ),
+        );
+  });
+}
+
+function canariesThatAreGuests({ config, containers }: ClusterContext): { name: string; canary: string }[] {
+  return containers.flatMap(({ guest, detail, isProtected }) => {
+    if (detail === null || !isProtected) return [];
+    const own = [...detail.ips, ...(checkedAddresses(guest, detail).asked ?? [])];
+    const canary = config.canaries.find((spec) => own.includes(probeHost(spec)));
+    return canary === undefined ? [] : [{ name: guest.name, canary: canary.label }];
+  });
+}
+
+/** The hosts that a failover has to reach: the nodes' APIs, and the devices that cut their power. */
+function requiredHosts({ endpoints, nodes }: Cluster): string[] {
+  const fences = Object.values(nodes).flatMap(({ fence }) => fence.flatMap((config) => hostsOfFence(config)));
+  return [...endpoints.map((url) => hostIn(url)), ...fences];
+}
+
+function hostsOfFence(fence: FenceConfig): string[] {
+  switch (fence.driver) {
+    case 'all':
+      return fence.of.flatMap((config) => hostsOfFence(config));
+    case 'http':
+      return [hostIn(fence.off.url), hostIn(fence.status.url)];
+    case 'redfish':
+      return [hostIn(fence.url)];
+    case 'agent':
+      return [fence.options['ip'] ?? ''];
+    case 'ha-watchdog':
+    case 'pve':
+    case 'ssh':
+    case 'manual':
+      return [];
+  }
+}
+
+/** Null: the host is not known. */
+function hostOfChannel(via: NotifyChannel): string | null {
+  switch (via.kind) {
+    case 'email':
+      return via.server.host;
+    case 'gotify':
+    case 'telegram':
+      return hostIn(via.url);
+    case 'ntfy':
+    case 'webhook':
+      return via.url.kind === 'url' ? hostIn(via.url.url) : null;
+    case 'slack':
+      return 'slack.com';
+    case 'discord':
+      return 'discord.com';
+    case 'exec':
+      return null;
+  }
+}
+
+function isHostname(host: string): boolean {
+  return host !== '' && isIP(host.replace(/^\[|\]$/g, '')) === 0 && !isLoopback(host);
+}

@@ -1,0 +1,237 @@
+/** Checks the token: is it accepted, until when, and does it have what a failover needs, path by path. Pure. */
+import { mappingPath } from '../../../model/cluster/resource-mappings.ts';
+import { heldAt, STANDARD_PATHS } from '../../../model/cluster/privileges.ts';
+import { formatDuration } from '../../../util/units.ts';
+import { nextVmid } from '../../../decide/copies/next-copy.ts';
+import { isGuardEnforced } from '../../../decide/nodes/ha-guard.ts';
+import { needsNoGuard } from '../../../decide/proof/autostart-block.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { finding, type ClusterContext, type DoctorContext } from './context.ts';
+import { restoreStorages } from './storages-and-targets.ts';
+import { privilegesOf, type Role } from '../../../model/cluster/roles.ts';
+import { listed } from '../../../util/text.ts';
+import { groupBy } from '../../../util/lists.ts';
+
+const GUEST_PURPOSE = 'see, back up, stop and copy guests';
+const EXPIRY_WARNING_MS = 30 * 86_400_000;
+
+/** Privileges that ProxWarden does not need, but that a thief would want most. */
+const DANGEROUS_PRIVILEGES = [
+  'Permissions.Modify',
+  'User.Modify',
+  'Realm.Allocate',
+  'Sys.Modify',
+  'Sys.PowerMgmt',
+  'VM.Console',
+  'VM.Monitor',
+  // Allows any command, and access to any file, as root in every virtual machine.
+  'VM.GuestAgent.Unrestricted',
+  'VM.GuestAgent.FileWrite',
+  'Datastore.Allocate',
+];
+
+interface RequiredPrivileges {
+  readonly path: string;
+  readonly role: Role;
+  readonly privileges: readonly string[];
+  /** The path at which the role is to be given: the path itself or one above it. */
+  readonly grantAt: string;
+  readonly purpose: string;
+  /** The steps for a person, if `init --rights` does not grant the privileges. */
+  readonly byHand?: Pick<DoctorFinding, 'fix' | 'commands'>;
+}
+
+/** Before 9.0, the privilege to ask guest agents allows anything in their machines, so nobody gets it without being asked. */
+const AGENT_PRIVILEGES_BEFORE_9 = {
+  privileges: ['VM.Monitor'],
+  byHand: {
+    fix: 'Proxmox VE 8 has no smaller right, and this one allows any command in every virtual machine. A check by the network needs none. If you want it all the same:',
+    commands: ['pveum role modify ProxWardenVm --append 1 --privs VM.Monitor'],
+  },
+} as const;
+
+export function checkPrivileges(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) => {
+    const { facts } = cluster;
+    const about: Subject = { cluster: cluster.name, kind: 'credential', name: facts.tokenId ?? 'token' };
+    if (facts.credentialProblem !== null)
+      return [
+        finding('credential-unusable', about, facts.credentialProblem.text, facts.credentialProblem.fix),
+      ];
+    const refused = facts.endpoints.find((e) => e.failure === 'auth');
+    if (refused !== undefined && facts.privileges === null)
+      return [
+        finding('token-refused', about, refused.error ?? 'the API refuses it', null, [
+          facts.tokenId?.includes('!') === false
+            ? 'pveum user list'
+            : `pveum user token list ${userOf(facts.tokenId)}`,
+        ]),
+      ];
+    return [
+      ...checkExpiry(cluster, context.facts.at, about),
+      ...checkMissingPrivileges(cluster, about),
+      ...checkExcessPrivileges(cluster, about),
+    ];
+  });
+}
+
+function userOf(tokenId: string | null): string {
+  return tokenId?.split('!')[0] ?? 'USER';
+}
+
+function checkExpiry({ facts }: ClusterContext, now: number, about: Subject): DoctorFinding[] {
+  const left = facts.token?.expires == null ? Infinity : facts.token.expires - now;
+  if (left > EXPIRY_WARNING_MS) return [];
+  const [user = '', name = ''] = (facts.tokenId ?? '').split('!');
+  return [
+    finding('token-expires', about, `it expires in ${formatDuration(left)}`, 'give it more time:', [
+      `pveum user token modify ${user} ${name} --expire 0`,
+    ]),
+  ];
+}
+
+function checkMissingPrivileges(cluster: ClusterContext, about: Subject): DoctorFinding[] {
+  const { privileges } = cluster.facts;
+  if (privileges === null) return [];
+  const lacking = requiredPrivileges(cluster)
+    .map((need) => ({
+      ...need,
+      privileges: need.privileges.filter((p) => !heldAt(privileges, need.path).has(p)),
+    }))
+    .filter((need) => need.privileges.length > 0);
+  const groups = groupBy(
+    lacking,
+    ({ role, grantAt, privileges: those }) => `${role} ${grantAt} ${those.join(' ')}`,
+  );
+  return [...groups.values()].flatMap((needing): DoctorFinding[] => {
+    const [first] = needing;
+    if (first === undefined) return [];
+    const all = requiredPrivileges(cluster).filter(
+      (n) => n.role === first.role && n.grantAt === first.grantAt,
+    );
+    // If the privilege is missing on all paths below, it is enough to name the path at which to grant it.
+    const paths = needing.length === all.length ? [first.grantAt] : [...new Set(needing.map((n) => n.path))];
+    return [
+      finding(
+        'privilege-missing',
+        about,
+        `it lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
+        first.byHand?.fix ?? 'this gives it what it lacks, with the password of root:',
+        first.byHand?.commands ?? [grantPrivilegesCommand(cluster)],
+      ),
+    ];
+  });
+}
+
+/** The command that gives a cluster's token everything that it lacks. */
+export function grantPrivilegesCommand({ name, isOnly }: Pick<ClusterContext, 'name' | 'isOnly'>): string {
+  return `proxwarden init --rights${isOnly ? '' : ` --cluster ${name}`}`;
+}
+
+/** The privileges that the inventory's containers, storages and nodes need. */
+function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
+  const { view, facts } = cluster;
+  const guarded = cluster.containers.filter((c) => c.isProtected);
+  const need = (
+    path: string,
+    role: Role,
+    purpose: string,
+    grantAt = path,
+    only?: readonly string[],
+  ): RequiredPrivileges => ({
+    path,
+    role,
+    privileges: only ?? privilegesOf(role),
+    grantAt,
+    purpose,
+  });
+  const found = [
+    need('/', 'ProxWardenSee', 'see the cluster, its nodes and its tasks'),
+    ...facts.nodes.map((n) =>
+      need(`/nodes/${n.name}`, 'ProxWardenSee', 'see the cluster, its nodes and its tasks', '/'),
+    ),
+  ];
+  if (
+    view !== null &&
+    !view.standalone &&
+    isGuardEnforced(view) &&
+    guarded.some(
+      ({ guest, at }) =>
+        guest.failover.returnRisk === 'refused' &&
+        guest.failover.identity === 'new-vmid' &&
+        guest.failover.autostart === 'pve' &&
+        (at === null || !needsNoGuard(guest, view, at)),
+    )
+  )
+    found.push(need('/', 'ProxWardenGuard', 'keep a dead node’s original from starting when it returns'));
+  for (const { guest, at, isProtected, backups } of cluster.containers) {
+    const vmid = at?.vmid ?? guest.vmid;
+    found.push(
+      need(
+        `/vms/${vmid}`,
+        'ProxWarden',
+        isProtected ? GUEST_PURPOSE : 'see it',
+        '/vms',
+        isProtected ? undefined : ['VM.Audit'],
+      ),
+    );
+    if (guest.checks.some(({ kind }) => kind === 'agent'))
+      found.push({
+        ...need(`/vms/${vmid}`, 'ProxWardenVm', 'ask its guest agent', '/vms', ['VM.GuestAgent.Audit']),
+        ...(Number.parseInt(view?.version ?? '', 10) < 9 ? AGENT_PRIVILEGES_BEFORE_9 : {}),
+      });
+    // A copy's vmid is in no pool and has no entry of its own, so only privileges that /vms passes on count.
+    const next = `/vms/${nextVmid(guest, at ?? guest, (at?.epoch ?? 0) + 1)}`;
+    if (isProtected) found.push(need(next, 'ProxWarden', GUEST_PURPOSE, '/vms'));
+    const { vm, devices = [] } = backups[0]?.archived?.config ?? {};
+    const usbDevices = devices.filter(
+      (device) => device.key.startsWith('usb') && mappingPath(device) === null,
+    );
+    if (isProtected && vm !== undefined && vm.media.length + usbDevices.length > 0)
+      found.push(
+        need(next, 'ProxWardenVm', 'leave out what only its node has', '/vms', [
+          'VM.Config.CDROM',
+          'VM.Config.HWType',
+        ]),
+      );
+    found.push(
+      need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, make and read backups'),
+      ...(isProtected
+        ? restoreStorages(guest).map((id) => need(`/storage/${id}`, 'ProxWardenStore', 'restore to it'))
+        : []),
+    );
+  }
+  const devices = guarded.flatMap((c) => c.backups[0]?.archived?.config.devices ?? []);
+  for (const path of devices.flatMap((device) => mappingPath(device) ?? []))
+    found.push(need(path, 'PVEMappingUser', 'restore what uses it', '/mapping'));
+  const bridges = new Set(guarded.flatMap((c) => c.backups[0]?.archived?.bridges ?? []));
+  // A node's own bridges are in the zone localnetwork. A vnet's name doesn't tell its zone.
+  for (const bridge of bridges)
+    if (/^vmbr\d+$/.test(bridge))
+      found.push(
+        need(
+          `/sdn/zones/localnetwork/${bridge}`,
+          'PVESDNUser',
+          'connect a copy to its network',
+          '/sdn/zones/localnetwork',
+        ),
+      );
+  return [...new Map(found.map((n) => [`${n.path} ${n.role} ${n.purpose}`, n])).values()];
+}
+
+function checkExcessPrivileges(cluster: ClusterContext, about: Subject): DoctorFinding[] {
+  const { privileges, tokenId } = cluster.facts;
+  if (privileges === null) return [];
+  const everywhere = STANDARD_PATHS.flatMap((path) => [...heldAt(privileges, path)]);
+  const needed = new Set(requiredPrivileges(cluster).flatMap((need) => need.privileges));
+  const more = DANGEROUS_PRIVILEGES.filter((name) => everywhere.includes(name) && !needed.has(name));
+  if (more.length === 0) return [];
+  return [
+    finding(
+      'privilege-excess',
+      about,
+      `${userOf(tokenId) === 'root@pam' ? 'it is a token of root@pam and ' : 'it '}may do more than it needs: ${listed(more)}`,
+      'a token that `proxwarden init` makes would be worth less to a thief',
+    ),
+  ];
+}

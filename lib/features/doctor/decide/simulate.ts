@@ -1,0 +1,244 @@
+/**
+ * Makes supposed observations: the real one, changed as if a node died, a service hung or the network split. The usual
+ * functions decide on them. Pure.
+ */
+import { checkedAddresses } from '../../../decide/canaries.ts';
+import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
+import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import { hasOnlyStatusCheck } from '../../../model/inventory/status-only-check.ts';
+import { emptyGuestState, type State } from '../../../model/state/state.ts';
+import { assess } from '../../../decide/decide.ts';
+import type { ClusterView, Observation, ProbeResult } from '../../../model/cluster/observation.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { isGuestStoppedManually, stoppedCopyKey } from '../../../decide/health/manual-stop.ts';
+import { MIN_OFFLINE_MS } from '../../../decide/proof/proof.ts';
+import { withLastKnownMembers } from '../../../decide/nodes/unreachable-cluster.ts';
+import type { DoctorFacts } from './facts.ts';
+import { survivorWithout } from './surviving-node.ts';
+import { addressesOnNode } from './addresses.ts';
+import { probeHost } from '../../../model/inventory/probe.ts';
+import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
+
+export interface Simulation {
+  readonly observation: Observation;
+  readonly state: State;
+}
+
+/** The current copy of each container; null: it can't be seen. */
+export function currentCopies(inventory: Inventory, facts: DoctorFacts): ReadonlyMap<string, Copy | null> {
+  return new Map(
+    assess(inventory, facts.observation, facts.state).map((a) => [a.guest.name, a.copies.current]),
+  );
+}
+
+/** Nodes that are down already, as the others say. */
+export function offlineNodes(view: ClusterView | undefined): string[] {
+  if (view?.leftAlone !== undefined) return [view.leftAlone.other];
+  return view?.nodes.flatMap(({ name, online }) => (online ? [] : [name])) ?? [];
+}
+
+/** The node is off: it and everything on it are silent, and the others call it offline, if they still have quorum. */
+export function simulateNodeFailure(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  cluster: string,
+  node: string,
+): Simulation {
+  const where = currentCopies(inventory, facts);
+  const lost = (name: string): boolean => {
+    const at = where.get(name);
+    return at?.cluster === cluster && at.node === node;
+  };
+  const lostAddresses = addressesOnNode(facts, cluster, node);
+  const observation = simulateObservation(inventory, facts, lost, (spec) =>
+    lostAddresses.has(probeHost(spec)),
+  );
+  const state = withFailuresCounted(inventory, facts, lost);
+  const view = observation.clusters[cluster];
+  if (view !== undefined && !offlineNodes(view).includes(node))
+    observation.clusters[cluster] = withLastKnownMembers(
+      viewWithoutNode(
+        view,
+        node,
+        facts.clusters[cluster],
+        facts.at,
+        survivorWithout(inventory, facts, cluster, node),
+      ),
+      state,
+    );
+  dropLocalBackups(observation, facts.observation, cluster);
+  // The runs that counted the failures have not seen the node either.
+  state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
+  return { observation, state };
+}
+
+/** The node's corosync link is cut. It runs on, and the runner still reaches it and its services. */
+export function simulateNodePartition(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  cluster: string,
+  node: string,
+): Simulation {
+  const observation = simulateObservation(
+    inventory,
+    facts,
+    () => false,
+    () => false,
+  );
+  const before = observation.clusters[cluster];
+  if (before !== undefined) {
+    const view = viewWithoutNode(before, node, facts.clusters[cluster], facts.at);
+    observation.clusters[cluster] = {
+      ...view,
+      endpoints: view.endpoints.map((e) =>
+        e.node === node ? { ...e, ok: true, error: null, quorate: false, online: [node] } : e,
+      ),
+    };
+  }
+  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
+}
+
+/** The runner reaches nothing at all, or only nodes without quorum. */
+export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts): Simulation {
+  const observation = simulateObservation(
+    inventory,
+    facts,
+    () => true,
+    () => true,
+  );
+  for (const view of Object.values(observation.clusters))
+    observation.clusters[view.cluster] = viewWithoutQuorum(view, 'no answer', () => true);
+  return { observation, state: withFailuresCounted(inventory, facts, () => true) };
+}
+
+/** The container runs on a living node, but its service does not answer. `restarted`: a restart has been tried. */
+export function simulateServiceFailure(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  guest: ProtectedGuest,
+  restarted: boolean,
+): Simulation {
+  // Whether the container's service can hang. Without a check of the service, nobody notices.
+  const hung = (name: string): boolean => name === guest.name && !hasOnlyStatusCheck(guest);
+  const observation = simulateObservation(inventory, facts, hung, () => false);
+  const at = currentCopies(inventory, facts).get(guest.name);
+  const view = at === null || at === undefined ? undefined : observation.clusters[at.cluster];
+  if (view !== undefined)
+    view.details = view.details.map((d) =>
+      d.vmid === at?.vmid && d.node === at.node ? { ...d, status: 'running', lock: null, lastTask: null } : d,
+    );
+  const state = withFailuresCounted(inventory, facts, hung);
+  const record = state.containers[guest.name];
+  if (record !== undefined) record.restartedAt = restarted ? facts.at : null;
+  return { observation, state };
+}
+
+/** Copies the observation with fresh times, and silences the services of `failing` and some canaries. */
+function simulateObservation(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  failing: (guest: string) => boolean,
+  lostAddresses: (canary: ProbeSpec) => boolean,
+): Observation {
+  const { at } = facts;
+  const { observation } = facts;
+  const quiet = new Set(
+    Object.values(inventory.clusters)
+      .flatMap((c) => c.canaries)
+      .filter(lostAddresses)
+      .map((spec) => spec.label),
+  );
+  const probes: Record<string, ProbeResult[]> = {};
+  for (const [name, results] of Object.entries(observation.probes))
+    probes[name] = results.map((probe) => (failing(name) ? asUnresponsive(probe) : asPassing(probe)));
+  return {
+    ...observation,
+    at,
+    canaries: observation.canaries.map((probe) => (quiet.has(probe.probe) ? asUnresponsive(probe) : probe)),
+    probes,
+    clusters: Object.fromEntries(
+      Object.entries(observation.clusters).map(([name, view]) => [
+        name,
+        { ...view, at, details: view.details.map((d) => ({ ...d, readAt: at })) },
+      ]),
+    ),
+  };
+}
+
+function asUnresponsive(probe: ProbeResult): ProbeResult {
+  return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no answer' };
+}
+
+/** Makes a silent service answer. `doctor` has a finding of its own for it, and here looks at other events. */
+function asPassing(probe: ProbeResult): ProbeResult {
+  return { ...probe, ok: true, answered: true, reason: 'answers' };
+}
+
+/** The state when the failures have been counted, with the identities that the containers' configs show. */
+function withFailuresCounted(
+  inventory: Inventory,
+  facts: DoctorFacts,
+  counts: (guest: string) => boolean,
+): State {
+  const state = structuredClone(facts.state);
+  for (const { cluster, nodes } of Object.values(facts.observation.clusters))
+    for (const { name, online } of nodes) if (online) state.lastSeenOnline[`${cluster}/${name}`] = facts.at;
+  // A node that has just come back has answered for long enough by then.
+  for (const one of Object.values(state.returned ?? {})) one.at = 0;
+  for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
+    const record = (state.containers[guest.name] ??= emptyGuestState());
+    const { current } = copies;
+    const isOff = current !== null && isGuestStoppedManually(verdict);
+    record.stoppedByHand = isOff ? verdict.reason : null;
+    if (isOff) record.stoppedCopy = stoppedCopyKey(current);
+    if (counts(guest.name)) {
+      record.failures = Math.max(record.failures, guest.failureThreshold);
+      record.streak = { kind: 'failing', since: 0 };
+    }
+    if (current === null) continue;
+    record.current ??= current;
+    const detail = detailOfCopy(facts.observation, current);
+    if (detail !== undefined && !detail.onboot) {
+      const place = `${current.cluster}/${current.node}`;
+      record.onbootOff[`${place}/${current.vmid}`] = detail.readAt;
+      state.lastSeenOnline[place] = detail.readAt;
+    }
+    if (detail !== undefined)
+      record.identity = {
+        cluster: current.cluster,
+        vmid: current.vmid,
+        macs: detail.macs,
+        ips: detail.ips,
+        ...checkedAddresses(guest, detail),
+        onboot: detail.onboot,
+        memMax: detail.memMax,
+        readAt: detail.readAt,
+      };
+  }
+  for (const { cluster, via, standalone, nodes } of Object.values(facts.observation.clusters))
+    if (via !== null)
+      state.clusters[cluster] = {
+        at: facts.at,
+        standalone,
+        nodes: nodes.map(({ name, ip }) => ({ name, ip: ip ?? null })),
+      };
+  return state;
+}
+
+/** Removes backups on storages that no remaining node sees, since they can't be used. */
+function dropLocalBackups(supposed: Observation, real: Observation, cluster: string): void {
+  const view = supposed.clusters[cluster];
+  if (view === undefined) return;
+  const seen = (v: ClusterView | undefined, storage: string): string | undefined => {
+    const onlineNames = new Set(v?.nodes.filter((n) => n.online && n.apiAnswers === true).map((n) => n.name));
+    return v?.storages.find((s) => s.storage === storage && s.active && onlineNames.has(s.node))?.node;
+  };
+  supposed.backups = supposed.backups.filter((backup) => {
+    if (backup.cluster !== cluster) return true;
+    const now = seen(view, backup.storage);
+    const shared = view.storages.find((s) => s.storage === backup.storage)?.shared ?? false;
+    // A local storage on another node is a different one, even with the same name.
+    return now !== undefined && (shared || now === seen(real.clusters[cluster], backup.storage));
+  });
+}

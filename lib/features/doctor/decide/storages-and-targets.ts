@@ -1,0 +1,250 @@
+/** Checks the storages of backups, and the nodes that containers may go to. Pure. */
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import { nextEpoch, nextVmid, freeVmidCount } from '../../../decide/copies/next-copy.ts';
+import { backupSpaceProblem } from '../../../decide/backups/fresh-backup.ts';
+import type { StorageView } from '../../../model/cluster/storage.ts';
+import type { DoctorFinding, Subject } from './facts.ts';
+import { guestForCluster, targetLabel } from '../../../decide/copies/clusters-and-vmids.ts';
+import { counted, listed } from '../../../util/text.ts';
+import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
+
+/** With fewer free vmids than this, people are warned before a move finds none. */
+const VMIDS_LOW = 3;
+
+export function checkStoragesAndTargets(context: DoctorContext): DoctorFinding[] {
+  return context.clusters.flatMap((cluster) =>
+    cluster.view === null
+      ? []
+      : [
+          ...checkStorages(cluster, context),
+          ...cluster.containers
+            .filter((c) => c.isProtected && c.at !== null)
+            .flatMap((c) => checkTargets(cluster, c, context)),
+          ...checkUnlistedHomes(cluster),
+        ],
+  );
+}
+
+/**
+ * Reports homes that `nodes` doesn't name. With two nodes, only home is left after a failover. ProxWarden uses it all the same,
+ * but readers of the inventory should see it there; with more nodes, others can be named.
+ */
+function checkUnlistedHomes({ name, view, containers }: ClusterContext): DoctorFinding[] {
+  if (view?.nodes.length !== 2) return [];
+  const storageUsers = containers.filter(({ guest: { nodes }, home, isProtected }) => {
+    const isNamed = (node: string | undefined): boolean =>
+      nodes.some((target) => target.cluster === name && target.node === node);
+    return isProtected && home?.cluster === name && nodes.length > 0 && !isNamed(home.node);
+  });
+  const [first] = storageUsers;
+  if (first === undefined) return [];
+  const { guest, home } = first;
+  const nodes = [...guest.nodes.map((target) => targetLabel(target, name)), home?.node ?? ''];
+  const all = listed(storageUsers.map((context) => context.guest.name));
+  return [
+    finding(
+      'home-unnamed',
+      { cluster: name, kind: 'cluster', name },
+      `after a failover ${all} can only go back home, and nodes does not name it`,
+      `add their home as the last one; for ${guest.name}: nodes: [${nodes.join(', ')}]`,
+    ),
+  ];
+}
+
+/** A node that has to see a container's backups: its own node makes them, and others may restore them. */
+interface StorageUse {
+  readonly storage: string;
+  readonly node: string;
+  readonly container: GuestContext;
+}
+
+/** Nodes in that cluster to which the container may go, if they exist and it isn't on them. Home is one of them, named or not. */
+export function usableTargets(
+  { guest: { nodes }, at, home }: GuestContext,
+  { name, view }: ClusterContext,
+): Target[] {
+  const known = new Set(view?.nodes.map((n) => n.name));
+  const isNamed = nodes.some((t) => t.cluster === home?.cluster && t.node === home.node);
+  return [...nodes, ...(home === null || isNamed ? [] : [home])].filter(
+    (t) => t.cluster === name && (at?.cluster !== name || t.node !== at.node) && known.has(t.node),
+  );
+}
+
+/** Storages to which a copy's disks may go. */
+export function restoreStorages({ failover }: ProtectedGuest): string[] {
+  return [...new Set([failover.restoreStorage, ...Object.values(failover.mountStorage)])];
+}
+
+/** The uses by the cluster's own containers, and by those that may come from other clusters. */
+function storageUses(cluster: ClusterContext, { clusters }: DoctorContext): StorageUse[] {
+  return clusters
+    .flatMap((context) => context.containers)
+    .flatMap((context): StorageUse[] => {
+      const { guest, at, isProtected } = context;
+      if (at === null) return [];
+      const { storage } = guestForCluster(guest, cluster.name).backup;
+      const places = isProtected ? usableTargets(context, cluster).map((target) => target.node) : [];
+      const here = at.cluster === cluster.name ? [at.node] : [];
+      return [...here, ...places].map((node) => ({ storage, node, container: context }));
+    });
+}
+
+function checkStorages(cluster: ClusterContext, context: DoctorContext): DoctorFinding[] {
+  const { view, name } = cluster;
+  const online = new Set(view?.nodes.filter((n) => n.online).map((n) => n.name));
+  const found: DoctorFinding[] = [];
+  const all = storageUses(cluster, context).filter((use) => online.has(use.node));
+  for (const id of [...new Set(all.map((use) => use.storage))].toSorted()) {
+    const about: Subject = { cluster: name, kind: 'storage', name: id };
+    const here = all.filter((use) => use.storage === id);
+    const seen = (node: string): StorageView | undefined =>
+      view?.storages.find((s) => s.storage === id && s.node === node);
+    found.push(
+      ...checkInactiveStorage(about, here, seen),
+      ...checkContentType(about, here, seen),
+      ...checkFreeSpace(about, cluster, here),
+    );
+    const protectedUses = here.filter((use) => use.container.isProtected);
+    const local = protectedUses.filter((use) => seen(use.node)?.shared === false);
+    if (local.length > 0)
+      found.push(
+        finding(
+          'backup-storage-local',
+          about,
+          `it is local to each node: the backups of ${guestNames(local)} die with the node that they are for`,
+          'keep backups on a NAS or a Proxmox Backup Server that all nodes see (if it is a mount that all share, mark it as shared)',
+        ),
+      );
+  }
+  return found;
+}
+
+function guestNames(storageUsers: readonly StorageUse[]): string {
+  return listed([...new Set(storageUsers.map((use) => use.container.guest.name))]);
+}
+
+function checkInactiveStorage(
+  about: Subject,
+  here: readonly StorageUse[],
+  seen: (node: string) => StorageView | undefined,
+): DoctorFinding[] {
+  const gone = here.filter((use) => seen(use.node)?.active !== true);
+  if (gone.length === 0) return [];
+  const nodes = [...new Set(gone.map((use) => use.node))].toSorted();
+  const none = nodes.every((node) => seen(node) === undefined);
+  return [
+    finding(
+      'storage-missing',
+      about,
+      `${listed(nodes)} ${none ? `${nodes.length === 1 ? 'has' : 'have'} no such storage` : `${nodes.length === 1 ? 'does' : 'do'} not have it active`}, or the token may not see it; ${guestNames(gone)} need${new Set(gone.map((u) => u.container)).size === 1 ? 's' : ''} it there`,
+      'correct its name in the inventory, add the nodes to it (Datacenter → Storage), or mount it; the token needs Datastore.Audit on it; there:',
+      ['pvesm status'],
+    ),
+  ];
+}
+
+function checkContentType(
+  about: Subject,
+  here: readonly StorageUse[],
+  seen: (node: string) => StorageView | undefined,
+): DoctorFinding[] {
+  const wrong = here.filter((use) => seen(use.node)?.content.includes('backup') === false);
+  const listing = seen(wrong[0]?.node ?? '')?.content ?? [];
+  if (wrong.length === 0) return [];
+  return [
+    finding(
+      'storage-content',
+      about,
+      `it does not take backups, and those of ${guestNames(wrong)} are looked for on it`,
+      `name another storage, or let it: add backup to what it lists now, ${listed(listing)}`,
+      [`pvesm set ${about.name} --content ${[...listing, 'backup'].join(',')}`],
+    ),
+  ];
+}
+
+/** Reports a full storage. Neither the scheduled backup fits nor the one that a planned move makes. */
+function checkFreeSpace(
+  about: Subject,
+  { view, name }: ClusterContext,
+  here: readonly StorageUse[],
+): DoctorFinding[] {
+  const short = here.flatMap(({ node, container: { guest, at, backups } }) => {
+    if (view === null || at === null || at.cluster !== name || at.node !== node) return [];
+    const why = backupSpaceProblem(view, about.name, at, backups);
+    return why === null ? [] : [{ name: guest.name, keep: guest.backup.keep, why }];
+  });
+  const [first] = short;
+  if (first === undefined) return [];
+  const isServer =
+    view?.storages.some(({ storage, type }) => storage === about.name && type === 'pbs') === true;
+  const prunes = first.keep !== null;
+  const more = isServer
+    ? `give its datastore room${prunes ? ': older backups that go free theirs with the first garbage collection a day later' : '; its backups are shown by'}:`
+    : `free space on it, or name another storage; ${prunes ? 'older backups go with' : 'its backups are shown by'}:`;
+  return [
+    finding(
+      'storage-full',
+      about,
+      `no room for the next backup of ${listed(short.map((one) => one.name))}: ${first.why}`,
+      more,
+      [`proxwarden backup ${prunes ? 'prune' : 'list'} ${first.name}`],
+    ),
+  ];
+}
+
+function checkTargets(
+  cluster: ClusterContext,
+  context: GuestContext,
+  { clusters }: DoctorContext,
+): DoctorFinding[] {
+  const { view, name } = cluster;
+  const { guest, at } = context;
+  if (view === null || at === null) return [];
+  const about: Subject = { cluster: name, kind: 'container', name: guest.name };
+  const found: DoctorFinding[] = [];
+  const unknown = guest.nodes.filter((t) => t.cluster === name && !view.nodes.some((n) => n.name === t.node));
+  if (unknown.length > 0)
+    found.push(
+      finding(
+        'candidate-unknown',
+        about,
+        `${listed(unknown.map((t) => t.node))} of its nodes: ${name} has no such node (${listed(view.nodes.map((n) => n.name))})`,
+        'correct nodes in the inventory',
+      ),
+    );
+  const places = clusters.flatMap((each) => usableTargets(context, each));
+  const hasRemoteTargets = guest.nodes.some((t) => t.cluster !== name);
+  if (places.length === 0 && (!view.standalone || hasRemoteTargets))
+    found.push(
+      finding(
+        'candidate-none',
+        about,
+        `it is on ${at.node}, and no other node of its list (${listed(guest.nodes.map((t) => targetLabel(t, name)))}) can take it`,
+        'name another node under nodes',
+      ),
+    );
+  const vmid = nextVmid(guest, at, nextEpoch(guest, view, at.epoch));
+  const taken = view.guests.find((g) => g.vmid === vmid && (vmid !== at.vmid || g.node !== at.node));
+  const left =
+    guest.failover.identity === 'same-vmid' ? VMIDS_LOW : freeVmidCount(guest, view, at.epoch, VMIDS_LOW);
+  if (taken === undefined && left < VMIDS_LOW)
+    found.push(
+      finding(
+        'vmids-low',
+        about,
+        `${counted(left, 'vmid')} of failover.vmids ${left === 1 ? 'is' : 'are'} free for its copies: after so many moves it is protected no more`,
+        'add vmids to that list, or delete older copies:',
+        [`proxwarden cleanup ${guest.name}`],
+      ),
+    );
+  if (taken !== undefined)
+    found.push(
+      finding(
+        'vmid-taken',
+        about,
+        `the vmid of its next copy, ${vmid}, is taken by ${taken.name || 'another guest'} on ${taken.node}`,
+        'free that vmid, or give its copies others under failover.vmids',
+      ),
+    );
+  return found;
+}

@@ -1,0 +1,286 @@
+/** Everything that `doctor` reads: one full observation, and how the clusters are set up. Never writes. */
+import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
+import type { PveReads } from '../../../pve/api.ts';
+import type { CallOptions } from '../../../pve/http/transport.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import type { State } from '../../../model/state/state.ts';
+import { plugsThatPowerOnAfterOutage } from './power-on-state.ts';
+import { withGuestProbes, type GuestProbeApi } from '../../../observe/guest-probes.ts';
+import { observe } from '../../../observe/observe.ts';
+import { addFences } from '../../../observe/fences.ts';
+import { backupDirectories } from './backup-directories.ts';
+import { clusterView } from '../../../observe/view.ts';
+import { verifyStorageAccess } from './storage-access.ts';
+import { lastBackupResults } from './backup-results.ts';
+import { checkRootShells } from './shells.ts';
+import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
+import { tryReadCertificate } from './certificate.ts';
+import { hostIn } from '../../../util/url.ts';
+
+/** A cluster's API, or why there is no token to ask it with. */
+export type ClusterAccess =
+  | { readonly api: PveReads & GuestProbeApi; readonly tokenId: string }
+  | { readonly problem: NonNullable<ClusterFacts['credentialProblem']> };
+
+export interface ExamineInput {
+  readonly inventory: Inventory;
+  readonly state: State;
+  readonly drilled?: DoctorFacts['drilled'];
+  readonly drilling?: DoctorFacts['drilling'];
+  readonly standbys?: DoctorFacts['standbys'];
+  readonly journals?: DoctorFacts['journals'];
+  /** By cluster. Clusters without an entry are not looked at. */
+  readonly access: ReadonlyMap<string, ClusterAccess>;
+  readonly runner: HostFacts;
+  readonly runtime: Runtime;
+  readonly signal?: AbortSignal | undefined;
+  readonly only?: ReadonlySet<string> | undefined;
+}
+
+const READ_TIMEOUT_MS = 10_000;
+
+export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
+  const { inventory, state, access, runner, signal } = input;
+  const apis = new Map(
+    [...access].flatMap(([name, clusterAccess]) =>
+      'api' in clusterAccess ? [[name, clusterAccess.api] as const] : [],
+    ),
+  );
+  const runtime = withGuestProbes(input.runtime, {
+    apis,
+    guests: inventory.guests,
+    state: { read: () => state },
+  });
+  const names = Object.values(inventory.guests)
+    .filter((c) => access.has(c.cluster) && c.mode !== 'off' && (input.only?.has(c.name) ?? true))
+    .map((c) => c.name);
+  const only = new Set(names);
+  const [observation, clusters] = await Promise.all([
+    observe({ inventory, state, apis, runtime, signal, only, focus: only }),
+    Promise.all(
+      [...access].map(async ([name, clusterAccess]) => {
+        const cluster = inventory.clusters[name];
+        return cluster === undefined
+          ? []
+          : [[name, await clusterFacts(cluster, clusterAccess, input)] as const];
+      }),
+    ),
+  ]);
+  await Promise.all(
+    [...apis].map(async ([name, api]) => {
+      const cluster = inventory.clusters[name];
+      if (cluster === undefined) return;
+      const deps = { api, cluster, runtime, signal };
+      const view = (observation.clusters[name] ??= await clusterView(deps));
+      // Reads also the fences of living nodes: a plug that doesn't answer now won't do so when it is needed.
+      await addFences(view, Object.keys(cluster.nodes), state, deps);
+      const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
+      const wanted = new Map(selected.map((c) => [guestForCluster(c, name).backup.storage, c.vmid]));
+      await verifyStorageAccess(view, wanted, api, { signal, timeoutMs: READ_TIMEOUT_MS });
+    }),
+  );
+  return {
+    at: runtime.clock.now(),
+    runner,
+    observation,
+    state,
+    drilled: input.drilled,
+    drilling: input.drilling,
+    standbys: input.standbys,
+    journals: input.journals,
+    clusters: Object.fromEntries(
+      clusters
+        .flat()
+        .map(([name, facts]) => [
+          name,
+          { ...facts, unread: [...facts.unread, ...(apis.get(name)?.skipped() ?? [])] },
+        ]),
+    ),
+  };
+}
+
+/** The facts of a cluster that can't be asked. */
+const EMPTY_FACTS = {
+  credentialProblem: null,
+  tokenId: null,
+  token: null,
+  nodes: [],
+  privileges: null,
+  jobs: null,
+  storages: null,
+  votes: null,
+  qdevice: 'unread',
+  replicated: null,
+  shells: null,
+  unread: [],
+} as const satisfies Omit<ClusterFacts, 'endpoints'>;
+
+async function clusterFacts(
+  cluster: Cluster,
+  access: ClusterAccess,
+  input: ExamineInput,
+): Promise<ClusterFacts> {
+  if ('problem' in access) {
+    const notQueried = { ok: false, node: null, failure: null, error: null };
+    const endpoints = await Promise.all(
+      cluster.endpoints.map(async (endpoint) => ({
+        ...notQueried,
+        endpoint,
+        certificate: await tryReadCertificate(endpoint, input.runtime, input.signal),
+      })),
+    );
+    return { ...EMPTY_FACTS, endpoints, credentialProblem: access.problem };
+  }
+  const { api, tokenId } = access;
+  const { inspect } = api;
+  const unread: string[] = [];
+  const options: CallOptions = {
+    signal: input.signal,
+    timeoutMs: Math.min(cluster.timeoutMs, READ_TIMEOUT_MS),
+  };
+  const seen = await Promise.all(
+    cluster.endpoints.map(async (endpoint) => ({
+      view: await api.endpointView(endpoint, options),
+      certificate: await tryReadCertificate(endpoint, input.runtime, input.signal),
+    })),
+  );
+  const chosen = seen.find(({ view }) => view.ok && view.quorate) ?? seen.find(({ view }) => view.ok);
+  const endpoints: EndpointFacts[] = seen.map(({ view, certificate }) => ({
+    endpoint: view.endpoint,
+    ok: view.ok,
+    node: view.node,
+    failure: view.failure,
+    error: view.error,
+    certificate,
+  }));
+  if (chosen === undefined) {
+    // The token is good but may not see the cluster. It may still see which rights it lacks.
+    const refused = endpoints.some((e) => e.failure === 'auth');
+    return {
+      ...EMPTY_FACTS,
+      endpoints,
+      tokenId,
+      privileges: refused ? await orNull(inspect.privileges(options), options) : null,
+    };
+  }
+  api.useEndpoint(chosen.view.endpoint);
+
+  /** The result of `call`; null if that fails, with the reason noted. */
+  async function read<T>(what: string, call: Promise<T>): Promise<T | null> {
+    try {
+      return await call;
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, input.signal);
+      unread.push(`${what}: ${messageOf(error)}`);
+      return null;
+    }
+  }
+
+  const [user = '', name = ''] = tokenId.split('!');
+  const standalone = chosen.view.standalone;
+  const [token, nodes, privileges, jobs, storages, votes, devices, replicated, tags, shells, waking, saved] =
+    await Promise.all([
+      // Some tokens may not read their own entry. That is no finding.
+      name === '' ? null : orNull(inspect.token(user, name, options), options),
+      Promise.all(chosen.view.nodes.map((node) => nodeFacts(input, api, node, read))),
+      read('privileges', inspect.privileges(options)),
+      read('scheduled backups', inspect.backupJobs(options)),
+      read('storages', inspect.storages(options)),
+      standalone ? {} : read('votes', inspect.votes(options)),
+      standalone
+        ? new Map()
+        : readQdeviceByNode(
+            api,
+            seen.map(({ view }) => view),
+            options,
+          ),
+      orNull(inspect.replicated(options), options),
+      orNull(inspect.tagAccess(options), options),
+      checkRootShells({
+        cluster,
+        nodes: chosen.view.nodes
+          .filter((node) => node.online)
+          .map(({ name: node, ip }) => ({
+            name: node,
+            host: ip ?? hostIn(chosen.view.endpoint),
+          })),
+        runtime: input.runtime,
+        signal: input.signal,
+      }),
+      // If the other nodes have quorum, a node that gets power again and boots alone does no harm.
+      chosen.view.nodes.length > 2 ? {} : readPowerOnSettings(cluster, input),
+      lastBackupResults(
+        api,
+        chosen.view.nodes.flatMap((node) => (node.online ? [node.name] : [])),
+        options,
+      ),
+    ]);
+  const directories =
+    input.access.size < 2
+      ? null
+      : await read('backup directories', backupDirectories(cluster.name, api, input.inventory, options));
+  return {
+    credentialProblem: null,
+    tokenId,
+    token,
+    endpoints,
+    nodes,
+    privileges,
+    jobs,
+    storages,
+    votes,
+    ...summarizeQdevice(devices, shells),
+    replicated,
+    tags,
+    shells,
+    waking,
+    saved,
+    directories,
+    unread,
+  };
+}
+
+async function readPowerOnSettings(
+  { nodes }: Cluster,
+  { runtime, signal }: ExamineInput,
+): Promise<Record<string, string[]>> {
+  const each = Object.entries(nodes).map(
+    async ([name, { fence }]) => [name, await plugsThatPowerOnAfterOutage(fence, runtime, signal)] as const,
+  );
+  return Object.fromEntries(await Promise.all(each));
+}
+
+async function nodeFacts(
+  { runtime, signal }: ExamineInput,
+  api: PveReads,
+  { name, ip, online }: { name: string; ip: string | null; online: boolean },
+  read: <T>(what: string, call: Promise<T>) => Promise<T | null>,
+): Promise<NodeFacts> {
+  if (!online) return { name, ip, clockOffsetMs: null, version: null };
+  const options: CallOptions = { signal, timeoutMs: READ_TIMEOUT_MS };
+  const clock = async (): Promise<number> => {
+    const before = runtime.clock.now();
+    const time = await api.inspect.nodeTime(name, options);
+    const after = runtime.clock.now();
+    // The node's time has whole seconds, so a difference smaller than a second and the call's own time says nothing.
+    const [least, most] = [time - after, time + 1000 - before];
+    return least > 0 ? least : Math.min(most, 0);
+  };
+  const [clockOffsetMs, version] = await Promise.all([
+    read(`clock of ${name}`, clock()),
+    read(`version of ${name}`, api.inspect.nodeVersion(name, options)),
+  ]);
+  return { name, ip, clockOffsetMs, version };
+}
+
+async function orNull<T>(call: Promise<T>, { signal }: CallOptions): Promise<T | null> {
+  try {
+    return await call;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return null;
+  }
+}

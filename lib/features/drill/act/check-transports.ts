@@ -1,0 +1,138 @@
+/**
+ * The ways to ask a test copy its checks while it is cut off from the network. For a container, a root shell asks from inside
+ * the copy's own network. For a virtual machine, its guest agent asks or, if it can't, a root shell asks at the copy's real
+ * address, in a network without any other machine.
+ */
+import { isIP } from 'node:net';
+import { isolatedCheckFailure, type IsolatedCheck } from '../decide/isolated-checks.ts';
+import { checkProgramsFor, type CheckOutcome } from '../decide/agent-programs.ts';
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import type { ShellCommand } from '../../../model/runtime.ts';
+import { plainText } from '../../../util/text.ts';
+import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { resolveNodeAddress } from '../../../act/operation/shell.ts';
+import { quorateApi, type OperationContext, type Step } from '../../../act/operation/steps.ts';
+import { checkViaAgent } from './agent-check.ts';
+import type { DrillPlan } from './plan.ts';
+import { warning, type StepNote } from '../../../model/step-note.ts';
+
+export interface CheckTransport {
+  readonly supports: (question: IsolatedCheck) => boolean;
+  readonly ask: (question: IsolatedCheck) => Promise<CheckOutcome>;
+  /** The copy's own address is not known, so a failed check may have gone to another machine. */
+  readonly isVague: boolean;
+}
+
+type Send = (order: ShellCommand, question: IsolatedCheck) => Promise<CheckOutcome>;
+
+/** Returns a sentence if the shell can't be used for this. Throws PveError. */
+export async function lxcTransport(
+  context: OperationContext,
+  { copy }: DrillPlan,
+): Promise<CheckTransport | string> {
+  const send = await shellSender(context, copy);
+  if (typeof send === 'string') return send;
+  return {
+    supports: ({ ask }) => ask !== null,
+    ask: async (question) =>
+      question.ask === null
+        ? { unable: NO_AGENT }
+        : send({ kind: 'ask-copy', vmid: copy.vmid, ask: question.ask }, question),
+    isVague: false,
+  };
+}
+
+/** The same for a virtual machine with one of these addresses. */
+export async function vmTransport(
+  context: OperationContext,
+  { copy, backup }: DrillPlan,
+  ips: readonly string[],
+): Promise<CheckTransport | string> {
+  const { op, operations, runtime, signal } = context;
+  const hasAgent = backup.archived?.config.vm?.agent === true;
+  const { agent } = await quorateApi(context, copy.cluster);
+  const byAgent = ({ spec }: IsolatedCheck) =>
+    checkViaAgent({ agent, copy, clock: runtime.clock, signal }, spec);
+  const isForAgent = ({ spec }: IsolatedCheck) => spec.kind === 'agent' || checkProgramsFor(spec).length > 0;
+  const send = await shellSender(context, copy);
+  if (typeof send === 'string')
+    return hasAgent ? { supports: isForAgent, ask: byAgent, isVague: false } : `${NO_AGENT}, and ${send}`;
+  // An agent that is configured but was never installed is silent in the original, too.
+  const isUsable = hasAgent && (await originalAgentResponds(context));
+  const addresses = ips.filter((ip) => isIP(ip) !== 0);
+  return {
+    supports: (question) => (hasAgent && isForAgent(question)) || question.ask !== null,
+    async ask(question) {
+      const { ask } = question;
+      if (ask === null) return hasAgent ? byAgent(question) : { unable: NO_AGENT };
+      const outcome = isUsable && isForAgent(question) ? await byAgent(question) : { unable: NO_AGENT };
+      if (!('unable' in outcome)) return outcome;
+      if (addresses.length === 0)
+        return { unable: `${outcome.unable}, and its checks name no address of it` };
+      if (op.data.apart === undefined) {
+        op.data.apart = true;
+        operations.save(op);
+      }
+      return send({ kind: 'ask-vm', vmid: copy.vmid, addresses, ask }, question);
+    },
+    // A machine may have one address of each family.
+    isVague:
+      !isUsable &&
+      backup.archived?.ips.length === 0 &&
+      [4, 6].some((family) => addresses.filter((ip) => isIP(ip) === family).length > 1),
+  };
+}
+
+const NO_AGENT = 'it has no guest agent';
+
+async function shellSender(context: OperationContext, copy: AttemptCopy): Promise<Send | string> {
+  const { inventory, runtime, signal } = context;
+  const shell = inventory.clusters[copy.cluster]?.shell ?? null;
+  if (shell === null) return `the inventory names no shell for the nodes of ${copy.cluster}`;
+  const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
+  return async (order, question) => {
+    const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
+    if (result.kind === 'not-sent') return { unable: result.why };
+    if (result.kind === 'ended') return { flaw: isolatedCheckFailure(question, result.output) };
+    return { flaw: 'why' in result ? result.why : 'no answer' };
+  };
+}
+
+/** Whether the original's agent answers. If so, the copy's silence doesn't mean that no agent is installed. */
+export async function originalAgentResponds({ apis, op, state, signal }: OperationContext): Promise<boolean> {
+  const current = state.read().containers[op.container]?.current ?? null;
+  const api = current === null ? undefined : apis.get(current.cluster);
+  if (current === null || api === undefined) return false;
+  try {
+    await api.agent.ping(current.node, current.vmid, { signal });
+    return true;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return false;
+  }
+}
+
+/**
+ * The step that removes the network in which a virtual machine was asked, if there is one. An empty network harms nobody, so
+ * nothing waits for this step.
+ */
+export function removeTestNetworkSteps(
+  { inventory, op }: Pick<OperationContext, 'inventory' | 'op'>,
+  copy: AttemptCopy,
+): readonly Step[] {
+  const shell = inventory.clusters[copy.cluster]?.shell ?? null;
+  if (op.data.apart === undefined || shell === null) return [];
+  const name = `pw${copy.vmid}`;
+  const run = async (context: OperationContext): Promise<StepNote> => {
+    const { runtime, signal } = context;
+    const host = await resolveNodeAddress(await quorateApi(context, copy.cluster), copy.node, signal);
+    const order = { kind: 'forget-vm', vmid: copy.vmid } as const;
+    const result = await runtime.shell({ shell, node: copy.node, host, order, signal });
+    if (result.kind === 'ended' && result.exitCode === 0) return `nothing is left of it on ${copy.node}`;
+    const why = plainText('why' in result ? result.why : 'output' in result ? result.output : '', 200);
+    return warning(
+      `the network namespace ${name} may be left on ${copy.node}, and harms nobody (${why}): \`ip netns del ${name}\``,
+    );
+  };
+  return [{ name: 'remove network', run }];
+}

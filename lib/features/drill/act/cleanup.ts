@@ -1,0 +1,136 @@
+/** Removes test copies: at the end of their test, or in a later run if the test was cut off or its node was silent. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { drillResultText } from '../../../model/copies/drill-text.ts';
+import { isDrillOf } from '../../../model/copies/drill.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { recordDrillResult } from '../../../state/drill-results.ts';
+import { readCopy, type AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { isBareVm } from '../../../decide/copies/half-restored.ts';
+import { isInterruptedRestore, startedRestoreStep } from '../../../act/copy/interrupted-restore.ts';
+import { mayBeBackupLock } from '../../../model/cluster/backup-lock.ts';
+import { removeBackupLock } from '../../../act/original/backup-lock.ts';
+import { cleanUpInterrupted, type CleanupScope } from './interrupted-operations.ts';
+import { cleanUpOrDefer, discardPartialCopy } from '../../../act/copy/partial-copy.ts';
+import { removeCopy, removePartialVm, type CopyRemoval } from '../../../act/copy/remove.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { endManualOperation } from '../../../act/operation/manual-operation.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+import { runTask } from '../../../act/operation/task.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
+import { adoptLostDrills } from './lost-journals.ts';
+import { stopTestedStandby } from './standby.ts';
+import { removeTestNetworkSteps } from './check-transports.ts';
+import type { StepNote } from '../../../model/step-note.ts';
+
+/** Stops and deletes the copy of a test; a standby waits again. Returns and throws as `cleanUpOrDefer`. */
+export async function cleanUpDrill(context: OperationContext): Promise<string | null> {
+  const { target, vmid, type, standbyOf } = context.op.data;
+  if (target === null || vmid === null) return null;
+  const copy: AttemptCopy = { ...target, vmid, type, epoch: 0 };
+  if (standbyOf !== undefined)
+    return cleanUpOrDefer(context, { what: `the standby ${guestLabel(copy)}`, by: 'start', todo: 'stop' }, [
+      { name: 'stop', run: (c, r) => stopTestedStandby(c, r, copy) },
+      ...removeTestNetworkSteps(context, copy),
+    ]);
+  return cleanUpOrDefer(
+    context,
+    { what: `its test copy ${guestLabel(copy)}`, by: 'restore', todo: 'delete' },
+    [
+      { name: 'stop', run: (c, r) => stopTestCopy(c, r, copy) },
+      ...removeTestNetworkSteps(context, copy),
+      { name: 'delete', run: (c, r) => removeTestCopy(c, r, copy) },
+    ],
+  );
+}
+
+/** Notes the result of a test, and that it has ended; `otherwise`: why there is no result. */
+export function endDrill(context: OperationContext, otherwise: string): void {
+  const { op, state, runtime } = context;
+  const { drill } = op.data;
+  if (drill === undefined) return endManualOperation(context, 'cancelled', otherwise);
+  const { clock } = runtime;
+  recordDrillResult(state.dir, clock, op.container, drill);
+  endManualOperation(
+    context,
+    drill.failure === null ? 'done' : 'failed',
+    drillResultText(drill, clock.now()),
+  );
+}
+
+/**
+ * The copy, if it exists and this test has made it. A root shell removes the lock of a backup that was cut short, with which
+ * nobody can stop or delete the copy.
+ */
+async function findTestCopy(
+  context: OperationContext,
+  api: PveApi,
+  copy: AttemptCopy,
+): Promise<GuestDetail | null> {
+  const there = await readCopy(context, api, copy);
+  if (there === null || !isDrillOf(there.description, context.op.id)) return null;
+  if (mayBeBackupLock(there.lock) && context.inventory.clusters[copy.cluster]?.shell != null)
+    await removeBackupLock(context, { ...copy, node: there.node });
+  return there;
+}
+
+/** Stops a copy if the operation has made it. */
+export async function stopTestCopy(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+): Promise<string> {
+  const { signal } = context;
+  const there = await findTestCopy(context, await quorateApi(context, copy.cluster), copy);
+  // A backup that was cut short leaves a QEMU without a guest.
+  if (there?.status !== 'running' && there?.savedStopped !== true) return `${guestLabel(copy)} does not run`;
+  await runTask(context, record, {
+    ...copy,
+    node: there.node,
+    verb: 'stop',
+    endsWithNode: true,
+    issue: (api) => api.stop(there.node, copy.vmid, { signal }),
+  });
+  return `${guestLabel(copy)} is stopped`;
+}
+
+/** Deletes a stopped copy if the operation has made it, and nobody wants to keep it. */
+export async function removeTestCopy(
+  context: OperationContext,
+  record: StepRecord,
+  copy: AttemptCopy,
+): Promise<StepNote> {
+  const { op } = context;
+  const isBroken = copy.type === 'qemu' && startedRestoreStep(context, copy)?.status !== 'done';
+  const left = isBroken ? await readCopy(context, await quorateApi(context, copy.cluster), copy) : null;
+  if (left !== null && isBareVm(left) && (await isInterruptedRestore(context, copy, left)))
+    return removePartialVm(context, record, copy, { endsWithNode: true });
+  const release: CopyRemoval['release'] = async (there, api) => {
+    if (!isDrillOf(there.description, op.id))
+      return there.lock === 'create'
+        ? discardPartialCopy(context, api, copy)
+        : `${guestLabel(copy)} on ${there.node} is not of this test, and stays`;
+    if (!there.protection) return null;
+    // The archive's own protection is removed before the start.
+    if (op.steps.some(({ name, task }) => name === 'start' && task !== null))
+      return (op.data.remains = `${guestLabel(copy)} on ${there.node} stays: somebody has protected it`);
+    await setConfig(context, api, there, { protection: false });
+    return null;
+  };
+  const instead = await removeCopy(context, record, { copy, release, endsWithNode: true });
+  return instead ?? `the test copy ${guestLabel(copy)} is deleted`;
+}
+
+/** Cleans up after tests that were cut off; with `seen` also after those whose journal is lost. */
+export async function cleanUpInterruptedDrills(context: ActContext, seen?: CleanupScope): Promise<void> {
+  if (seen !== undefined) await adoptLostDrills(context, seen.observation);
+  const clear = async (own: OperationContext): Promise<string | null> => {
+    const left = await cleanUpDrill(own);
+    const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? 'nothing is left of it';
+    if (left === null) endDrill(own, `the test was cut off: ${rest}`);
+    return left;
+  };
+  await cleanUpInterrupted(context, drillJournals(context), clear, seen);
+}

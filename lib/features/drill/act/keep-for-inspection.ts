@@ -1,0 +1,44 @@
+/** Keeps a test copy for a while, so that people can look into it. */
+import { formatDuration } from '../../../util/units.ts';
+import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { runStep, type OperationContext } from '../../../act/operation/steps.ts';
+
+export const INSPECTION_STEP = { name: 'kept' };
+const REPORT_INTERVAL_MS = 1_000;
+
+/** Resolves after `keepMs`, when `isOver` says so, or when the signal aborts. */
+export async function keepForInspection(
+  context: OperationContext,
+  { node, vmid, type }: AttemptCopy,
+  keepMs: number,
+  isOver: () => boolean,
+): Promise<void> {
+  const { op, runtime, reporter, signal } = context;
+  const { clock } = runtime;
+  const begun = clock.now();
+  const accessHint =
+    type === 'qemu' ? `the console of VM ${vmid} in the web interface` : `\`pct enter ${vmid}\` on ${node}`;
+  async function stay(): Promise<string> {
+    for (;;) {
+      const spent = clock.now() - begun;
+      if (spent >= keepMs || isOver() || signal?.aborted === true)
+        return `people could look into it for ${formatDuration(spent)}`;
+      const remainingMs = keepMs - spent;
+      reporter.report({
+        kind: 'step-progress',
+        operation: op.id,
+        container: op.container,
+        step: INSPECTION_STEP.name,
+        percent: null,
+        remainingMs,
+        estimated: false,
+        text: `${accessHint}, ${formatDuration(remainingMs)} left, Ctrl-C ends it`,
+      });
+      await clock.sleep(REPORT_INTERVAL_MS, signal).catch((error: unknown) => {
+        if (signal?.aborted !== true) throw error;
+      });
+    }
+  }
+  // Ctrl-C ends this step, but not the test.
+  await runStep({ ...context, signal: undefined }, { ...INSPECTION_STEP, run: stay });
+}

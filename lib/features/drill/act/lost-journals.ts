@@ -1,0 +1,80 @@
+/** Finds test copies whose journal is gone together with its state folder. */
+import { storedKind, taskType } from '../../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { readDrillNotes } from '../../../model/copies/drill.ts';
+import { firstConnectedNet } from '../../../model/cluster/nets.ts';
+import type { GuestView, Observation } from '../../../model/cluster/observation.ts';
+import { roleInView } from '../../../model/copies/guest-role.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { createOperation } from '../../../act/operation/create.ts';
+import { drillJournals } from '../../../act/operation/journals.ts';
+
+/** No test takes this long. Until then another machine, with a state of its own, may still use the copy. */
+const ABANDONED_AFTER_MS = 86_400_000;
+
+/**
+ * Writes a new journal for each copy that nobody can be testing any more, so that it is removed like any other that was cut
+ * off. If a copy can't be read now, the next run reads it.
+ */
+export async function adoptLostDrills(context: ActContext, { clusters }: Observation): Promise<void> {
+  const copies = Object.values(clusters).flatMap((view) =>
+    view.guests
+      .filter((guest) => guest.lock === null && roleInView(view, guest) === 'test')
+      .filter(({ node }) => view.quorate && view.nodes.find(({ name }) => name === node)?.apiAnswers === true)
+      .map((guest) => ({ cluster: view.cluster, guest })),
+  );
+  if (copies.length === 0) return;
+  const known = new Set(
+    drillJournals(context)
+      .list()
+      .operations.map(({ id }) => id),
+  );
+  for (const { cluster, guest } of copies)
+    try {
+      await adopt(context, cluster, guest, known);
+    } catch (error) {
+      rethrowUnlessExpected(error, context.signal);
+      const text = `the test copy ${guestLabel(guest)} on ${guest.node}: ${messageOf(error)}`;
+      context.reporter.report({ kind: 'note', level: 'debug', container: null, text });
+    }
+}
+
+async function adopt(
+  context: ActContext,
+  cluster: string,
+  { node, vmid, type }: GuestView,
+  known: ReadonlySet<string>,
+): Promise<void> {
+  const { apis, inventory, runtime, signal } = context;
+  const now = runtime.clock.now();
+  const api = apis.get(cluster);
+  if (api === undefined) return;
+  const { description, protection } = await api.guestDetail(node, vmid, { signal });
+  const notes = readDrillNotes(description);
+  const guest = notes === null ? undefined : inventory.guests[notes.container];
+  if (notes === null || guest === undefined || known.has(notes.operation)) return;
+  if (now - notes.plannedUntil < ABANDONED_AFTER_MS) return;
+  // Somebody uses the copy.
+  if (protection || firstConnectedNet(await api.nets(node, { vmid }, { signal })) !== null) return;
+  const task = {
+    node,
+    type: taskType({ type }, 'restore'),
+    vmid,
+    requestedAt: now,
+    before: [],
+    upid: null,
+    exitstatus: null,
+  };
+  const note = 'its journal is lost, and its copy is there';
+  createOperation({ ...context, operations: drillJournals(context) }, guest, {
+    kind: 'drill',
+    reason: 'a test whose journal is lost',
+    action: null,
+    data: { target: { cluster, node }, vmid, ...storedKind({ type }) },
+    lost: {
+      id: notes.operation,
+      steps: [{ name: 'restore', status: 'done', startedAt: now, endedAt: now, note, task }],
+    },
+  });
+}

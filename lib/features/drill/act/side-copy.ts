@@ -1,0 +1,137 @@
+/**
+ * Prepares a copy beside a container that runs on: a test copy, or a standby. A fresh look finds the backup that a failover
+ * would use now, and a node with room for it.
+ */
+import { storedKind } from '../../../model/cluster/guest-kind.ts';
+import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import type { RestoreIssue } from '../../../decide/target/issue.ts';
+import { choosePlacement, type PlacementInput } from '../../../decide/target/placement.ts';
+import { whyRestoreWaits } from '../../../decide/target/restore-slots.ts';
+import { BlockedError, FailedError, LockedError, withSubject } from '../../../util/errors.ts';
+import type { Copy } from '../../../model/decision.ts';
+import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import type { Nets } from '../../../model/cluster/nets.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { BackupView } from '../../../model/cluster/storage.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
+import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { findCurrentCopy, refuseOutdated, usableBackup } from '../../../act/operation/current-copy.ts';
+import { observeGuestFresh } from '../../../act/operation/observe-fresh.ts';
+
+export interface SideCopySource {
+  readonly observation: Observation;
+  readonly current: Copy;
+  readonly backup: BackupView;
+  /** The config inside the backup. */
+  readonly config: ArchivedConfig;
+}
+
+/**
+ * `backup`: a volid; undefined: the one that a failover would use. Throws LockedError, InconclusiveError or FailedError with
+ * the obstacle.
+ */
+export async function observeSideCopySource(
+  context: ActContext,
+  guest: ProtectedGuest,
+  named: string | undefined,
+): Promise<SideCopySource> {
+  const { name } = guest;
+  refuseBusy(context, guest);
+  const observation = await observeGuestFresh(context, guest, { services: false });
+  const { current } = findCurrentCopy(context, guest, observation);
+  refuseOutdated(guest, observation, current);
+  const backup = usableBackup(context, { guest, current, observation, named });
+  if (backup.archived === null)
+    throw new FailedError(...withSubject(name, `the config inside ${backup.volid} can't be read`));
+  return { observation, current, backup, config: backup.archived.config };
+}
+
+export interface SideCopyRequest {
+  /** The beginning of a refusal: `dns can't be tested`, `dns gets no standby`. */
+  readonly refusal: string;
+  /** The container's entry, as it applies to the copy. */
+  readonly guest: ProtectedGuest;
+  /** Reasons against any copy at all. */
+  readonly bars: readonly Pick<RestoreIssue, 'what' | 'fix'>[];
+  /** Chooses a free vmid of those that the copy may have; null: none is free. `taken`: the vmids of all guests in the cluster. */
+  readonly vmidOf: (taken: readonly number[]) => number | null;
+  /** Why a node has no room for the copy. */
+  readonly roomProblem: (input: PlacementInput, target: Target) => string | null;
+  /** The only node that may take the copy; undefined: where a failover would go. */
+  readonly only: Target | undefined;
+  /** A node that must not take the copy. */
+  readonly not?: Target | undefined;
+}
+
+export interface SideCopyPlacement {
+  readonly copy: AttemptCopy;
+  /** The backup's volid in the copy's cluster. */
+  readonly volid: string;
+  /** The network cards in the backup's config. */
+  readonly nets: Nets;
+}
+
+/** Throws BlockedError with the obstacle, and LockedError when waiting is enough. */
+export async function placeSideCopy(
+  context: ActContext,
+  { observation, current, backup, config }: SideCopySource,
+  { refusal, guest, bars, vmidOf, roomProblem, only, not }: SideCopyRequest,
+): Promise<SideCopyPlacement> {
+  if (bars.length > 0)
+    throw new BlockedError(
+      ...withSubject(refusal, bars.map((bar) => bar.what).join('; '), {
+        hint: bars.find((bar) => bar.fix !== null)?.fix ?? undefined,
+      }),
+    );
+  const vmidIn = (cluster: string): number | null =>
+    vmidOf((observation.clusters[cluster]?.guests ?? []).map(({ vmid }) => vmid));
+  const input: PlacementInput = {
+    guest,
+    current,
+    observation,
+    backup,
+    memory: config.memory,
+    config,
+    vmidIn,
+    state: context.state.read(),
+    ...reservationsOfOthers(context, { guest, observation }),
+    only,
+  };
+  const { targets, rejected } = choosePlacement(input);
+  const others = targets.filter(({ cluster, node }) => cluster !== not?.cluster || node !== not.node);
+  const capacityChecks = others.map((target) => ({ target, problem: roomProblem(input, target) }));
+  const to = capacityChecks.find(({ problem }) => problem === null)?.target;
+  const vmid = to === undefined ? null : vmidIn(to.cluster);
+  if (to === undefined || vmid === null)
+    throw new BlockedError(
+      ...withSubject(
+        refusal,
+        [
+          ...(others.length < targets.length ? [`${not?.node ?? ''} has tried it`] : []),
+          ...rejected.map(({ what, why }) => `${what}: ${why}`),
+          ...capacityChecks.map(
+            ({ target, problem }) => `${target.cluster}/${target.node}: ${problem ?? ''}`,
+          ),
+        ].join('; '),
+        { hint: rejected.find(({ fix }) => fix !== undefined)?.fix },
+      ),
+    );
+  const { underWay } = busyGuests(context);
+  const queueReason = whyRestoreWaits(
+    context.inventory.limits,
+    underWay,
+    to,
+    `${current.cluster}/${backup.storage}`,
+  );
+  if (queueReason !== null)
+    throw new LockedError(
+      ...withSubject(`${refusal} now`, queueReason, { hint: 'try again when that is over' }),
+    );
+  const api = context.apis.get(to.cluster);
+  if (api === undefined) throw new FailedError(`cluster ${to.cluster} is not in the inventory any more`);
+  const volid = volidInCluster(guest, to.cluster, backup.volid);
+  const nets = await api.nets(to.node, { volid }, { signal: context.signal });
+  return { copy: { ...to, vmid, ...storedKind(current), epoch: 0 }, volid, nets };
+}

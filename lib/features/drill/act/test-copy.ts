@@ -1,0 +1,107 @@
+/** Provides the copy that a test starts: a restored one, or an existing standby. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { standbyModification } from '../../../decide/standby/modified.ts';
+import { rootHookSetting } from '../decide/hazards.ts';
+import { BlockedError, FailedError } from '../../../util/errors.ts';
+import { DRILL_TAG, drillDescription, isDrillOf } from '../../../model/copies/drill.ts';
+import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
+import { firstConnectedNet } from '../../../model/cluster/nets.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { Operation, StepRecord } from '../../../model/operation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import { readCopy } from '../../../act/copy/restore-once.ts';
+import { ejectMedia } from '../../../act/copy/media.ts';
+import { usbOverrides, buildRestoreCall } from '../../../act/copy/restore-call.ts';
+import { setConfig } from '../../../act/operation/read-back.ts';
+import type { OperationContext } from '../../../act/operation/steps.ts';
+import { runTask } from '../../../act/operation/task.ts';
+import type { DrillPlan } from './plan.ts';
+import { recordTestStart } from './standby.ts';
+
+type Startable = Pick<DrillPlan, 'copy' | 'nets' | 'standby'>;
+
+/** `what`: the copy's description, for its notes. */
+export async function restoreTestCopy(
+  context: OperationContext,
+  record: StepRecord,
+  plan: DrillPlan,
+  what: string,
+): Promise<string> {
+  const { op } = context;
+  const { copy, volid, backup, nets } = plan;
+  if (backup.archived === null) throw new FailedError(`the config inside ${volid} has not been read`);
+  const description = drillDescription(what, op.id, volid);
+  await runTask(context, record, {
+    ...copy,
+    verb: 'restore',
+    endsWithNode: true,
+    work: { storage: backup.storage, bytes: backup.size },
+    ...buildRestoreCall(context, record, copy, backup.archived.config, {
+      vmid: copy.vmid,
+      volid,
+      description,
+      tags: [DRILL_TAG],
+      nets,
+      pool: DRILL_POOL,
+      // A second Zigbee coordinator would disturb the original's network.
+      devices: usbOverrides(backup.archived.config.devices.filter(isUsbKey)),
+    }),
+  });
+  return `${volid} restored on ${copy.node} as ${guestLabel(copy)}, its network cards cut off`;
+}
+
+export async function startTestCopy(
+  context: OperationContext,
+  record: StepRecord,
+  plan: Startable,
+): Promise<string> {
+  const { copy } = plan;
+  await runTask(context, record, {
+    ...copy,
+    verb: 'start',
+    endsWithNode: true,
+    prepare: (api) => assertIsolated(context, api, plan),
+    issue: (api) => api.start(copy.node, copy.vmid, { signal: context.signal }),
+  });
+  if (plan.standby && record.task?.upid != null) await recordTestStart(context, copy, record.task.upid);
+  return `${guestLabel(copy)} started on ${copy.node}`;
+}
+
+/** Checks the copy once more before the start: it is ours, and can reach neither the network nor the node's own data. */
+async function assertIsolated(
+  context: OperationContext,
+  api: PveApi,
+  { copy, nets }: Startable,
+): Promise<void> {
+  const { op, signal } = context;
+  const there = await readCopy(context, api, copy);
+  const what = `${guestLabel(copy)} on ${copy.node} is not started`;
+  const foreign = there === null ? 'it is not there' : whyForeign(there, op);
+  if (there === null || foreign !== null) throw new BlockedError(`${what}: ${foreign ?? ''}`);
+  // A backup job over all guests is saving the copy.
+  if (there.lock !== null) throw new BlockedError(`${what}: it is locked (${there.lock})`);
+  const now = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
+  const open = firstConnectedNet(now);
+  const added = Object.keys(now).find((key) => !Object.hasOwn(nets, key));
+  if (open !== null || added !== undefined)
+    throw new BlockedError(`${what}: its ${open ?? added ?? ''} is not cut off from the network`);
+  const path = there.config.mounts.find(({ kind }) => kind !== 'volume');
+  const ofNode = path?.key ?? rootHookSetting(there.config);
+  if (ofNode !== null) throw new BlockedError(`${what}: it has ${ofNode} of its node`);
+  // The protection came with the archive. From now on it means that a person wants to keep the copy.
+  if (there.protection) await setConfig(context, api, there, { protection: false });
+  await ejectMedia(context, api, there);
+}
+
+/** Why the guest is neither the copy that this test has restored, nor the unchanged standby that it has to start; null: it is. */
+function whyForeign(
+  { description, standby, protection }: GuestDetail,
+  { id, data }: Operation,
+): string | null {
+  if (data.standbyOf === undefined)
+    return isDrillOf(description, id) ? null : 'it is not the copy that this test has made';
+  return standby?.operation === data.standbyOf
+    ? standbyModification({ standby, protection })
+    : 'it is not the standby that was found';
+}

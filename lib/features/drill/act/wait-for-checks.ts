@@ -1,0 +1,116 @@
+/** Waits for the first answer of a test copy, which is asked its container's own checks without a network (check-transports.ts). */
+import { addressesOfVm, toIsolatedCheck, type IsolatedCheck } from '../decide/isolated-checks.ts';
+import { FailedError } from '../../../util/errors.ts';
+import { STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import { progressOf } from '../../../act/operation/progress.ts';
+import type { OperationContext } from '../../../act/operation/steps.ts';
+import { AGENT_NOT_RESPONDING } from './agent-check.ts';
+import type { DrillPlan } from './plan.ts';
+import { originalAgentResponds, lxcTransport, vmTransport } from './check-transports.ts';
+
+/** Debian waits a minute for an address that DHCP does not give (recorded on 9.1). */
+const MIN_WAIT_MS = 120_000;
+const RETRY_MS = 1_000;
+
+/** The failure is the container's, and not the test's. */
+export class DrillFailedError extends FailedError {}
+
+export interface DrillCheckResult {
+  readonly answers: boolean;
+  /** Checks that could not be asked, or that ask something else than the container. */
+  readonly unasked: readonly string[];
+  /** The result, in a sentence. */
+  readonly note: string;
+}
+
+/** Throws DrillFailedError when a check that goes to the container itself does not pass in time, and the errors of `look`. */
+export async function waitForDrillChecks(
+  context: OperationContext,
+  { name: step }: StepRecord,
+  plan: DrillPlan,
+  look: () => void,
+): Promise<DrillCheckResult> {
+  const { copy, backup } = plan;
+  const { op, guest, runtime, reporter, signal } = context;
+  const { clock } = runtime;
+  const isVm = copy.type === 'qemu';
+  const ips = isVm ? addressesOfVm(guest, backup) : (backup.archived?.ips ?? []);
+  // Such a check passes if the copy stays up.
+  const labels = guest.checks.filter(({ kind }) => kind !== 'runs').map(({ label }) => label);
+  const none = (why: string): DrillCheckResult => ({
+    answers: false,
+    unasked: labels,
+    note: `its checks are not asked: ${why}`,
+  });
+  if (labels.length === 0) return none(STATUS_ONLY_TEXT);
+  const transport = await (isVm ? vmTransport(context, plan, ips) : lxcTransport(context, plan));
+  if (typeof transport === 'string') return none(transport);
+  const checks = guest.checks
+    .flatMap((spec) => toIsolatedCheck(spec, ips, { isVm }) ?? [])
+    .filter((check) => transport.supports(check))
+    .map((check) => ({ ...check, sure: check.sure && !transport.isVague }));
+  if (checks.length === 0)
+    return none(`none of them ${isVm ? 'can be asked there' : 'goes to the container itself'}`);
+  const begun = clock.now();
+  const limitMs = Math.max(guest.failover.verifyMs, MIN_WAIT_MS);
+  const passed = new Set<IsolatedCheck>();
+  const failures = new Map<IsolatedCheck, string>();
+  /** Checks that the agent refuses, or for which the system has no program. This is known once the system is up, and doesn't change. */
+  const silent = new Set<IsolatedCheck>();
+  const barred = new Map<IsolatedCheck, string>();
+  const wanted = (): IsolatedCheck[] => checks.filter((question) => question.sure && !barred.has(question));
+  const enough = (): boolean =>
+    guest.require === 'any' || wanted().length === 0
+      ? passed.size > 0
+      : wanted().every((check) => passed.has(check));
+  for (;;) {
+    for (const check of checks.filter((question) => !passed.has(question) && !barred.has(question))) {
+      look();
+      const asked = await transport.ask(check);
+      if ('unable' in asked && isVm) {
+        barred.set(check, asked.unable);
+        if (barred.size === checks.length) return none(asked.unable);
+        continue;
+      }
+      if ('unable' in asked && passed.size + failures.size === 0) return none(asked.unable);
+      const failure = 'unable' in asked ? asked.unable : asked.flaw;
+      if (failure === null) passed.add(check);
+      else failures.set(check, failure);
+      if ('isAgentSilent' in asked) silent.add(check);
+      else silent.delete(check);
+    }
+    const elapsedMs = clock.now() - begun;
+    if (enough()) {
+      const asked = checks.filter((question) => passed.has(question)).map(({ spec }) => spec.label);
+      return {
+        answers: true,
+        unasked: labels.filter((label) => !asked.includes(label)),
+        note: `it answers: ${asked.join(', ')}`,
+      };
+    }
+    const [bad] = wanted().filter((check) => !passed.has(check));
+    if (elapsedMs >= limitMs) {
+      if (bad === undefined) return none('none of them has passed, and they may ask something else');
+      if (silent.has(bad) && !(await originalAgentResponds(context))) return none(AGENT_NOT_RESPONDING);
+      const why = `without a network its check does not pass: ${bad.spec.label}: ${failures.get(bad) ?? 'no answer'}`;
+      if (guest.needsNetwork === true)
+        return { answers: false, unasked: labels, note: `as expected (drill: { expect: starts }), ${why}` };
+      throw new DrillFailedError(
+        `it started, and ${why} (if it needs other machines to start, write drill: { expect: starts })`,
+      );
+    }
+    reporter.report({
+      kind: 'step-progress',
+      operation: op.id,
+      container: op.container,
+      step,
+      ...progressOf({
+        elapsedMs,
+        expectedMs: null,
+        doing: `${passed.size} of ${checks.length} checks pass`,
+      }),
+    });
+    await clock.sleep(RETRY_MS, signal);
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Chooses programs with which a virtual machine's guest agent can ask its checks, since nothing outside can reach a test copy.
+ * Nobody knows which programs its system has, so there are several for each check. Pure.
+ */
+import { isIP } from 'node:net';
+import type { ProbeSpec } from '../../../model/inventory/probe.ts';
+import { plainText } from '../../../util/text.ts';
+import { hostIn } from '../../../util/url.ts';
+import { httpResponseFailure } from './isolated-checks.ts';
+
+interface ProgramExit {
+  readonly exitCode: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** Why a check does not pass (null: it does), or why it can't be run this way. */
+export type CheckOutcome =
+  | { readonly flaw: string | null; readonly isAgentSilent?: true }
+  | { readonly unable: string };
+
+export interface CheckProgram {
+  readonly command: readonly string[];
+  readonly read: (ended: ProgramExit) => CheckOutcome;
+}
+
+type HttpCheck = Extract<ProbeSpec, { kind: 'http' }>;
+
+/** Seconds for a question, its answer included. */
+const TIMEOUT_SECONDS = '10';
+/** curl's exit code when nobody accepts the connection. */
+const NO_CONNECTION = 7;
+
+/**
+ * For each address at which the service may listen, programs of which one is enough; empty: the check can't be asked there. A
+ * system that gets its address by DHCP has only 127.0.0.1 without a network.
+ */
+export function checkProgramsFor(spec: ProbeSpec): readonly (readonly CheckProgram[])[] {
+  if (spec.kind === 'tcp') return addressesFor(spec.host).map((host) => tcpPrograms(host, spec.port));
+  if (spec.kind !== 'http') return [];
+  const url = new URL(spec.url);
+  return addressesFor(hostIn(url)).map((host) => httpPrograms(spec, url, host));
+}
+
+function addressesFor(host: string): string[] {
+  return [...new Set([...(isIP(host) === 0 ? [] : [host]), '127.0.0.1'])];
+}
+
+function urlHost(host: string): string {
+  return isIP(host) === 6 ? `[${host}]` : host;
+}
+
+/** Without -g, curl reads brackets and braces in a URL as patterns. */
+const CURL = ['curl', '-g', '-m', TIMEOUT_SECONDS] as const;
+
+function tcpPrograms(host: string, port: number): CheckProgram[] {
+  return [
+    {
+      command: [
+        ...CURL,
+        '-s',
+        '-o',
+        '/dev/null',
+        '-w',
+        '%{num_connects}',
+        `http://${urlHost(host)}:${port}/`,
+      ],
+      // A service that says nothing, and a firewall that drops the request, both end it after the same time.
+      read: ({ exitCode, stdout, stderr }) => ({
+        flaw: exitCode === NO_CONNECTION || stdout === '0' ? outputOr(stderr, 'no connection') : null,
+      }),
+    },
+    {
+      command: ['nc', '-z', '-w', TIMEOUT_SECONDS, host, String(port)],
+      read: (ended) => ({ flaw: failure(ended) }),
+    },
+  ];
+}
+
+function httpPrograms(spec: HttpCheck, url: URL, host: string): CheckProgram[] {
+  const byAddress = new URL(url);
+  byAddress.hostname = urlHost(host);
+  const header = `Host: ${url.host}`;
+  const isSecure = url.protocol === 'https:';
+  // A reverse proxy picks its certificate by the name in the TLS handshake, and may refuse a client that sends none.
+  const needsName = isSecure && isIP(hostIn(url)) === 0;
+  const target = needsName
+    ? ['--resolve', `${url.hostname}:${url.port || 443}:${urlHost(host)}`, url.href]
+    : ['-H', header, byAddress.href];
+  const wget = (...options: string[]): CheckProgram => ({
+    command: [
+      'wget',
+      '-qSO-',
+      ...options,
+      ...(isSecure ? ['--no-check-certificate'] : []),
+      '--header',
+      header,
+      byAddress.href,
+    ],
+    read: (ended) => readWget(spec, ended, needsName),
+  });
+  return [
+    {
+      command: [...CURL, spec.method === 'HEAD' ? '-sSIk' : '-sSik', ...target],
+      read: (ended) => ({ flaw: failure(ended) ?? httpResponseFailure(spec, ended.stdout) }),
+    },
+    wget('--max-redirect=0', '--tries=1', '-T', TIMEOUT_SECONDS),
+    // BusyBox's wget stops at the first of those options. It must not get to -T, on which Debian's build crashes.
+    wget(),
+  ];
+}
+
+/** Judges the first response, as the check itself does. wget's exit code can't: it fails on a 401, and may follow a redirect. */
+function readWget(spec: HttpCheck, ended: ProgramExit, needsName: boolean): CheckOutcome {
+  const [head, status = ''] = /HTTP\/\d(?:\.\d)? (\d{3})/.exec(ended.stderr) ?? [];
+  const flaw =
+    head === undefined
+      ? (failure(ended) ?? 'no answer')
+      : httpResponseFailure(spec, `${head}\r\n\r\n${ended.stdout}`);
+  if (flaw !== null && needsName) return { unable: `its wget can't send the TLS name, and got: ${flaw}` };
+  const isAccepted = head !== undefined && httpResponseFailure({ ...spec, body: undefined }, head) === null;
+  if (isAccepted && spec.body !== undefined && !status.startsWith('2'))
+    return { unable: `its wget does not show the body of a response with status ${status}` };
+  return { flaw };
+}
+
+/** Whether the program doesn't know one of its options, as small builds of busybox don't. Then it has asked nothing. */
+export function lacksOption({ exitCode, stderr }: ProgramExit): boolean {
+  return exitCode !== 0 && /(?:invalid|unrecognized|unknown|illegal) option/.test(stderr);
+}
+
+function failure({ exitCode, stderr }: ProgramExit): string | null {
+  return exitCode === 0 ? null : outputOr(stderr, `exit ${exitCode}`);
+}
+
+function outputOr(text: string, otherwise: string): string {
+  return plainText(text.trim(), 120) || otherwise;
+}

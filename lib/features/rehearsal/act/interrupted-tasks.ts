@@ -1,0 +1,49 @@
+/**
+ * Ends the tasks that Proxmox VE is still carrying out for a rehearsal whose runner is gone. They have to end before anything
+ * is put back.
+ */
+import { isTask } from '../../../model/cluster/guest-kind.ts';
+import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import { endManualOperation } from '../../../act/operation/manual-operation.ts';
+import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+import { adoptTask, awaitTask } from '../../../act/operation/task.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+
+/** A task takes some seconds to stop. */
+const LIMIT_MS = 5 * 60_000;
+
+/** Nobody needs the results of these tasks. */
+const STOPPABLE_VERBS = ['create', 'restore', 'dump'] as const;
+
+/** Also ends the tasks of failovers of the rehearsal's own container, and their journals. */
+export async function endInterruptedTasks(context: OperationContext): Promise<void> {
+  const { op, operations } = context;
+  const { cluster } = rehearsalDataOf(op);
+  await endTasks(context, cluster);
+  for (const other of operations.list().operations) {
+    if (other.status !== 'running' || other.kind === 'rehearsal' || !operations.claim(other)) continue;
+    const own = { ...context, op: other };
+    await endTasks(own, cluster);
+    endManualOperation(own, 'cancelled', 'the rehearsal was cut off');
+  }
+}
+
+async function endTasks(context: OperationContext, cluster: string): Promise<void> {
+  const { op, operations, signal } = context;
+  const interrupted = op.steps.filter(
+    ({ status, task }) => status !== 'done' && task?.exitstatus === null && isTask(task, ...STOPPABLE_VERBS),
+  );
+  for (const record of interrupted) {
+    try {
+      const task = await adoptTask(context, record, { cluster, endsWithNode: true });
+      if (task === null) continue;
+      await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
+      await awaitTask(context, record, { cluster, endsWithNode: true, limitMs: LIMIT_MS });
+    } catch (error) {
+      // Only the look afterwards counts, not this answer.
+      rethrowUnlessRequestFailed(error, signal);
+    }
+    record.status = 'done';
+    operations.save(op);
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Runs the failover of the rehearsal's own container with the same code as for all others, but only for that one: with an
+ * inventory that names nothing else, and a state that nobody else sees.
+ */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { decide } from '../../../decide/decide.ts';
+import { withoutSurvivorGuests } from '../../../decide/nodes/two-node.ts';
+import { RUNNING_CHECK } from '../decide/guest.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
+import type { Decision } from '../../../model/decision.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { ProbeResult } from '../../../model/cluster/observation.ts';
+import { emptyState, type State } from '../../../model/state/state.ts';
+import { observe } from '../../../observe/observe.ts';
+import type { StateStore } from '../../../state/store.ts';
+import { formatDuration } from '../../../util/units.ts';
+import { beginOperation, executeOperation } from '../../../act/failover/execute.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { SlotSignal } from '../../../act/operation/slot-signal.ts';
+import { reconcileFindings, reconcile } from '../../../act/run/reconcile.ts';
+import { applyObservation } from '../../../act/run/update-state.ts';
+import { rehearsalJournals } from '../../../act/operation/journals.ts';
+
+const POLL_INTERVAL_MS = 10_000;
+/** An obstacle that lasts this long is more than trouble of the first moments. */
+const BLOCKED_MS = 90_000;
+const RECOVERY_TIMEOUT_MS = 15 * 60_000;
+
+/** A context with only this container. It knows about the nodes what the real state knows. */
+export function isolatedContext(context: ActContext, guest: ProtectedGuest): ActContext {
+  const { inventory, runtime, state } = context;
+  return {
+    ...context,
+    inventory: { ...inventory, guests: { [guest.name]: guest }, keepApart: {} },
+    state: inMemoryStateStore(state, nodeStateOnly(state.read(), emptyState())),
+    operations: rehearsalJournals(context),
+    turns: new SlotSignal(),
+    runtime: {
+      ...runtime,
+      probe: (spec, signal) =>
+        spec.label === RUNNING_CHECK.label ? probeRunning(context, guest) : runtime.probe(spec, signal),
+    },
+  };
+}
+
+/** Tells the rehearsal's own state that a fence takes its node down, as the real state has learnt. Otherwise the own state is newer. */
+export async function syncVerifiedFences(own: ActContext, { state }: ActContext): Promise<void> {
+  const { fenced, takesDown } = structuredClone(state.read());
+  await own.state.update((s) => void Object.assign(s, { fenced, takesDown }));
+}
+
+function nodeStateOnly(from: State, to: State): State {
+  const { clusters, lastSeenOnline, nodeVersions, silent, nodeStops, fenced, takesDown, watchdogs } =
+    structuredClone(from);
+  return Object.assign(to, {
+    clusters,
+    lastSeenOnline,
+    nodeVersions,
+    silent,
+    nodeStops,
+    fenced,
+    takesDown,
+    watchdogs,
+  });
+}
+
+/** A state in memory. If this process ends, the state is lost: then everything is cleaned up, and nothing is resumed. */
+function inMemoryStateStore(main: StateStore, first: State): StateStore {
+  let state = first;
+  return {
+    ...main,
+    read: () => state,
+    update(mutate) {
+      const next = structuredClone(state);
+      mutate(next);
+      state = next;
+      return Promise.resolve(next);
+    },
+  };
+}
+
+/** Whether a copy of the container runs, as that copy's own node says. */
+async function probeRunning(
+  { apis, runtime, signal }: ActContext,
+  guest: ProtectedGuest,
+): Promise<ProbeResult> {
+  const api = apis.get(guest.cluster);
+  const begun = runtime.clock.now();
+  const vmids = [guest.vmid, ...guest.failover.vmids];
+  const answer = (ok: boolean, reason: string): ProbeResult => ({
+    probe: RUNNING_CHECK.label,
+    ok,
+    answered: ok,
+    latencyMs: ok ? runtime.clock.now() - begun : null,
+    reason,
+    attempts: 1,
+  });
+  try {
+    const { guests } = (await api?.resources({ signal })) ?? { guests: [] };
+    for (const { node, vmid, type } of guests.filter((ref) => vmids.includes(ref.vmid)))
+      if ((await api?.nodeAnswers(node, { signal })) === true)
+        if ((await api?.guestDetail(node, vmid, { signal }))?.status === 'running')
+          return answer(true, `${guestLabel({ vmid, type })} runs on ${node}`);
+    return answer(false, 'it does not run anywhere');
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return answer(false, error.message);
+  }
+}
+
+/** Makes a run of check-and-failover for this container alone. */
+export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
+  const { inventory, apis, runtime, signal, silences, state, reporter } = own;
+  const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, silences });
+  const updatedState = await applyObservation(own, observation, { count: true });
+  const found = reconcileFindings(own, withoutSurvivorGuests(observation), new Map());
+  await reconcile(
+    own,
+    found.filter(({ container }) => Object.hasOwn(inventory.guests, container)),
+  );
+  const now = runtime.clock.now();
+  const [decision] = decide({
+    inventory,
+    observation,
+    state: updatedState,
+    now,
+    busy: new Map(),
+    pendingCopies: [],
+  });
+  if (decision === undefined) throw new Error('bug: nothing was decided on the container of a rehearsal');
+  if (decision.kind === 'failover')
+    reporter.report({ kind: 'note', level: 'info', container: decision.container, text: decision.why });
+  return decision;
+}
+
+/** Makes runs until the container runs on another node; returns that node. Throws FailedError or BlockedError with the obstacle. */
+export async function pollUntilFailedOver(own: ActContext, guest: ProtectedGuest): Promise<string> {
+  const { clock } = own.runtime;
+  const begun = clock.now();
+  for (;;) {
+    const decision = await pollRehearsalGuest(own);
+    if (decision.kind === 'failover') {
+      const outcome = await executeOperation(own, await beginOperation(own, { guest, decision }));
+      const at = own.state.read().containers[guest.name]?.current;
+      if (outcome.status !== 'done' || at == null) throw new FailedError(outcome.text);
+      return at.node;
+    }
+    const spent = clock.now() - begun;
+    if (decision.kind === 'blocked' && spent >= BLOCKED_MS)
+      throw new BlockedError(decision.why, { hint: decision.gates.find(({ ok }) => !ok)?.flip ?? undefined });
+    if (spent >= RECOVERY_TIMEOUT_MS)
+      throw new FailedError(`nothing was done for ${formatDuration(spent)}: ${decision.why}`);
+    await clock.sleep(POLL_INTERVAL_MS, own.signal);
+  }
+}

@@ -1,0 +1,289 @@
+/**
+ * Ends a rehearsal, whatever its result: all guests that ran before run again, and nothing is left of its own guest. Each
+ * part first looks at the present state, so that the next run can finish what this one could not.
+ */
+import { guestLabel, storedKind, guestCommand } from '../../../model/cluster/guest-kind.ts';
+import { endMaintenance } from '../../../decide/suspensions.ts';
+import { isBareVm } from '../../../decide/copies/half-restored.ts';
+import { isDrillOf } from '../../../model/copies/drill.ts';
+import { messageOf, PveError, rethrowUnlessExpected } from '../../../util/errors.ts';
+import type { GuestDetail } from '../../../model/cluster/observation.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { waitForTask } from '../../../pve/task.ts';
+import { listed } from '../../../util/text.ts';
+import { formatUntil } from '../../../util/units.ts';
+import { readCopy, type AttemptCopy } from '../../../act/copy/restore-once.ts';
+import { isInterruptedRestore } from '../../../act/copy/interrupted-restore.ts';
+import { discardPartialCopy } from '../../../act/copy/partial-copy.ts';
+import { removePartialVm } from '../../../act/copy/remove.ts';
+import { removeTestCopy, stopTestCopy } from '../../drill/act/cleanup.ts';
+import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { withHeartbeat } from '../../../act/operation/heartbeat.ts';
+import { endManualOperation } from '../../../act/operation/manual-operation.ts';
+import { setProtection } from '../../../act/operation/read-back.ts';
+import {
+  NoQuorumError,
+  quorateApi,
+  runStep,
+  type OperationContext,
+  type Step,
+} from '../../../act/operation/steps.ts';
+import { removeGuard } from '../../../act/original/ha-guard.ts';
+import { endInterruptedTasks } from './interrupted-tasks.ts';
+import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
+import { rehearsalDataOf } from '../../../act/operation/journals.ts';
+import { rehearsalJournals } from '../../../act/operation/journals.ts';
+import { notedAs } from '../../../model/step-note.ts';
+
+/** For this long after a boot, a node starts its guests by itself, in their order. */
+const AUTOSTART_WINDOW_S = 90;
+const REMOVAL_LIMIT_MS = 10 * 60_000;
+const POLL_INTERVAL_MS = 2_000;
+
+/** Why the guests can't be started yet, in a sentence; null: they can. */
+export async function whyTeardownWaits(context: OperationContext): Promise<string | null> {
+  const { op, operations, signal } = context;
+  const data = rehearsalDataOf(op);
+  const { cluster, guests } = data;
+  if (data.down.length === 0) return null;
+  try {
+    const api = await quorateApi(context, cluster);
+    const { nodes } = await api.resources({ signal });
+    // A node that was removed from the cluster does not come back.
+    const down = data.down.filter((node) => nodes.some(({ name }) => name === node));
+    if (down.length < data.down.length) {
+      data.down = down;
+      operations.save(op);
+    }
+    for (const node of down) {
+      if (!(await api.nodeAnswers(node, { signal }))) return `${node} does not answer yet`;
+      // Otherwise a guest could be started in the same moment in which it is deleted.
+      if ((await api.runningTasks(node, 'startall', { signal })).length > 0)
+        return `${node} is starting its guests`;
+    }
+    const stopped = await stoppedAmong(context, api, guestsOn(guests, down));
+    const booting = nodes.find(
+      ({ name, uptimeSeconds }) =>
+        uptimeSeconds !== null &&
+        uptimeSeconds < AUTOSTART_WINDOW_S &&
+        stopped.some(({ node }) => node === name),
+    );
+    return booting === undefined ? null : `${booting.name} has booted, and is starting its guests`;
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    if (!(error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused')))
+      throw error;
+    return messageOf(error);
+  }
+}
+
+export function guestsOn<T extends { readonly node: string }>(
+  guests: readonly T[],
+  nodes: readonly string[],
+): readonly T[] {
+  return guests.filter(({ node }) => nodes.includes(node));
+}
+
+/**
+ * Call this when `whyTeardownWaits` returns null. `problems`: sentences about everything that is not as it was. It waits up to
+ * `patienceMs` for late guests; if some are still late then, call it again.
+ */
+export async function tearDownRehearsal(
+  context: OperationContext,
+  { patienceMs = 0 } = {},
+): Promise<RestartResult> {
+  const { op, runtime, signal } = context;
+  const { clock } = runtime;
+  const { guests, down } = rehearsalDataOf(op);
+  return withHeartbeat(context, async () => {
+    await endInterruptedTasks(context);
+    const deadline = clock.now() + patienceMs;
+    let restarted = await restartGuests(context, guestsOn(guests, down));
+    while (restarted.late.length > 0 && clock.now() < deadline) {
+      await clock.sleep(POLL_INTERVAL_MS, signal);
+      restarted = await restartGuests(context, guestsOn(guests, down));
+    }
+    const { problems, late } = restarted;
+    await endRehearsalMaintenance(context, late);
+    return { problems: [...problems, ...(await deleteRehearsalGuests(context))], late };
+  });
+}
+
+/** Ends the maintenance that the rehearsal has begun, and no other, but not for containers that are still shutting down. */
+export async function endRehearsalMaintenance(
+  { op, state }: OperationContext,
+  late: readonly RunningGuest[] = [],
+): Promise<void> {
+  const { held, until } = rehearsalDataOf(op);
+  const over = held.filter((name) => late.every(({ container }) => container !== name));
+  if (over.length === 0) return;
+  await state.update((s) => {
+    for (const name of over) if (s.maintenance[name]?.until === until) endMaintenance(s, name);
+  });
+}
+
+/** Deletes the rehearsal's own guests and their backups. Returns a sentence for each that stays. */
+async function deleteRehearsalGuests(context: OperationContext): Promise<readonly string[]> {
+  const { op, signal, guest } = context;
+  const { cluster, vmids } = rehearsalDataOf(op);
+  const problems: string[] = [];
+  const attempt = async (step: Step): Promise<void> => {
+    try {
+      await runStep(context, step);
+    } catch (error) {
+      rethrowUnlessExpected(error, signal);
+      problems.push(messageOf(error));
+    }
+  };
+  const api = await quorateApi(context, cluster);
+  const { guests, nodes } = await api.resources({ signal });
+  for (const { vmid, node, type } of guests.filter((ref) => vmids.includes(ref.vmid))) {
+    const copy = { cluster, node, vmid, ...storedKind({ type }), epoch: 0 };
+    if (nodes.every(({ name }) => name !== node)) {
+      await removeGuard(context, api, copy);
+      continue;
+    }
+    const there = await readCopy(context, api, copy);
+    if (there === null) continue;
+    const name = `delete ${guestLabel(copy)}`;
+    const discard = await partialCopyRemover(context, api, copy, there);
+    if (discard !== null)
+      await attempt({
+        name,
+        run: async (c, r) => {
+          const said = await discard(c, r);
+          const { remains } = c.op.data;
+          if (remains !== undefined && notedAs(said).note.includes(remains)) problems.push(remains);
+          return said;
+        },
+      });
+    if (discard !== null || !isDrillOf(there.description, op.id)) continue;
+    await removeGuard(context, api, copy);
+    if (there.status === 'running' || there.savedStopped === true)
+      await attempt({ name: `stop ${guestLabel(copy)}`, run: (c, r) => stopTestCopy(c, r, copy) });
+    await attempt({ name, run: (c, r) => removeTestCopy(c, r, copy) });
+  }
+  await attempt({ name: 'remove backups', run: (c) => removeBackups(c, api, guest.backup.storage) });
+  return problems;
+}
+
+/** How a copy is deleted that was cut off in the making; null: it was not. */
+async function partialCopyRemover(
+  context: OperationContext,
+  api: PveApi,
+  copy: AttemptCopy,
+  there: GuestDetail,
+): Promise<Step['run'] | null> {
+  if (there.lock === 'create') return (c) => discardPartialCopy(c, api, { ...copy, node: there.node }, false);
+  if (!isBareVm(there)) return null;
+  // Failovers of the rehearsal's own guest have journals of their own.
+  for (const op of context.operations.list().operations)
+    if (await isInterruptedRestore({ ...context, op }, copy, there))
+      return (c, r) => removePartialVm(c, r, copy, { endsWithNode: true });
+  return null;
+}
+
+async function removeBackups(context: OperationContext, api: PveApi, storage: string): Promise<string> {
+  const { op, operations, runtime, signal } = context;
+  const { clock } = runtime;
+  const { vmids } = rehearsalDataOf(op);
+  const node = (await api.resources({ signal })).storages.find(
+    (candidate) => candidate.storage === storage && candidate.active,
+  )?.node;
+  if (node === undefined) return `${storage} can't be reached`;
+  const own = (await api.backups(node, storage, { signal })).filter(({ vmid }) => vmids.includes(vmid));
+  for (const { volid, protected: kept } of own) {
+    if (kept) await setProtection(context, api, { node, storage, volid }, false);
+    operations.assertLease(op);
+    const upid = await api.deleteBackup(node, volid, { signal });
+    if (upid !== null) await waitForTask(api, upid, { clock, signal, limitMs: REMOVAL_LIMIT_MS });
+  }
+  return own.length === 0 ? 'there are none' : `${own.length} removed from ${storage}`;
+}
+
+/** Why an earlier rehearsal is not over yet, and what would end it. */
+export interface UnfinishedRehearsal {
+  readonly why: string;
+  readonly fix: string;
+}
+
+/**
+ * Puts back what rehearsals have changed whose runner is gone. Each run does this, until their nodes are back and all guests
+ * that were shut down run. Anything that can't be done now is tried again by the next run.
+ */
+export async function endInterruptedRehearsals(context: ActContext): Promise<readonly UnfinishedRehearsal[]> {
+  const own = { ...context, operations: rehearsalJournals(context) };
+  const { operations, problems } = own.operations.list();
+  for (const { message: text, container } of problems)
+    context.reporter.report({ kind: 'note', level: 'warn', container, text });
+  const unfinished: UnfinishedRehearsal[] = [];
+  for (const op of operations.filter(({ kind, status }) => kind === 'rehearsal' && status === 'running')) {
+    const left = await endInterrupted(own, op);
+    if (left !== null) unfinished.push(left);
+  }
+  return unfinished;
+}
+
+/** Null: there is nothing to wait for. */
+async function endInterrupted(context: ActContext, op: Operation): Promise<UnfinishedRehearsal | null> {
+  const { operations, reporter, runtime, signal } = context;
+  const own: OperationContext = { ...context, op, guest: guestFromJournal(op) };
+  const { node, until } = rehearsalDataOf(op);
+  try {
+    if (!operations.claim(op)) return null;
+    const waitReason = await whyTeardownWaits(own);
+    // Its containers are failed over by now.
+    if (waitReason !== null && runtime.clock.now() >= until && op.data.left !== true) {
+      op.data.left = true;
+      operations.save(op);
+    }
+    if (waitReason !== null)
+      return {
+        why: `an earlier rehearsal waits: ${waitReason}`,
+        fix: `give it power: \`proxwarden fence on ${node} --yes ${node}\`, or its button; if it is broken for good, take it out of the cluster: \`pvecm delnode ${node}\` on another node`,
+      };
+    const { problems, late } = await tearDownRehearsal(own);
+    if (late.length > 0 && runtime.clock.now() < until)
+      return {
+        why: slowShutdownText(late, until, runtime.clock.now()),
+        fix: 'stop it by hand',
+      };
+    const locked = await lockedCopy(own);
+    if (locked !== null) {
+      // The next run asks for new tasks, and does not adopt those that have failed.
+      op.steps = op.steps.filter(({ status }) => status !== 'failed');
+      operations.save(op);
+      return locked;
+    }
+    endManualOperation(
+      own,
+      'cancelled',
+      ['it was not rehearsed to its end, and what went down runs again', ...problems].join('; '),
+    );
+  } catch (error) {
+    rethrowUnlessExpected(error, signal);
+    reporter.report({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
+  }
+  return null;
+}
+
+/** A copy of the rehearsal that can't be deleted yet, since a backup has locked it; null: there is none. */
+async function lockedCopy(context: OperationContext): Promise<UnfinishedRehearsal | null> {
+  const { cluster, vmids } = rehearsalDataOf(context.op);
+  const { guests } = await (await quorateApi(context, cluster)).resources({ signal: context.signal });
+  const left = guests.find(({ vmid, lock }) => vmids.includes(vmid) && lock === 'backup');
+  return left === undefined
+    ? null
+    : {
+        why: `${guestLabel(left)}, which an earlier rehearsal has made, is locked by a backup, and deleted afterwards: if none runs on ${left.node}, \`${guestCommand(left, 'unlock')}\` there`,
+        fix: 'let the next `proxwarden check-and-failover` delete it',
+      };
+}
+
+/** Says what happens to guests that are slow to shut down. */
+export function slowShutdownText(late: readonly RunningGuest[], until: number, now: number): string {
+  return `${listed(late.map(labelWithName))} may still go down: \`proxwarden check-and-failover\` then starts them again, for another ${formatUntil(until, now)}`;
+}

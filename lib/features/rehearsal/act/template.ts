@@ -1,0 +1,114 @@
+/**
+ * Chooses how the rehearsal's own guest is made: of the smallest backup of a container that can be restored beside everything
+ * else. Where there is none, but a virtual machine, a new one is made.
+ */
+import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { copiesOf } from '../../../decide/copies/find-copies.ts';
+import { testCopyOf } from '../../drill/decide/test-copy.ts';
+import { rehearsalGuest, rehearsalNets } from '../decide/guest.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+import { FailedError, messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { planRehearsalVm, type RehearsalVmPlan } from './vm.ts';
+import { usableBackup } from '../../../act/operation/current-copy.ts';
+import type { DrillPlan } from '../../drill/act/plan.ts';
+import type { NodeRef } from '../../../act/fence/confirm.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+
+/** How many containers are looked at closely. */
+const MAX_CANDIDATES = 5;
+
+/**
+ * The containers of a cluster that use the least room, smallest first, and then a virtual machine, if possible on the node
+ * itself: a new one is made like that. Throws FailedError when none is protected.
+ */
+export async function smallestGuests(
+  { inventory, state, signal }: ActContext,
+  api: PveApi,
+  { cluster, node }: NodeRef,
+): Promise<readonly ProtectedGuest[]> {
+  const { guests } = await api.resources({ signal });
+  const { containers } = state.read();
+  const guestOf = ({ name, vmid }: ProtectedGuest) =>
+    guests.find((guest) => guest.vmid === (containers[name]?.current?.vmid ?? vmid));
+  const usedBy = (guest: ProtectedGuest): number => guestOf(guest)?.diskUsed ?? Infinity;
+  const isHere = (guest: ProtectedGuest): number => Number(guestOf(guest)?.node === node);
+  const all = Object.values(inventory.guests).filter(
+    (guest) => guest.cluster === cluster && guest.mode === 'protect',
+  );
+  if (all.length === 0)
+    throw new FailedError(
+      `a rehearsal makes a small guest like one of yours, and the inventory protects none in ${cluster}`,
+      { hint: 'write `mode: protect` for one that it names, or add some: `proxwarden init`' },
+    );
+  const machines = all.filter((guest) => guestOf(guest)?.type === 'qemu');
+  return [
+    ...all
+      .filter((guest) => !machines.includes(guest))
+      .toSorted((a, b) => usedBy(a) - usedBy(b) || (a.name < b.name ? -1 : 1))
+      .slice(0, MAX_CANDIDATES),
+    ...machines.toSorted((a, b) => isHere(b) - isHere(a)).slice(0, 1),
+  ];
+}
+
+/** Throws FailedError when none of them has a suitable backup, and none is a virtual machine. */
+export async function planRehearsalGuest(
+  context: ActContext,
+  {
+    api,
+    place: { cluster, node },
+    small,
+    observation,
+    vmids,
+  }: {
+    readonly api: PveApi;
+    readonly place: NodeRef;
+    readonly small: readonly ProtectedGuest[];
+    readonly observation: Observation;
+    readonly vmids: readonly number[];
+  },
+): Promise<DrillPlan | RehearsalVmPlan> {
+  const view = observation.clusters[cluster];
+  const nodes = (view?.nodes ?? []).flatMap(({ name }) => (name === node ? [] : [{ cluster, node: name }]));
+  const reasons: string[] = [];
+  for (const like of small)
+    try {
+      const { current } = copiesOf(like, observation, context.state.read().containers[like.name]);
+      if (current === null) continue;
+      if (current.type === 'qemu')
+        return await planRehearsalVm(context, api, { like, current, view, node, vmids, nodes });
+      // Nobody needs the data in it, so the backup may be of any age.
+      const withoutAgeLimit = { ...like, backup: { ...like.backup, maxAgeMs: Number.MAX_SAFE_INTEGER } };
+      const backup = usableBackup(context, {
+        guest: withoutAgeLimit,
+        current,
+        observation,
+        named: undefined,
+      });
+      const { config = null } = backup.archived ?? {};
+      if (config === null) continue;
+      const { guest, bars, without } = testCopyOf(like, config, view ?? UNKNOWN_PRIVILEGES);
+      const volid = volidInCluster(like, cluster, backup.volid);
+      const nets = rehearsalNets(await api.nets(node, { volid }, { signal: context.signal }));
+      if (bars[0] !== undefined) reasons.push(`${like.name}: ${bars[0].what}`);
+      else if (Object.keys(nets).length === 0) reasons.push(`${like.name}: it has no network card`);
+      else
+        return {
+          guest: rehearsalGuest(guest, { cluster, vmids, nodes }),
+          backup,
+          volid,
+          copy: { cluster, node, vmid: vmids[0] ?? 0, epoch: 0 },
+          nets,
+          without,
+          standby: undefined,
+        };
+    } catch (error) {
+      rethrowUnlessExpected(error, context.signal);
+      reasons.push(messageOf(error));
+    }
+  throw new FailedError(`there is no backup to make a small container of: ${reasons.join('; ')}`, {
+    hint: '`proxwarden backup NAME` makes one',
+  });
+}

@@ -1,0 +1,97 @@
+/**
+ * Makes a rehearsal's own virtual machine: a new one with an empty disk. A copy of somebody's machine would take as long and as
+ * much room as that machine, and nobody asks it anything.
+ */
+import { rehearsalGuest, rehearsalVmNets } from '../decide/guest.ts';
+import { FailedError } from '../../../util/errors.ts';
+import type { Copy } from '../../../model/decision.ts';
+import { DRILL_TAG, drillDescription } from '../../../model/copies/drill.ts';
+import { guestLabel, diskContent } from '../../../model/cluster/guest-kind.ts';
+import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { StepRecord } from '../../../model/operation.ts';
+import type { PveApi } from '../../../pve/api.ts';
+import { DRILL_POOL } from '../../../model/cluster/roles.ts';
+import type { DrillPlan } from '../../drill/act/plan.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { setTags } from '../../../act/operation/read-back.ts';
+import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+import { runTask } from '../../../act/operation/task.ts';
+
+const DISK_MIB = 8;
+
+export interface RehearsalVmPlan extends Pick<DrillPlan, 'guest' | 'copy' | 'nets' | 'standby'> {
+  /** It is made of no backup. */
+  readonly volid: null;
+  /** For its disk. */
+  readonly storage: string;
+}
+
+/** Throws FailedError when the node has no place for it. */
+export async function planRehearsalVm(
+  { signal }: ActContext,
+  api: PveApi,
+  {
+    like,
+    current,
+    view,
+    node,
+    vmids,
+    nodes,
+  }: {
+    /** The virtual machine whose settings and bridges it gets. */
+    readonly like: ProtectedGuest;
+    readonly current: Copy;
+    readonly view: ClusterView | undefined;
+    readonly node: string;
+    readonly vmids: readonly number[];
+    readonly nodes: readonly Target[];
+  },
+): Promise<RehearsalVmPlan> {
+  const { cluster } = api;
+  const storages = (view?.storages ?? []).filter(
+    (candidate) =>
+      candidate.node === node && candidate.active && candidate.content.includes(diskContent(current)),
+  );
+  const preferred = storages.find(({ storage }) => storage === like.failover.restoreStorage);
+  const { storage } = preferred ?? storages[0] ?? {};
+  if (storage === undefined)
+    throw new FailedError(`${node} has no storage for the disks of virtual machines that can be seen`);
+  return {
+    guest: rehearsalGuest(
+      { ...like, failover: { ...like.failover, restoreVia: 'api', mountStorage: {} } },
+      { cluster, vmids, nodes },
+    ),
+    copy: { cluster, node, vmid: vmids[0] ?? 0, type: 'qemu', epoch: 0 },
+    nets: rehearsalVmNets(await api.nets(current.node, { vmid: current.vmid }, { signal })),
+    volid: null,
+    storage,
+    standby: undefined,
+  };
+}
+
+/** `what`: its description, for its notes. */
+export async function createRehearsalVm(
+  context: OperationContext,
+  record: StepRecord,
+  { copy, nets, storage }: RehearsalVmPlan,
+  what: string,
+): Promise<string> {
+  const { op, signal } = context;
+  const { node, vmid } = copy;
+  const description = drillDescription(what, op.id, null);
+  await runTask(context, record, {
+    ...copy,
+    verb: 'create',
+    endsWithNode: true,
+    issue: (api: PveApi) =>
+      api.createVm(
+        node,
+        { vmid, name: 'rehearsal', description, pool: DRILL_POOL, nets, storage, diskMiB: DISK_MIB },
+        { signal },
+      ),
+  });
+  // If the tag were in that call and the token might not set it, nothing would be made.
+  await setTags(context, await quorateApi(context, copy.cluster), copy, [DRILL_TAG]);
+  return `${guestLabel(copy)} made on ${node}, with an empty disk and without a network`;
+}

@@ -1,0 +1,60 @@
+/** Predicts, like `doctor`, whether a rehearsal can end well, before any guest is shut down for it. */
+import type { NodeRef } from '../../../act/fence/confirm.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { survivorWithout } from '../../doctor/decide/surviving-node.ts';
+import { predictConsequences } from '../../doctor/decide/consequences.ts';
+import { quorateWithout } from '../../../decide/nodes/quorum-without.ts';
+import { fenceFingerprint } from '../../../decide/nodes/verified-fences.ts';
+import { BlockedError } from '../../../util/errors.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { Invocation } from '../../../cli/command.ts';
+import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
+
+/** Throws BlockedError when the other nodes would have no quorum without this one. This is checked before a person is asked. */
+export async function assertQuorumWithoutNode(
+  { inventory, state }: ActContext,
+  { cluster, node }: NodeRef,
+  invocation: Invocation,
+): Promise<void> {
+  const only = new Set<string>();
+  const { facts } = await runDiagnosis({ inventory, stateDir: state.dir, cluster, only }, invocation);
+  const nodes = facts.observation.clusters[cluster]?.nodes ?? [];
+  if (quorateWithout(nodes, node, facts.clusters[cluster])) return;
+  const survivor = survivorWithout(inventory, facts, cluster, node);
+  const shell = facts.clusters[cluster]?.shells?.find((candidate) => candidate.node === survivor?.node);
+  if (survivor !== null && shell?.why != null)
+    throw new BlockedError(
+      `${node} keeps its power: without it ${survivor.node} has no quorum, and the root shell that would lower its votes can't be had: ${shell.why}`,
+      { hint: shell.hint ?? '`proxwarden doctor` says what is missing' },
+    );
+  if (survivor !== null) return;
+  throw new BlockedError(
+    `${node} keeps its power: without it the rest has no quorum, and nothing could come back there`,
+    { hint: 'two nodes need a third vote, or `lowerVotes: after-fence`: .github/SETUP.md, “Two nodes”' },
+  );
+}
+
+/** Names the obstacle in a sentence; null: there is none. The node's fences count as tried, since they are about to be. */
+export async function predictRehearsalObstacle(
+  { inventory, state, runtime }: ActContext,
+  { name, cluster }: ProtectedGuest,
+  invocation: Invocation,
+): Promise<string | null> {
+  const only = new Set([name]);
+  const { facts } = await runDiagnosis(
+    { inventory, stateDir: state.dir, cluster, only },
+    { ...invocation, runtime },
+  );
+  const nodes = Object.entries(inventory.clusters[cluster]?.nodes ?? {});
+  const tried = Object.fromEntries(
+    nodes.map(([node, { fence }]) => [
+      `${cluster}/${node}`,
+      Object.fromEntries(fence.map((config) => [fenceFingerprint(config), facts.at])),
+    ]),
+  );
+  const assumedFacts = { ...facts, state: { ...facts.state, takesDown: tried } };
+  const found = predictConsequences(inventory, assumedFacts, only).find(({ event }) => event === 'node-dies');
+  if (found?.outcome === 'automatic') return null;
+  const { stuck = null, decision } = found ?? {};
+  return stuck === null ? (decision?.why ?? 'it is not seen') : `${stuck.gate}: ${stuck.evidence}`;
+}

@@ -1,0 +1,133 @@
+/** The page's table of containers. Pure. */
+import { guestLabel, guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { drillHistoryText } from '../../../model/copies/drill-text.ts';
+import { standbyText } from '../../../decide/standby/overview.ts';
+import { capitalize } from '../../../util/text.ts';
+import { bars, curve } from './charts.ts';
+import { latencyText, percentText } from './figures.ts';
+import { html, type Html, type Value } from './html.ts';
+import type { Backup } from './backups.ts';
+import type { PredictedOutcome, Report, ReportGuest } from './model.ts';
+import { badge, cards, type Severity } from './components.ts';
+
+const VERDICTS: Readonly<Record<string, Severity>> = { healthy: 'ok', unhealthy: 'bad' };
+
+export function guestsTable({ at, containers, looked }: Report): Html {
+  return cards(
+    {
+      kind: 'containers',
+      caption:
+        'What is in trouble comes first. A bar is an hour, or a day. Latency: hour by hour, and 7 days’ median and 95th percentile.',
+      columns: {
+        [capitalize(guestNoun(containers))]: '',
+        State: 'wide bare',
+        'Last 3 days': 'wide',
+        Latency: 'wide',
+        'Last 90 days': 'wide',
+        'Last backup': '',
+        'If it fails now': '',
+      },
+    },
+    containers.map((guest) => [
+      html`${guest.container}${guest.mode === 'protect' ? null : html`<span class="sub">${guest.mode} only</span>`}`,
+      stateOf(guest),
+      hoursOf(guest),
+      latencyOf(guest),
+      daysOf(guest),
+      backupOf(guest, at),
+      looked ? fatesOf(guest) : html`<span class="soft">not looked at</span>`,
+    ]),
+  );
+}
+
+function stateOf({ error, verdict, detail, current, cluster, where }: ReportGuest): Value {
+  const place =
+    current === null
+      ? where
+      : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${guestLabel(current)}`;
+  return html`${badge(error === null ? (VERDICTS[verdict] ?? 'warn') : 'bad', error === null ? verdict : 'hands off')}
+    ${place}<span class="sub">${detail}</span>`;
+}
+
+const NOTHING = html`<span class="soft">no runs yet</span>`;
+
+function hoursOf({ container, hours: { availability }, averages: { day } }: ReportGuest): Value {
+  if (availability.every((share) => share === null)) return NOTHING;
+  const failed = availability.filter((share) => share !== null && share < 1).length;
+  return html`${bars(availability, 0.9, `${container}: ${failed} of the last ${availability.length} hours with a failure`)}
+    <span class="sub">today ${percentText(day.availability)}</span>`;
+}
+
+function latencyOf({ container, hours: { latencyMs }, averages: { week } }: ReportGuest): Value {
+  const most = Math.max(...latencyMs.map((ms) => ms ?? 0));
+  if (most === 0) return '–';
+  return html`${curve(latencyMs, `${container}: latency, hour by hour, up to ${latencyText(most)}`)}
+    <span class="sub">${latencyText(week.p50Ms)} / ${latencyText(week.p95Ms)}</span>`;
+}
+
+function daysOf({ container, averages: { month }, days, history }: ReportGuest): Value {
+  if (month.runs === 0) return NOTHING;
+  const known = days.flatMap(({ date, figures }) => (figures === null ? [] : [{ date, figures }]));
+  const failed = history.filter((share) => share !== null && share < 1).length;
+  return html`${bars(history, 0.99, `${container}: ${failed} of the last ${history.length} days with an outage`)}
+    <details>
+      <summary><span class="hidden">${container}: </span>30 d ${percentText(month.availability)}</summary>
+      <table class="days">
+        <caption class="hidden">
+          ${container}, day by day
+        </caption>
+        <thead>
+          <tr>
+            <th scope="col">Day</th>
+            <th scope="col">Up</th>
+            <th scope="col">Latency</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${known
+            .toReversed()
+            .slice(0, 14)
+            .map(
+              ({ date, figures: f }) =>
+                html`<tr>
+                  <th scope="row">${date.slice(5)}</th>
+                  <td>${percentText(f.availability)}</td>
+                  <td>${latencyText(f.p50Ms)}</td>
+                </tr>`,
+            )}
+        </tbody>
+      </table>
+    </details>`;
+}
+
+const BACKUPS: Readonly<Record<Backup['kind'], readonly [Severity, string]>> = {
+  fresh: ['ok', 'fresh'],
+  late: ['warn', 'soon too old'],
+  old: ['bad', 'too old'],
+  none: ['bad', 'none'],
+  unknown: ['mute', 'unknown'],
+};
+
+function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now: number): Value {
+  return html`${badge(...BACKUPS[kind])}<span class="sub">${text}</span
+    >${drilled === null ? null : html`<span class="sub">${drillHistoryText(drilled, now)}</span>`}${standby === null ? null : html`<span class="sub">${standbyText(standby, now)}</span>`}`;
+}
+
+const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
+  automatic: ['ok', 'by itself'],
+  'by-hand': ['warn', 'waits for you'],
+  nothing: ['mute', 'nothing is done'],
+  blocked: ['bad', 'blocked'],
+};
+
+function fatesOf({ mode, nodeDies, serviceDies }: ReportGuest): Value {
+  if (mode !== 'protect') return html`<span class="soft">nothing: it is only observed</span>`;
+  const fate = (what: string, outcome: PredictedOutcome | null): Html =>
+    html`<span class="line">${what}: ${outcome === null ? 'unknown' : badge(...FATES[outcome.outcome])}</span
+      >${outcome?.outcome === 'blocked' ? html`<span class="sub">${outcome.text}</span>` : null}`;
+  // The container is down together with its node.
+  if (nodeDies !== null && serviceDies === null) return fate('its node', nodeDies);
+  return nodeDies?.outcome === serviceDies?.outcome && nodeDies?.outcome !== 'blocked'
+    ? fate('its node or service', nodeDies)
+    : html`${fate('its node', nodeDies)}${fate('its service', serviceDies)}`;
+}

@@ -1,0 +1,136 @@
+/** Writes new containers of a cluster that the inventory has already into a file of their own, and offers what its guests lack. */
+import { existsSync } from 'node:fs';
+import { InputError } from '../../../../util/errors.ts';
+import { buildDraft, chooseStorage } from '../../inventory/draft/build.ts';
+import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import type { State } from '../../../../model/state/state.ts';
+import { surveyCluster } from '../../observe/survey.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { connectCluster } from '../../../../cli/connect.ts';
+import type { PveApi } from '../../../../pve/api.ts';
+import { runAsOwner } from '../../../../state/directory/owner.ts';
+import { openState } from '../../../../state/store.ts';
+import { offerBackupJob } from './backup-job.ts';
+import { withRootClient, updateClusterPrivileges, storagesUsedIn } from './update-privileges.ts';
+import { lacksPrivileges } from '../../install/privileges/plan.ts';
+import type { InitResult } from './init.ts';
+import { nextInventoryFile, writeInventoryFile } from './inventory-file.ts';
+import type { InitContext } from './types.ts';
+
+/** The inventory's cluster to which one of these endpoints belongs; null: there is none. */
+export function findClusterByEndpoint(
+  endpoints: readonly string[],
+  existing: Inventory | null,
+): Cluster | null {
+  const clusters = Object.values(existing?.clusters ?? {});
+  return clusters.find((cluster) => cluster.endpoints.some((each) => endpoints.includes(each))) ?? null;
+}
+
+/**
+ * Writes the new containers. If there are none, it may still make a backup job for the others. Throws InputError when nothing
+ * was done.
+ */
+export async function addNewGuests(
+  cluster: Cluster,
+  inventory: Inventory,
+  context: InitContext,
+): Promise<InitResult> {
+  const { guests } = inventory;
+  const { dir, flags, invocation, log } = context;
+  const { runtime, signal } = invocation;
+  const listed = Object.values(guests).filter((guest) => guest.cluster === cluster.name);
+  const { api } = await connectCluster(cluster, invocation);
+  try {
+    const before9 = Number.parseInt(await api.version({ signal }), 10) < 9;
+    const granted = await api.inspect.privileges({ signal });
+    if (lacksPrivileges(granted, storagesUsedIn(inventory, cluster.name), before9))
+      await offerPrivileges({ ...context, flags: { ...flags, cluster: cluster.name } });
+    const surveyed = await surveyCluster(await api.survey.names({ signal }), {
+      api,
+      runtime,
+      signal,
+      ports: flags.skipPorts ? null : flags.ports,
+      except: new Set(listed.map(({ vmid }) => vmid)),
+      progress: log,
+    });
+    for (const problem of surveyed.problems) log(`not read: ${problem}`);
+    const draft = buildDraft(surveyed, {
+      cluster: cluster.name,
+      date: new Date(runtime.clock.now()).toISOString().slice(0, 10),
+      endpoints: cluster.endpoints.map((url) => ({ url, note: '', left: false })),
+      token: '',
+      tls: cluster.tls,
+      pinned: new Map(),
+      backupStorage: chooseStorage(surveyed, 'backup', undefined),
+      restoreStorage: chooseStorage(surveyed, 'rootdir', undefined),
+      taken: Object.keys(guests),
+    });
+    const state = await readExistingState(context);
+    const { asker } = context;
+    const canBeRoot = asker !== null || flags.passwordFile !== undefined;
+    const offer = {
+      cluster: cluster.name,
+      inventory,
+      guests: [
+        ...listed
+          .filter(({ mode }) => mode !== 'off')
+          .map(({ name, vmid, backup }) => ({
+            name,
+            vmid: state?.containers[name]?.current?.vmid ?? vmid,
+            backup,
+          })),
+        ...draft.containers.filter(({ mode }) => mode !== 'off'),
+      ],
+      storage: listed[0]?.backup.storage ?? draft.backupStorage.storage,
+      asRoot: canBeRoot
+        ? (work: (root: PveApi) => Promise<void>) => withRootClient(cluster, context, work)
+        : null,
+      asksPassword: true,
+    };
+    const isJobCreated = await offerBackupJob(api, offer, context);
+    const common = { draft, tokenFile: null, isNew: false };
+    if (draft.containers.length === 0) {
+      if (isJobCreated) return { ...common, text: '', reviews: 0, file: cluster.file };
+      throw nothingNewError(cluster.name, draft.leftOut, state);
+    }
+    const text = additionalFileText(draft);
+    const file = nextInventoryFile(cluster.name, dir);
+    if (!flags.dryRun) writeInventoryFile(file, dir, text);
+    return { ...common, text, reviews: countReviewMarks(text), file };
+  } finally {
+    await api.close();
+  }
+}
+
+/** Null: nothing has run here yet. */
+async function readExistingState({ stateDir, invocation }: InitContext): Promise<State | null> {
+  if (!existsSync(stateDir)) return null;
+  const { clock } = invocation.runtime;
+  return runAsOwner(stateDir, () => Promise.resolve(openState(stateDir, { clock }).read()));
+}
+
+/** Somebody may have broken off the first `init`, and types it again to go on. */
+function nothingNewError(cluster: string, leftOut: readonly string[], state: State | null): InputError {
+  const hints = [
+    ...(state?.lastRunAt == null
+      ? [
+          'nothing watches them from here yet: `proxwarden doctor` says what is missing, `proxwarden install` lets it look by itself',
+        ]
+      : []),
+    ...(leftOut.length === 0 ? [] : [`not in it: ${leftOut.join('; ')}`]),
+  ];
+  return new InputError(
+    `the inventory has all guests of ${cluster} that it can have; nothing was written`,
+    hints.length === 0 ? {} : { hint: hints.join('; ') },
+  );
+}
+
+/** Offers missing rights, since a newer version may need more than an earlier one. */
+async function offerPrivileges(context: InitContext): Promise<void> {
+  const { asker, flags, log } = context;
+  log(`The token of ${flags.cluster ?? ''} lacks rights that this version needs.`);
+  if (asker === null || flags.dryRun) log('`proxwarden init --rights` gives them.');
+  else if (await askYesNo(asker, 'Give them now, with the password of root?', true))
+    log(await updateClusterPrivileges(context));
+}

@@ -1,0 +1,134 @@
+/**
+ * Makes ProxWarden's own user in a cluster, with its roles, pool and token: the plan is shown, the person is asked, and root's
+ * password is used.
+ */
+import { rmSync } from 'node:fs';
+import { InputError, InterruptedError } from '../../../../util/errors.ts';
+import { recordCreatedResources } from '../../install/privileges/created-resources.ts';
+import { applyPrivilegePlan, readAccessConfig } from '../../install/privileges/apply.ts';
+import {
+  extendsExistingAccess,
+  isEmptyPrivilegePlan,
+  planPrivileges,
+  type PrivilegePlan,
+} from '../../install/privileges/plan.ts';
+import { privilegePlanText } from '../../install/privileges/text.ts';
+import type { PveApi } from '../../../../pve/api.ts';
+import { registerSecret } from '../../../../util/redact.ts';
+import { runAsOwner } from '../../../../state/directory/owner.ts';
+import { plainText } from '../../../../util/text.ts';
+import { rewriteFile } from '../../../../util/write-file.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import {
+  defaultTokenPath,
+  freeTokenPath,
+  readStoredToken,
+  resolveTokenPath,
+  reserveTokenFile,
+} from './token-file.ts';
+import type { InitContext } from './types.ts';
+
+/** ProxWarden's user in the cluster. */
+export const PROXWARDEN_USER = 'proxwarden@pve';
+
+/**
+ * Makes the missing parts, and the token, which is only written into a file of its own. Returns the file. A token of an earlier
+ * `init` is used again if its secret is still in its file. Throws InputError when the person says no.
+ */
+export async function createDedicatedToken(
+  root: PveApi,
+  { cluster, storages }: { readonly cluster: string; readonly storages: readonly string[] },
+  context: InitContext,
+): Promise<string> {
+  const { signal } = context.invocation;
+  const existing = await readAccessConfig(root, signal);
+  const { tokenFile } = context.flags;
+  const defaultPath =
+    tokenFile === undefined ? defaultTokenPath(cluster, context.dir) : resolveTokenPath(tokenFile, context);
+  const storedToken = readStoredToken(defaultPath);
+  const known =
+    storedToken !== null &&
+    existing.users.get(storedToken.user)?.some(({ name }) => name === storedToken.name) === true;
+  const plan = planPrivileges(
+    { user: known ? storedToken.user : PROXWARDEN_USER, token: known ? storedToken.name : null, storages },
+    existing,
+  );
+  await confirmPlan(plan, cluster, context);
+  const path = known || tokenFile !== undefined ? defaultPath : freeTokenPath(cluster, null, context.dir);
+  if (context.flags.dryRun) return path;
+  if (plan.token === null) {
+    await applyPlan(plan, root, cluster, context);
+    return path;
+  }
+  // The file comes first, since the token is shown only once.
+  reserveTokenFile(path);
+  try {
+    const secret = (await applyPlan(plan, root, cluster, context)) ?? '';
+    registerSecret(secret);
+    rewriteFile(path, `${plan.user}!${plan.token}=${secret}\n`);
+  } catch (error) {
+    rmSync(path, { force: true });
+    throw error;
+  }
+  return path;
+}
+
+/** Gives the token in use its missing rights. Returns whether any were missing. Throws InputError when the person says no. */
+export async function grantMissingPrivileges(
+  root: PveApi,
+  {
+    tokenId,
+    ...about
+  }: { readonly cluster: string; readonly tokenId: string; readonly storages: readonly string[] },
+  context: InitContext,
+): Promise<boolean> {
+  const [user = tokenId, token] = tokenId.split('!');
+  // A user who logs in with a password needs no token.
+  const request = { user, token: token ?? '', storages: about.storages };
+  const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));
+  if (isEmptyPrivilegePlan(plan)) return false;
+  await confirmPlan(plan, about.cluster, context);
+  if (!context.flags.dryRun) await applyPlan(plan, root, about.cluster, context);
+  return true;
+}
+
+async function applyPlan(
+  plan: PrivilegePlan,
+  root: PveApi,
+  cluster: string,
+  { invocation: { runtime, signal }, stateDir }: InitContext,
+): Promise<string | null> {
+  await runAsOwner(stateDir, async () => recordCreatedResources(stateDir, runtime.clock, cluster, plan));
+  try {
+    return await applyPrivilegePlan(plan, root, signal);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw new InterruptedError(`interrupted: a part of it has been made in ${cluster}`, {
+      hint: 'type the command again: it goes on from there',
+      cause: error,
+    });
+  }
+}
+
+async function confirmPlan(
+  plan: PrivilegePlan,
+  cluster: string,
+  { asker, flags, log }: InitContext,
+): Promise<void> {
+  if (isEmptyPrivilegePlan(plan)) return;
+  log(
+    `${flags.dryRun ? 'This would be made' : 'This will be made'} in ${plainText(cluster)}, and nothing else:`,
+  );
+  for (const line of privilegePlanText(plan)) log(line);
+  if (flags.dryRun || flags.yes) return;
+  if (asker !== null) {
+    if (!(await askYesNo(asker, 'Make it?', true)))
+      throw new InputError('nothing was made, nothing was written');
+  } else if (extendsExistingAccess(plan))
+    throw new InputError(
+      `${plan.user} or a role of it is there already and would get more rights; nothing was made`,
+      {
+        hint: '--yes agrees to that',
+      },
+    );
+}

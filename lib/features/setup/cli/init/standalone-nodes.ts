@@ -1,0 +1,82 @@
+/** Lets stand-alone nodes take each other's containers. No cluster says that they belong together, so `init` does, from the second one on. */
+import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../util/errors.ts';
+import { readRegularFile } from '../../../../util/read-file.ts';
+import { withTargetNodes } from '../../inventory/edit-nodes.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import { listed } from '../../../../util/text.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import { connectCluster } from '../../../../cli/connect.ts';
+import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
+import type { InitContext } from './types.ts';
+
+/** A stand-alone node of the inventory. */
+export interface StandaloneNode {
+  readonly cluster: Cluster;
+  readonly node: string;
+  /** The vmids of its virtual machines, which move within their cluster only. */
+  readonly vmVmids: readonly number[];
+}
+
+/** The stand-alone nodes of the inventory. One that does not answer is passed over, and that is told. */
+export async function findStandaloneNodes(
+  inventory: Inventory | null,
+  context: InitContext,
+): Promise<StandaloneNode[]> {
+  const { invocation, log } = context;
+  const found: StandaloneNode[] = [];
+  for (const cluster of Object.values(inventory?.clusters ?? {})) {
+    // A cluster is known by all of its nodes.
+    if (cluster.endpoints.length > 1) continue;
+    try {
+      const { api } = await connectCluster(cluster, invocation);
+      try {
+        const names = await api.survey.names({ signal: invocation.signal });
+        const [only] = names.nodes;
+        if (names.cluster !== null || only === undefined) continue;
+        const { guests } = await api.resources({ signal: invocation.signal });
+        const vmVmids = guests.flatMap(({ type, vmid }) => (type === 'qemu' ? [vmid] : []));
+        found.push({ cluster, node: only.name, vmVmids });
+      } finally {
+        await api.close();
+      }
+    } catch (error) {
+      rethrowUnlessExpected(error, invocation.signal);
+      if (!(error instanceof PveError || error instanceof InputError)) throw error;
+      log(`not read: ${messageOf(error)}`);
+    }
+  }
+  return found;
+}
+
+/** Offers to let the new node take the containers that have been only observed, since no other node was there. */
+export async function offerNewNode(
+  others: readonly StandaloneNode[],
+  place: string,
+  { guests }: Inventory,
+  { asker, flags, log }: InitContext,
+): Promise<void> {
+  for (const { cluster, node, vmVmids } of others) {
+    const texts = new Map<string, string>();
+    const names: string[] = [];
+    for (const { name, file, vmid, cluster: home } of Object.values(guests)) {
+      if (home !== cluster.name || vmVmids.includes(vmid)) continue;
+      const changed = withTargetNodes(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'), name, [
+        place,
+        node,
+      ]);
+      if (changed === null) continue;
+      texts.set(file, changed);
+      names.push(name);
+    }
+    if (names.length === 0) continue;
+    const files = listed([...texts.keys()]);
+    log(
+      `\nNo other node could take ${listed(names, 10)} of ${node} so far. ${place} can, once ${files} says so.`,
+    );
+    const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Write it there?', true)));
+    if (isWanted) {
+      for (const [file, text] of texts) writeOutputFile(file, text, 'nothing in it was changed');
+      log(`${files} says so now.`);
+    } else log(`In place of \`mode: observe\` write there: nodes: [ ${place}, ${node} ]`);
+  }
+}

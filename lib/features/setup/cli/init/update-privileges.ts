@@ -1,0 +1,141 @@
+/** `init --rights`: gives the token of a cluster in the inventory its missing rights, with root's password. */
+import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { restoreStorages } from '../../../doctor/decide/storages-and-targets.ts';
+import { InputError, PveError } from '../../../../util/errors.ts';
+import { privilegeCommands } from '../../install/privileges/text.ts';
+import { getOwn } from '../../../../util/lists.ts';
+import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import { createPveClient } from '../../../../pve/client.ts';
+import { isLoginRefused, isSecondFactor } from '../../../../pve/http/tickets.ts';
+import { connectCluster } from '../../../../cli/connect.ts';
+import { ROOT_PAM, obtainRootPassword } from '../root-password.ts';
+import { grantMissingPrivileges, PROXWARDEN_USER } from './privileges.ts';
+import { existingInventory } from './inventory-file.ts';
+import type { InitContext } from './types.ts';
+
+interface PrintedCommands {
+  readonly commands: readonly string[];
+  /** Explains the commands. */
+  readonly about: readonly string[];
+}
+
+const PVE8_NOTE =
+  'Proxmox VE 8 calls some privileges invalid. That does no harm: it takes what stands behind the next `||`.';
+
+/** The commands for a person who types them, since root may have a second factor. */
+export function initialSetupCommands({
+  flags: { backupStorage, restoreStorage },
+}: InitContext): PrintedCommands {
+  const storages = [backupStorage ?? 'nas', restoreStorage ?? 'local-lvm'];
+  return {
+    commands: privilegeCommands(PROXWARDEN_USER, storages, false),
+    about: [
+      'Type this as root on any node. The last line shows the token, once: `init` asks for it.',
+      PVE8_NOTE,
+      ...(backupStorage === undefined || restoreStorage === undefined
+        ? [
+            '`nas` stands for the storage of your backups, `local-lvm` for that of the copies’ disks: name yours, or give --backup-storage and --restore-storage.',
+          ]
+        : []),
+    ],
+  };
+}
+
+/** The commands for rights that a token in use may lack. Throws InputError. */
+export async function missingPrivilegeCommands(context: InitContext): Promise<PrintedCommands> {
+  const { cluster, tokenId, storages } = await currentToken(context);
+  return {
+    commands: privilegeCommands(tokenId, storages, true),
+    about: [
+      `Type this as root on any node of ${cluster.name}; what is there already does no harm.`,
+      PVE8_NOTE,
+    ],
+  };
+}
+
+async function currentToken(
+  context: InitContext,
+): Promise<{ readonly cluster: Cluster; readonly tokenId: string; readonly storages: readonly string[] }> {
+  const inventory = existingInventory(context);
+  const cluster = selectCluster(inventory, context.flags.cluster);
+  const { api, tokenId } = await connectCluster(cluster, context.invocation);
+  await api.close();
+  return { cluster, tokenId, storages: storagesUsedIn(inventory, cluster.name) };
+}
+
+/** Returns the result in a sentence. Throws ProxwardenErrors that say what to do. */
+export async function updateClusterPrivileges(context: InitContext): Promise<string> {
+  const { cluster, tokenId, storages } = await currentToken(context);
+  const changed = await withRootClient(cluster, context, (root) =>
+    grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages }, context),
+  );
+  if (!changed) return `${tokenId} has all rights that it needs in ${cluster.name}`;
+  return context.flags.dryRun
+    ? 'nothing was changed'
+    : `${tokenId} has got them: \`proxwarden doctor\` looks again`;
+}
+
+/** Chooses the cluster. Throws InputError unless the choice is clear. */
+export function selectCluster(inventory: Inventory | null, named: string | undefined): Cluster {
+  const clusters = inventory?.clusters ?? {};
+  const names = Object.keys(clusters);
+  const [only = '', another] = names;
+  const found = getOwn(clusters, named ?? (another === undefined ? only : ''));
+  if (found !== undefined) return found;
+  if (names.length === 0) throw new InputError('there is no inventory yet', { hint: 'proxwarden init' });
+  throw new InputError(
+    named === undefined ? 'the inventory has several clusters' : `the inventory has no cluster ${named}`,
+    { hint: `--cluster ${names.join(', or --cluster ')}` },
+  );
+}
+
+/** The storages of backups, and those for the disks of copies. */
+export function storagesUsedIn(inventory: Inventory | null, cluster: string): string[] {
+  return Object.values(inventory?.guests ?? {})
+    .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
+    .map((guest) => guestForCluster(guest, cluster))
+    .flatMap((guest) => [guest.backup.storage, ...restoreStorages(guest)]);
+}
+
+/**
+ * Runs `work` with root's password, which is asked for until it is right. Throws InputError when there is nobody to ask,
+ * PveError when the cluster refuses.
+ */
+export async function withRootClient<T>(
+  cluster: Cluster,
+  {
+    asker,
+    flags,
+    invocation,
+    log,
+  }: Pick<InitContext, 'asker' | 'invocation' | 'log'> & {
+    readonly flags: Pick<InitContext['flags'], 'passwordFile'>;
+  },
+  work: (root: ReturnType<typeof createPveClient>) => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    const password = await obtainRootPassword(flags.passwordFile, asker, invocation);
+    const api = createPveClient({
+      cluster: cluster.name,
+      endpoints: cluster.endpoints,
+      credentials: { kind: 'password', user: ROOT_PAM, password },
+      tls: cluster.tls,
+      timeoutMs: cluster.timeoutMs,
+      runtime: invocation.runtime,
+    });
+    try {
+      return await work(api);
+    } catch (error) {
+      if (!(error instanceof PveError) || !isLoginRefused(error)) throw error;
+      if (isSecondFactor(error))
+        throw new InputError(error.message, {
+          hint: 'type as root on a node what `proxwarden init --rights --print` shows',
+          cause: error,
+        });
+      if (flags.passwordFile !== undefined || asker === null) throw error;
+      log(`${cluster.name} does not take that for the password of ${ROOT_PAM}.`);
+    } finally {
+      await api.close();
+    }
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Writes files of ours into folders that belong to others. The first line of each says that it is ours, with a fingerprint of
+ * the rest. A file that somebody has edited is neither overwritten nor removed.
+ */
+import { createHash } from 'node:crypto';
+import { chmodSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { BlockedError, InputError } from '../../../util/errors.ts';
+import { readRegularFile } from '../../../util/read-file.ts';
+import { syncDirectory } from '../../../util/directory.ts';
+import { errnoOf } from '../../../state/durable.ts';
+import { replaceFile } from '../../../util/write-file.ts';
+import { SERVICE_FILES } from '../../../system/service-paths.ts';
+import type { InstalledFile, SchedulerKind } from './service-files.ts';
+
+/** Part of the file format; never reword it. Every version recognizes its own unedited files by this exact line. */
+const MANAGED_HEADER =
+  '# Made by `proxwarden install`; `proxwarden uninstall` removes it. Edited, it is left alone.';
+
+/** The file's text, with the line that says that it is ours. */
+export function withManagedHeader(text: string): string {
+  return `${MANAGED_HEADER} ${createHash('sha256').update(text).digest('hex').slice(0, 16)}\n${text}`;
+}
+
+export type ManagedFileStatus = 'missing' | 'same' | 'older';
+
+/**
+ * The state of a file of ours in its folder. Throws BlockedError when the file there isn't ours, or somebody has edited it;
+ * InputError when it can't be read.
+ */
+export function managedFileStatus(dir: string, file: InstalledFile): ManagedFileStatus {
+  const path = join(dir, file.name);
+  let text: string;
+  try {
+    text = readRegularFile(path).bytes.toString('utf8');
+  } catch (error) {
+    if (errnoOf(error) === 'ENOENT') return 'missing';
+    throw fileError('read', path, error);
+  }
+  if (text === withManagedHeader(file.text)) return 'same';
+  if (!text.startsWith('# Made by `proxwarden install`'))
+    throw new BlockedError(`${path} is there already, and not by \`proxwarden install\`: it is left alone`, {
+      hint: 'move it away, or name another folder with --dir',
+    });
+  const rest = text.slice(text.indexOf('\n') + 1);
+  if (withManagedHeader(rest) !== text)
+    throw new BlockedError(`${path} has been edited since it was installed: it is left alone`, {
+      hint: `move it away (settings of your own belong into a drop-in: systemctl edit ${file.name})`,
+    });
+  return 'older';
+}
+
+export interface InstalledSettings {
+  /** How often the service looks within each minute, `10s`; null: once. */
+  readonly every: string | null;
+  readonly user: string | undefined;
+  readonly state: string | undefined;
+}
+
+/** The settings of the installed service; null: none is installed. */
+export function readInstalledSettings(dir: string, kind: SchedulerKind): InstalledSettings | null {
+  try {
+    const text = readRegularFile(join(dir, SERVICE_FILES[kind][0])).bytes.toString('utf8');
+    return {
+      every: /--every'? '?(\w+)/.exec(text)?.[1] ?? null,
+      user: /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1],
+      // Only ordinary paths: without blanks, and without characters that have a meaning for systemd or cron.
+      state: /--state'? '?(\/[\w./-]+)'?(?=[ )]|$)/m.exec(text)?.[1],
+    };
+  } catch (error) {
+    if (errnoOf(error) === 'ENOENT') return null;
+    throw fileError('read', join(dir, SERVICE_FILES[kind][0]), error);
+  }
+}
+
+/** Writes the file whole or not at all. Throws InputError. */
+export function writeManagedFile(dir: string, file: InstalledFile): void {
+  const path = join(dir, file.name);
+  try {
+    // This mode is set whatever the umask: cron and systemd read the file as root, and people may read it.
+    replaceFile(path, withManagedHeader(file.text), {
+      mode: 0o644,
+      beforeReplace: (temp) => chmodSync(temp, 0o644),
+    });
+    syncDirectory(dir);
+  } catch (error) {
+    throw fileError('write', path, error);
+  }
+}
+
+export function removeManagedFile(dir: string, file: Pick<InstalledFile, 'name'>): void {
+  const path = join(dir, file.name);
+  try {
+    rmSync(path);
+  } catch (error) {
+    throw fileError('remove', path, error);
+  }
+}
+
+function fileError(verb: string, path: string, error: unknown): Error {
+  const code = errnoOf(error);
+  if (code === undefined) return error instanceof Error ? error : new Error(String(error));
+  return new InputError(`cannot ${verb} ${path} (${code})`, {
+    hint: code === 'EACCES' || code === 'EPERM' ? 'run it as root (sudo)' : 'check that its folder is there',
+    cause: error,
+  });
+}

@@ -1,0 +1,144 @@
+/** Removes what `init` has made in a cluster, if nothing of ProxWarden's is left there that needs it. */
+import { hasGuardComment } from '../../../../decide/nodes/ha-guard.ts';
+import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
+import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import { isDrillVmid } from '../../../../model/copies/drill.ts';
+import type { State } from '../../../../model/state/state.ts';
+import type { GuestView } from '../../../../model/cluster/observation.ts';
+import { parseGuestNotes, roleOf, type GuestRole } from '../../../../model/copies/guest-role.ts';
+import type { PveApi } from '../../../../pve/api.ts';
+import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
+import { listed } from '../../../../util/text.ts';
+import { formatAgo } from '../../../../util/units.ts';
+import type { CreatedResources } from './created-resources.ts';
+
+const DAY_MS = 86_400_000;
+
+export interface LocalRecords {
+  readonly state: Pick<State, 'containers'>;
+  /** Ids of the operations that have not ended. */
+  readonly running: readonly string[];
+  /** The text of all journals here. */
+  readonly journals: string;
+  readonly now: number;
+}
+
+/** Reasons why nothing can be removed yet, one sentence each. Throws PveError. */
+export async function uninstallBlockers(
+  root: Pick<PveApi, 'haResources' | 'resources' | 'accounts' | 'guestDetail'>,
+  { user, tokens, since = 0 }: CreatedResources,
+  { cluster, state, running, journals, now }: LocalRecords & { readonly cluster: string },
+  signal: AbortSignal,
+): Promise<string[]> {
+  const [entries, { guests }, tasks] = await Promise.all([
+    root.haResources({ signal }),
+    root.resources({ signal }),
+    root.accounts.tasks({ signal }),
+  ]);
+  const guards = entries.filter(hasGuardComment).map(({ sid }) => sid);
+  const reserved = await Promise.all(
+    guests
+      .filter(({ vmid }) => isDrillVmid(vmid))
+      .map(async (guest) => ({ guest, role: await readRole(root, cluster, guest, signal) })),
+  );
+  const named = (...roles: GuestRole[]): string[] =>
+    reserved.flatMap(({ guest, role }) =>
+      roles.includes(role) ? [`${guestLabel(guest)} on ${guest.node}`] : [],
+    );
+  const [copies, unknown] = [named('standby', 'test'), named('unknown')];
+  const protectedBackups = Object.entries(state.containers).flatMap(([name, record]) =>
+    (record.kept ?? [])
+      .filter((one) => one.cluster === cluster && one.refused === undefined)
+      .map(({ volid }) => ({ name, volid })),
+  );
+  const release = [...new Set(protectedBackups.map(({ name }) => `\`proxwarden ack ${name}\``))];
+  const ids = tokens.map((name) => `${user}!${name}`);
+  const foreignTask = tasks.find(
+    (taskListEntry) =>
+      ids.includes(taskListEntry.user) &&
+      now - taskListEntry.startedAt < DAY_MS &&
+      // An earlier installation may have had a token of the same name. Tasks have whole seconds.
+      taskListEntry.startedAt > since - 1_000 &&
+      !journals.includes(taskListEntry.upid) &&
+      // A rehearsal deletes its own backups without journaling each task.
+      !(taskListEntry.type === 'imgdel' && isDrillVmid(Number.parseInt(taskListEntry.id, 10))),
+  );
+  return [
+    ...(running.length === 0 ? [] : [`operations are under way: ${listed(running)}`]),
+    ...(guards.length === 0 ? [] : [`guards keep originals down: ${listed(guards)}`]),
+    ...(copies.length === 0 ? [] : [`standbys or test copies are there: ${listed(copies)}`]),
+    ...(unknown.length === 0
+      ? []
+      : [
+          `the notes of ${listed(unknown)} are missing or unreadable, so it is not known whether that is a test copy or a guest in use`,
+        ]),
+    ...(protectedBackups.length === 0
+      ? []
+      : [
+          `backups are protected since an outage: ${listed(protectedBackups.map(({ volid }) => volid))} (to release them, run ${release.join(', ')} and then \`proxwarden check-and-failover\`)`,
+        ]),
+    ...(foreignTask === undefined
+      ? []
+      : [
+          `another machine uses the token: ${formatAgo(foreignTask.startedAt, now)} it began a ${foreignTask.type} on ${foreignTask.node} that no journal here knows`,
+        ]),
+  ];
+}
+
+async function readRole(
+  root: Pick<PveApi, 'guestDetail'>,
+  cluster: string,
+  guest: GuestView,
+  signal: AbortSignal,
+): Promise<GuestRole> {
+  try {
+    const { description } = await root.guestDetail(guest.node, guest.vmid, { signal, statusMs: 0 });
+    return roleOf(guest, parseGuestNotes(cluster, description));
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return roleOf(guest);
+  }
+}
+
+/** Removes everything that still exists, except for a role that another user has. Returns what was removed. Throws PveError. */
+export async function removeCreatedResources(
+  { accounts }: Pick<PveApi, 'accounts'>,
+  created: CreatedResources,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { user } = created;
+  const options = { signal };
+  const removed: string[] = [];
+  const tokens = (await accounts.users(options)).get(user);
+  for (const name of created.tokens)
+    if (tokens?.some((token) => token.name === name) === true) {
+      await accounts.removeToken(user, name, options);
+      removed.push(`token ${user}!${name}`);
+    }
+  const isSameGrant = (
+    a: CreatedResources['grants'][number],
+    b: CreatedResources['grants'][number],
+  ): boolean => a.path === b.path && a.role === b.role && a.who === b.who;
+  for (const entry of await accounts.acl(options))
+    if (created.grants.some((grant) => isSameGrant(grant, entry))) await accounts.revoke(entry, options);
+  // Somebody may have given the user another token since.
+  const others = (await accounts.users(options)).get(user);
+  if (created.madeUser && others?.length === 0) {
+    await accounts.removeUser(user, options);
+    removed.push(`user ${user}`);
+  }
+  if (created.pool && (await accounts.pools(options)).includes(DRILL_POOL)) {
+    // Only an empty pool can be removed. Standbys that have taken over may still be in it.
+    for (const vmid of await accounts.poolGuests(DRILL_POOL, options))
+      await accounts.leavePool(DRILL_POOL, vmid, options);
+    await accounts.removePool(DRILL_POOL, options);
+    removed.push(`pool ${DRILL_POOL}`);
+  }
+  const [roles, acl] = [await accounts.roles(options), await accounts.acl(options)];
+  for (const role of created.roles)
+    if (roles.has(role) && !acl.some((entry) => entry.role === role)) {
+      await accounts.removeRole(role, options);
+      removed.push(`role ${role}`);
+    }
+  return removed;
+}

@@ -1,0 +1,45 @@
+/**
+ * The command `proxwarden` for everybody on this machine, since messages and pages name it. The Debian package and
+ * `npm install -g` bring one; a clone has none.
+ */
+import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { errnoOf } from '../../../state/durable.ts';
+import { replaceFile } from '../../../util/write-file.ts';
+import type { ServiceConfig } from './service-files.ts';
+
+const WRAPPER_PATH = '/usr/local/bin/proxwarden';
+const OTHER_COMMAND_PATHS = ['/usr/local/sbin/proxwarden', '/usr/bin/proxwarden', '/usr/sbin/proxwarden'];
+/** Part of the file format; never reword it. Every version recognizes the command by this exact line. */
+const WRAPPER_MARKER = '# Made by `proxwarden install`; `proxwarden uninstall` removes it.';
+
+/** Makes the command, unless somebody else's is there. Returns why that was impossible, in a sentence; null: there is one. */
+export function installWrapper(
+  { node, program }: Pick<ServiceConfig, 'node' | 'program'>,
+  wrapperPath = WRAPPER_PATH,
+): string | null {
+  if (
+    OTHER_COMMAND_PATHS.some((path) => existsSync(path)) ||
+    (existsSync(wrapperPath) && !hasWrapperMarker(wrapperPath))
+  )
+    return null;
+  try {
+    replaceFile(wrapperPath, `#!/bin/sh\n${WRAPPER_MARKER}\nexec '${node}' '${program}' "$@"\n`, {
+      mode: 0o755,
+      // Whatever the umask is.
+      beforeReplace: (temp) => chmodSync(temp, 0o755),
+    });
+    return null;
+  } catch (error) {
+    const code = errnoOf(error);
+    if (code === undefined) throw error;
+    return `${wrapperPath} can't be written (${code}): where messages say proxwarden, type ${node} ${program}`;
+  }
+}
+
+export function removeWrapper(wrapperPath = WRAPPER_PATH): void {
+  if (hasWrapperMarker(wrapperPath)) rmSync(wrapperPath);
+}
+
+function hasWrapperMarker(wrapperPath: string): boolean {
+  return existsSync(wrapperPath) && readFileSync(wrapperPath, 'utf8').includes(WRAPPER_MARKER);
+}

@@ -1,0 +1,86 @@
+/** Removes the remains of a refresh of a standby that was cut off, unless the new standby was whole by then. */
+import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { PveError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { updateStandbys } from '../../../state/standbys.ts';
+import { readCopy } from '../../../act/copy/restore-once.ts';
+import { isBareVm } from '../../../decide/copies/half-restored.ts';
+import { isInterruptedRestore } from '../../../act/copy/interrupted-restore.ts';
+import { removePartialVm } from '../../../act/copy/remove.ts';
+import { cleanUpInterrupted, type CleanupScope } from '../../drill/act/interrupted-operations.ts';
+import { cleanUpOrDefer, discardPartialCopy } from '../../../act/copy/partial-copy.ts';
+import { failoverUnderWay } from '../../../act/operation/running.ts';
+import { standbyJournals } from '../../../act/operation/journals.ts';
+import type { ActContext } from '../../../act/operation/context.ts';
+import { endManualOperation } from '../../../act/operation/manual-operation.ts';
+import {
+  NoQuorumError,
+  quorateApi,
+  runStep,
+  type OperationContext,
+  type Step,
+} from '../../../act/operation/steps.ts';
+import { standbyRemovalStep } from './remove.ts';
+
+type OldStandby = NonNullable<Operation['data']['old']>[number];
+
+/** The step after which the new standby counts, and the old one may go. */
+export const READ_BACK_STEP = 'read back';
+
+export function isStandbyComplete({ steps }: Operation): boolean {
+  return steps.some(({ name, status }) => name === READ_BACK_STEP && status === 'done');
+}
+
+/** Deletes the new standby, unless it is whole: then the older ones are deleted. Returns and throws as `cleanUpOrDefer`. */
+export async function cleanUpRefresh(context: OperationContext): Promise<string | null> {
+  const { op } = context;
+  const { target, vmid, old = [] } = op.data;
+  if (isStandbyComplete(op) || target === null) return removeOld(context, old);
+  if (vmid === null) return null;
+  const copy = { ...target, vmid, type: op.data.type, epoch: 0 };
+  const { name, run } = standbyRemovalStep({ ...copy, operation: op.id });
+  const removeOrExplain: Step['run'] = async (c, record) => {
+    const api = await quorateApi(c, target.cluster);
+    const there = await readCopy(c, api, copy);
+    if (there !== null && isBareVm(there))
+      return (await isInterruptedRestore(c, copy, there))
+        ? removePartialVm(c, record, copy, { endsWithNode: true })
+        : `${guestLabel(copy)} on ${there.node} is not of this restore, and stays`;
+    const isPartial = there?.lock === 'create' && there.standby === undefined;
+    return isPartial ? discardPartialCopy(c, api, { ...copy, node: there.node }) : run(c, record);
+  };
+  return cleanUpOrDefer(context, { what: guestLabel(copy), by: 'restore', todo: 'delete' }, [
+    { name, run: removeOrExplain },
+  ]);
+}
+
+async function removeOld(context: OperationContext, old: readonly OldStandby[]): Promise<string | null> {
+  try {
+    for (const one of old) await runStep(context, standbyRemovalStep(one));
+    return null;
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    if (!(error instanceof PveError || error instanceof NoQuorumError)) throw error;
+    // Another standby may have its place by then, which the next refresh finds.
+    return null;
+  }
+}
+
+/** Clears up after refreshes that were cut off. */
+export async function cleanUpInterruptedRefreshes(context: ActContext, seen?: CleanupScope): Promise<void> {
+  if (failoverUnderWay(context) !== null) return;
+  const clear = async (own: OperationContext): Promise<string | null> => {
+    const left = await cleanUpRefresh(own);
+    if (left !== null) return left;
+    const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? '';
+    endManualOperation(own, 'cancelled', `its refresh was cut off${rest === '' ? '' : `: ${rest}`}`);
+    // Makes the container due for another refresh.
+    updateStandbys(context.state.dir, context.runtime.clock, ({ containers }) => ({
+      containers: Object.fromEntries(
+        Object.entries(containers).filter(([name]) => name !== own.op.container),
+      ),
+    }));
+    return null;
+  };
+  await cleanUpInterrupted(context, standbyJournals(context), clear, seen);
+}

@@ -1,0 +1,196 @@
+/**
+ * Builds a substitute inventory while the files are broken. A container stays protected if the files still say the same about
+ * it as the last valid ones. All other known containers are only watched, and nothing is cleaned up.
+ */
+import { createHash } from 'node:crypto';
+import { basename, isAbsolute, join } from 'node:path';
+import type { Cluster, ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
+import { getOwn } from '../util/lists.ts';
+import { entryPathMatcher } from './entries.ts';
+import type { InventoryDirectory } from './files.ts';
+import { assembleInventory } from './load.ts';
+import { formatProblem, type InventoryProblem } from './problems.ts';
+import { digestOfProgram, execPaths, programName, programDigests, guestPrograms } from './program-digests.ts';
+import { allowedPrograms, FileFinder, type LookupResult } from './programs.ts';
+import { RawInventoryIndex } from './raw-index.ts';
+import { readYaml, type JsonMap } from './yaml.ts';
+
+/** The remembered content of the last valid files. Secrets are references there. */
+export interface LastValid {
+  readonly files: readonly { readonly file: string; readonly data: JsonMap }[];
+  /** The programs' digests from `programDigests`. */
+  readonly programs: Readonly<Record<string, string>>;
+}
+
+/** The content of valid files to remember. Comments are left out, since people may write anything there. */
+export function lastValidSnapshot({ sources }: InventoryDirectory, inventory: Inventory): LastValid {
+  const files = sources.flatMap(({ file, text }) => {
+    const { data } = readYaml(file, text);
+    return data === undefined ? [] : [{ file, data }];
+  });
+  return { files, programs: programDigests(inventory) };
+}
+
+interface FallbackInput {
+  /** The broken files. */
+  readonly folder: InventoryDirectory;
+  readonly before: LastValid;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** The places where copies of a container are, or may be; null: not known. */
+  readonly placesOf: (guest: string) => readonly { readonly cluster: string; readonly node: string }[] | null;
+}
+
+const MAX_PROBLEMS = 3;
+
+/** Returns the inventory to use. Its `standIn` names the problems, and the containers for which nothing is done automatically. */
+export function buildFallbackInventory({ folder, before, env, placesOf }: FallbackInput): Inventory {
+  const sources = before.files.map(({ file, data }) => ({ file, text: JSON.stringify(data) }));
+  const old = assembleInventory(
+    { root: folder.root, sources, problems: [] },
+    new LenientFinder(folder.root, allowedPrograms(env)),
+  );
+  const now = assembleInventory(folder, new FileFinder(folder.root, allowedPrograms(env)));
+  const [currentIndex, previousIndex] = [
+    new RawInventoryIndex(now.written),
+    new RawInventoryIndex(old.written),
+  ];
+  const unread = [...folder.problems.map(({ file }) => file), ...currentIndex.unreadable];
+  const isSame = unchangedProgramTest(before, folder.root, env);
+
+  const whySuspended = (guest: ProtectedGuest): string | null => {
+    const { name, cluster, nodes } = guest;
+    if (!currentIndex.hasEntry(name))
+      return `its entry may be in ${unread.join(' or ')}, which can't be read`;
+    if (currentIndex.entry(name) === null || currentIndex.entry(name) !== previousIndex.entry(name))
+      return 'its entry, or a default that it uses, has changed since the inventory was last valid';
+    // A newer version may refuse an entry that was valid, and has left it out.
+    if (old.problems.length > 0) return "this version can't use the last valid inventory as it was";
+    const clusters = [...new Set([cluster, ...nodes.map((target) => target.cluster)])];
+    const changed = clusters.find(
+      (candidate) => currentIndex.cluster(candidate) !== previousIndex.cluster(candidate),
+    );
+    if (changed !== undefined) return `cluster ${changed} is not described as it was`;
+    const places =
+      placesOf(name) ??
+      Object.keys(old.inventory.clusters[cluster]?.nodes ?? {}).map((node) => ({ cluster, node }));
+    const fence = places.find(
+      ({ cluster: at, node }) => currentIndex.node(at, node) !== previousIndex.node(at, node),
+    );
+    if (fence !== undefined) return `the fence of node ${fence.node} is not as it was`;
+    const canaries = clusters.flatMap((one) => execPaths(old.inventory.clusters[one]?.canaries ?? []));
+    const program = [...guestPrograms(guest), ...canaries].find((path) => !isSame(path));
+    return program === undefined
+      ? null
+      : `${programName(program, folder.root)} is not the program that it was`;
+  };
+
+  const held: Record<string, string> = {};
+  const guests: Record<string, ProtectedGuest> = {};
+  const hasNoProblems = (name: string): boolean => {
+    const matchesPath = entryPathMatcher(name);
+    return !now.problems.some(({ path }) => matchesPath(path));
+  };
+  for (const last of Object.values(old.inventory.guests)) {
+    const { name } = last;
+    // All files can be read, so somebody has removed the entry.
+    if (!currentIndex.hasEntry(name) && unread.length === 0) continue;
+    const why = whySuspended(last);
+    const fresh = hasNoProblems(name) ? getOwn(now.inventory.guests, name) : undefined;
+    const effective = why === null || fresh === undefined ? last : { ...last, ...checkSettingsOf(fresh) };
+    guests[name] = { ...effective, cleanupMs: null, drill: null };
+    if (why !== null && effective.mode !== 'off') held[name] = why;
+  }
+  for (const fresh of Object.values(now.inventory.guests)) {
+    const isNew = !Object.hasOwn(old.inventory.guests, fresh.name) && hasNoProblems(fresh.name);
+    if (!isNew || !Object.hasOwn(old.inventory.clusters, fresh.cluster)) continue;
+    if (Object.values(guests).some((guest) => mayClash(guest, fresh))) continue;
+    if (fresh.mode !== 'off') held[fresh.name] = 'it is new';
+    guests[fresh.name] = { ...fresh, cleanupMs: null, drill: null };
+  }
+  return {
+    ...old.inventory,
+    clusters: Object.fromEntries(
+      Object.entries(old.inventory.clusters).map(([name, cluster]) => [name, withoutLowerVotes(cluster)]),
+    ),
+    guests,
+    warnings: [],
+    standIn: {
+      why: summarizeProblems(now.problems),
+      held,
+      fingerprint: fingerprintOf(folder, now.problems, held),
+    },
+  };
+}
+
+/** A finder that accepts programs with a known digest without looking for them again. */
+class LenientFinder extends FileFinder {
+  readonly #dir: string;
+  constructor(root: string, allowed: readonly string[]) {
+    super(root, allowed);
+    this.#dir = root;
+  }
+
+  override program(written: string): LookupResult {
+    const found = super.program(written);
+    return 'path' in found ? found : { path: isAbsolute(written) ? written : join(this.#dir, written) };
+  }
+}
+
+/** Whether a program may be run, and is unchanged. */
+function unchangedProgramTest(
+  { programs }: LastValid,
+  root: string,
+  env: FallbackInput['env'],
+): (path: string) => boolean {
+  const finder = new FileFinder(root, allowedPrograms(env));
+  const known = new Map<string, boolean>();
+  const checkProgram = (path: string): boolean => {
+    const name = programName(path, root);
+    try {
+      return 'path' in finder.program(name) && getOwn(programs, name) === digestOfProgram(path);
+    } catch {
+      return false;
+    }
+  };
+  return (path) => {
+    const same = known.get(path) ?? checkProgram(path);
+    known.set(path, same);
+    return same;
+  };
+}
+
+/** The new checks of a changed entry. The container's identity and place stay as they were. */
+function checkSettingsOf({
+  mode,
+  checks,
+  require,
+}: ProtectedGuest): Pick<ProtectedGuest, 'mode' | 'checks' | 'require'> {
+  return { mode, checks, require };
+}
+
+/** Whether the copies of two containers could have the same vmids. The vmids of a container's copies end alike (model/inventory/vmid-pool.ts). */
+function mayClash(guest: ProtectedGuest, other: ProtectedGuest): boolean {
+  return guest.cluster === other.cluster && guest.vmid % 1_000_000 === other.vmid % 1_000_000;
+}
+
+function withoutLowerVotes(cluster: Cluster): Cluster {
+  return { ...cluster, lowerVotes: undefined };
+}
+
+function fingerprintOf(
+  { sources }: FallbackInput['folder'],
+  problems: readonly InventoryProblem[],
+  held: object,
+): string {
+  const places = problems.map(({ file, line, col, path }) => [basename(file), line, col, path]);
+  const facts = [sources.map(({ text }) => text), places, Object.keys(held)];
+  return createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 12);
+}
+
+function summarizeProblems(problems: readonly InventoryProblem[]): string {
+  const more = problems.length - MAX_PROBLEMS;
+  return [
+    ...problems.slice(0, MAX_PROBLEMS).map(formatProblem),
+    ...(more > 0 ? [`and ${more} more`] : []),
+  ].join('; ');
+}

@@ -1,0 +1,44 @@
+/** Puts together the groups of containers that are kept apart, from all files, and checks the names in them. */
+import type { ResolveContext } from './named-files.ts';
+import { rawGuestEntries } from './entries.ts';
+import type { ParsedFile } from './parsed-file.ts';
+import { closestMatch } from './problems.ts';
+import { sourceLocation } from './problem-collector.ts';
+
+/** Names by group. It reports a group that two files give, and a name that no container has. */
+export function resolveKeepApart(
+  parts: readonly ParsedFile[],
+  context: ResolveContext,
+): Record<string, string[]> {
+  const known = parts.flatMap(({ data }) => rawGuestEntries(data).map(({ name }) => name));
+  const groups: Record<string, string[]> = {};
+  const definedIn = new Map<string, ParsedFile>();
+  for (const part of parts)
+    for (const [group, names] of Object.entries(part.input.keepApart ?? {})) {
+      const path = ['keepApart', group];
+      const other = definedIn.get(group);
+      if (other !== undefined) {
+        context.report.add(
+          part,
+          path,
+          `is already given in ${sourceLocation(other, path)}`,
+          'one list per group',
+          true,
+        );
+        continue;
+      }
+      definedIn.set(group, part);
+      groups[group] = [...new Set(names)];
+      for (const [index, name] of names.entries()) {
+        if (known.includes(name) || context.incomplete) continue;
+        const suggestion = closestMatch(name, known);
+        context.report.add(
+          part,
+          [...path, index],
+          `nothing in the inventory is called ${name}`,
+          suggestion === undefined ? 'name entries of the inventory' : `did you mean ${suggestion}?`,
+        );
+      }
+    }
+  return groups;
+}

@@ -1,0 +1,223 @@
+/** Adds details to a cluster's view, for containers that are in trouble or have more than one copy. Reads only. */
+import { storedKind } from '../model/cluster/guest-kind.ts';
+import { apiResponds } from '../model/cluster/node-online.ts';
+import pLimit from 'p-limit';
+import { requiredCpuFlags, versionedMachineType } from '../decide/target/hardware.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { detailOf, lineagesAt } from '../model/cluster/guest-lookup.ts';
+import { parseLineage } from '../model/copies/lineage.ts';
+import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
+import type { ClusterView, NodeView } from '../model/cluster/observation.ts';
+import type { CallOptions } from '../pve/http/transport.ts';
+import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+
+/** How long a look waits for a node to say whether a container runs. One that is starting would make the whole look too old. */
+const STATUS_TIMEOUT_MS = 4_000;
+
+/** Adds what is read of single guests from their own nodes. Guests whose node does not answer are left out. */
+export async function addDetails(
+  view: ClusterView,
+  wanted: readonly { node: string; vmid: number }[],
+  { api, signal }: ViewDeps,
+): Promise<void> {
+  const limit = pLimit(CONCURRENCY);
+  const missing = wanted.filter((w) => detailOf(view, w) === undefined && apiResponds(view, w.node));
+  const unique = new Map(missing.map((w) => [`${w.node}/${w.vmid}`, w]));
+  // The line of a resting copy is known already. If the copy is read now, its new line replaces the old one.
+  const old = new Map(
+    [...unique].map(([key, w]) => [key, lineagesAt(view, w.vmid).find((l) => l.node === w.node)]),
+  );
+  const replaced = new Set<ClusterView['lineages'][number] | undefined>();
+  await Promise.all(
+    [...unique.values()].map(({ node, vmid }) =>
+      limit(async () => {
+        try {
+          const detail = await api.guestDetail(node, vmid, { signal, statusMs: STATUS_TIMEOUT_MS });
+          view.details.push(detail);
+          replaced.add(old.get(`${node}/${vmid}`));
+          const line = parseLineage(detail.description);
+          if (line !== null) view.lineages.push({ node, vmid, ...storedKind(detail), line });
+        } catch (error) {
+          rethrowUnlessRequestFailed(error, signal);
+          view.problems.push(`guest ${vmid} on ${node}: ${messageOf(error)}`);
+        }
+      }),
+    ),
+  );
+  replaced.delete(undefined);
+  if (replaced.size > 0) view.lineages = view.lineages.filter((l) => !replaced.has(l));
+  view.details.sort((a, b) => a.vmid - b.vmid || (a.node < b.node ? -1 : 1));
+}
+
+/** Adds the start and stop tasks of these nodes and their containers. The user of such a task tells why something is down. */
+export async function addPowerTasks(
+  view: ClusterView,
+  nodes: ReadonlySet<string>,
+  { api, signal }: ViewDeps,
+): Promise<void> {
+  if (nodes.size === 0) return;
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  const responds = (name: string): boolean => apiResponds(view, name);
+  const unresponsive = [...nodes].filter((name) => !responds(name));
+  const reads = [
+    ...[...nodes].filter(responds).map((name) => api.nodePowerTasks(name, options)),
+    // A silent node can't be asked, but the cluster still lists its last tasks.
+    ...(unresponsive.length === 0 ? [] : [api.powerTasks(options)]),
+  ];
+  const lists = await Promise.all(
+    reads.map(async (read) => {
+      try {
+        return await read;
+      } catch (error) {
+        // Without the right to see others' tasks, or without an answer, they stay unknown.
+        rethrowUnlessRequestFailed(error, signal);
+        return [];
+      }
+    }),
+  );
+  view.powerTasks = lists.flatMap((list, index) =>
+    index < nodes.size - unresponsive.length ? list : list.filter((task) => unresponsive.includes(task.node)),
+  );
+}
+
+/**
+ * Adds the special rights of the token, to write HA entries (the guard) and to restore privileged containers, and the nodes
+ * where a root shell can help.
+ */
+export async function addPrivileges(view: ClusterView, { api, cluster, signal }: ViewDeps): Promise<void> {
+  if (cluster.shell !== null)
+    view.offByShell = Object.entries(cluster.nodes).flatMap(([name, { fence }]) =>
+      fence.length === 0 ? [] : [name],
+    );
+  try {
+    const granted = await api.permissions({ signal });
+    view.mayGuard = granted['/']?.includes('Sys.Console') ?? false;
+    // Before 9 a token needs no such right to restore a privileged container (PROXMOX.md).
+    const versions = [view.version, ...view.nodes.map(({ version }) => version?.text)];
+    const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
+    view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
+    view.mayNameDisks = granted['/vms']?.includes('VM.Config.Disk') ?? false;
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    view.problems.push(`privileges: ${messageOf(error)}`);
+  }
+}
+
+/** Adds each node's version, as the node says itself. For a node that is silent, or was asked not long ago, the last answer counts. */
+export async function addVersions(
+  view: ClusterView,
+  known: Readonly<Record<string, NonNullable<NodeView['version']>>>,
+  { api, runtime, signal }: ViewDeps,
+  { staleMs }: { staleMs: number },
+): Promise<void> {
+  const now = runtime.clock.now();
+  await Promise.all(
+    view.nodes.map(async (node) => {
+      node.version ??= known[`${view.cluster}/${node.name}`];
+      const age = node.version === undefined ? Infinity : Math.abs(now - node.version.readAt);
+      if (node.apiAnswers !== true || age <= staleMs) return;
+      try {
+        const text = await api.inspect.nodeVersion(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
+        // The time zone hardly ever changes, so it is read once, and again when something is in trouble.
+        const before = node.version?.zone;
+        node.version = { text, readAt: now, ...(before === undefined ? {} : { zone: before }) };
+        if (before !== undefined && staleMs > 0) return;
+        const zone = await api.inspect.timeZone(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
+        if (zone !== undefined) node.version.zone = zone;
+      } catch (error) {
+        rethrowUnlessRequestFailed(error, signal);
+      }
+    }),
+  );
+}
+
+/** Adds the time when each node was started. If it can't be read, it stays unknown. */
+export async function addBootTimes(view: ClusterView, { api, signal }: ViewDeps): Promise<void> {
+  await Promise.all(
+    view.nodes.map(async (node) => {
+      if (node.apiAnswers !== true) return;
+      try {
+        node.bootedAt = await api.inspect.bootedAt(node.name, { signal, timeoutMs: NODE_DEADLINE_MS });
+      } catch (error) {
+        rethrowUnlessRequestFailed(error, signal);
+      }
+    }),
+  );
+}
+
+/** Adds the bridges and the processor of nodes that may take a copy. If they can't be read, they stay unknown. */
+export async function addNodeFacts(
+  view: ClusterView,
+  nodes: ReadonlySet<string>,
+  { api, signal }: ViewDeps,
+): Promise<void> {
+  const limit = pLimit(CONCURRENCY);
+  await Promise.all(
+    view.nodes
+      .filter((node) => nodes.has(node.name) && node.apiAnswers === true)
+      .map((node) =>
+        limit(async () => {
+          try {
+            const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+            Object.assign(node, await api.nodeFacts(node.name, options));
+            await addSizes(view, node, api, options);
+          } catch (error) {
+            rethrowUnlessRequestFailed(error, signal);
+          }
+        }),
+      ),
+  );
+}
+
+/**
+ * Asks a node for the sizes that the cluster's list lacks while pvestatd doesn't report: unknown ones would let any copy fit.
+ * Shared storages are not asked, since one that hangs is the usual cause.
+ */
+async function addSizes(
+  view: ClusterView,
+  node: NodeView,
+  api: ViewDeps['api'],
+  options: CallOptions,
+): Promise<void> {
+  if (node.memTotal === null || node.memUsed === null)
+    ({ total: node.memTotal, used: node.memUsed } = await api.inspect.memory(node.name, options));
+  const local = view.storages.filter(
+    (storage) => storage.node === node.name && storage.active && !storage.shared,
+  );
+  for (const storage of local.filter(({ total, used }) => total === null || used === null))
+    Object.assign(storage, await api.storageStatus(node.name, storage.storage, options));
+}
+
+/**
+ * Adds the machine types and processor flags that virtual machines with these configs need, and no others. Unreadable ones stay
+ * unknown.
+ */
+export async function addHardware(
+  view: ClusterView,
+  nodes: ReadonlySet<string>,
+  configs: readonly ArchivedConfig[],
+  { api, signal }: ViewDeps,
+): Promise<void> {
+  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+  const namesMachine = configs.some(({ vm }) => versionedMachineType(vm) !== null);
+  const needsFlags = configs.some(({ vm }) => requiredCpuFlags(vm).length > 0);
+  const known = async (read: Promise<string[]>): Promise<string[] | undefined> => {
+    try {
+      return await read;
+    } catch (error) {
+      rethrowUnlessRequestFailed(error, signal);
+      return undefined;
+    }
+  };
+  await Promise.all(
+    view.nodes
+      .filter((node) => nodes.has(node.name) && node.apiAnswers === true)
+      .map(async (node) => {
+        const [machines, flags] = await Promise.all([
+          namesMachine ? known(api.inspect.machineTypes(node.name, options)) : undefined,
+          needsFlags ? known(api.inspect.processorFlags(node.name, options)) : undefined,
+        ]);
+        Object.assign(node, machines === undefined ? {} : { machines }, flags === undefined ? {} : { flags });
+      }),
+  );
+}

@@ -1,0 +1,81 @@
+/** The client's calls that change a guest: back it up, restore it, start and stop it, write its config, delete it. */
+import * as z from 'zod';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestKindOfVolid } from '../../model/cluster/volid.ts';
+import type { PveApi } from '../api.ts';
+import * as calls from '../calls.ts';
+import { isOverruleRefused, RequestError } from '../http/failure.ts';
+import type { GuestKindCache } from '../kinds.ts';
+import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { UpidReply } from '../replies/schemas.ts';
+import type { Call, CallOptions } from '../http/transport.ts';
+
+/** The config may be locked; Proxmox VE then refuses a change after ten seconds. */
+const CONFIG_TIMEOUT_MS = 15_000;
+
+type Methods = Pick<
+  PveApi,
+  'vzdump' | 'restore' | 'createVm' | 'start' | 'stop' | 'resume' | 'shutdown' | 'destroy' | 'setConfig'
+>;
+
+/** `timeoutMs`: the deadline of one request. */
+export function guestChangeMethods(
+  { write }: Pick<EndpointRotation, 'write'>,
+  kinds: Pick<GuestKindCache, 'of' | 'set' | 'withKind'>,
+  timeoutMs: number,
+): Methods {
+  function upidOf(call: Call, options?: CallOptions): Promise<string> {
+    return write(call, UpidReply, options);
+  }
+
+  return {
+    /** If the asked node hasn't the container, vzdump answers 200 `OK` and makes nothing. */
+    async vzdump(node, request, options) {
+      const guest = { vmid: request.vmid, type: kinds.of(request.vmid) };
+      const call = calls.vzdumpCall(node, { ...request, ...guest });
+      const answer = await write(call, z.union([z.literal('OK'), UpidReply]), options);
+      if (answer !== 'OK') return answer;
+      throw new RequestError(
+        `vzdump of ${guestLabel(guest)} asked of ${node} made no backup: it is not on that node`,
+        { failure: 'answer', outcome: 'refused', status: 200, raw: 'OK' },
+      );
+    },
+    restore(node, request, options) {
+      const type = guestKindOfVolid(request.volid);
+      kinds.set(request.vmid, type);
+      return upidOf(calls.restoreCall(node, { ...request, type }), options);
+    },
+    createVm(node, request, options) {
+      kinds.set(request.vmid, 'qemu');
+      return upidOf(calls.createVmCall(node, request), options);
+    },
+    start: (node, vmid, options) =>
+      kinds.withKind(vmid, options, (guest) => upidOf(calls.powerCall(node, guest, 'start'), options)),
+    stop: (node, vmid, options) =>
+      kinds.withKind(vmid, options, async (guest) => {
+        const call = calls.powerCall(node, guest, 'stop');
+        try {
+          return await upidOf(call, options);
+        } catch (error) {
+          // The node has only looked at the call, and stopped nothing.
+          if (!isOverruleRefused(error)) throw error;
+          return upidOf({ ...call, params: {} }, options);
+        }
+      }),
+    resume: (node, vmid, options) => upidOf(calls.powerCall(node, { vmid, type: 'qemu' }, 'resume'), options),
+    shutdown: (node, vmid, seconds, options) =>
+      kinds.withKind(vmid, options, (guest) =>
+        upidOf(calls.shutdownCall(node, guest, seconds, options?.force), options),
+      ),
+    destroy: (node, vmid, options) =>
+      kinds.withKind(vmid, options, (guest) => upidOf(calls.destroyCall(node, guest), options)),
+    async setConfig(node, vmid, changes, options) {
+      await kinds.withKind(vmid, options, (guest) =>
+        write(calls.setConfigCall(node, guest, changes), z.unknown(), {
+          ...options,
+          timeoutMs: Math.max(timeoutMs, CONFIG_TIMEOUT_MS),
+        }),
+      );
+    },
+  };
+}

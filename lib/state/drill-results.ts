@@ -1,0 +1,66 @@
+/**
+ * drilled.json: the results of each container's last tests. It has a file of its own, since earlier versions, which may share
+ * the state, leave that alone.
+ */
+import { join } from 'node:path';
+import * as z from 'zod';
+import type { Clock } from '../util/clock.ts';
+import { DrillResult, type DrillHistory } from '../model/copies/drill.ts';
+import { DurableJson } from './durable.ts';
+import { stateLocation } from './directory/location.ts';
+import { withLockSync } from './lock/lock.ts';
+
+const DrillsFile = z.object({
+  version: z.literal(1),
+  containers: z.record(z.string(), z.object({ last: DrillResult, passed: DrillResult.nullable() })),
+  /** Containers that could not be tested at the last try. */
+  untested: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
+});
+type DrillsFile = z.infer<typeof DrillsFile>;
+export type Untested = DrillsFile['untested'][string];
+
+function drillsFile(dir: string): DurableJson<DrillsFile> {
+  return new DurableJson(join(dir, 'drilled.json'), {
+    schema: DrillsFile,
+    version: 1,
+    what: 'record of tests',
+    advice: 'move it away: what earlier tests have found out is lost, all else goes on',
+    indent: 0,
+  });
+}
+
+/** By container. `given`: the state folder. Throws StateError. */
+export function readDrillResults(stateDir: string): Readonly<Record<string, DrillHistory>> {
+  return drillsFile(stateLocation(stateDir).dir).read()?.containers ?? {};
+}
+
+/** Why containers could not be tested, by name. Throws StateError. */
+export function readUntested(stateDir: string): Readonly<Record<string, Untested>> {
+  return drillsFile(stateLocation(stateDir).dir).read()?.untested ?? {};
+}
+
+/** Throws StateError and LockedError. */
+export function recordDrillResult(stateDir: string, clock: Clock, guest: string, result: DrillResult): void {
+  updateFile(stateDir, clock, (stored) => {
+    // The copy of this test could only be deleted now, and there has been a newer test since.
+    if ((stored.containers[guest]?.last.at ?? 0) > result.at) return;
+    const passed = result.failure === null ? result : (stored.containers[guest]?.passed ?? null);
+    stored.containers[guest] = { last: result, passed };
+    delete stored.untested[guest];
+  });
+}
+
+/** Throws StateError and LockedError. */
+export function recordUntested(stateDir: string, clock: Clock, guest: string, why: string): void {
+  updateFile(stateDir, clock, (stored) => void (stored.untested[guest] = { at: clock.now(), why }));
+}
+
+function updateFile(stateDir: string, clock: Clock, mutate: (stored: DrillsFile) => void): void {
+  const { dir } = stateLocation(stateDir);
+  const file = drillsFile(dir);
+  withLockSync(dir, { clock }, (assertHeld) => {
+    const stored = file.read() ?? { version: 1, containers: {}, untested: {} };
+    mutate(stored);
+    file.write(stored, assertHeld);
+  });
+}

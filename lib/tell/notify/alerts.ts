@@ -1,0 +1,294 @@
+/** Finds everything in a run that needs a person. Pure. */
+import type { RunResult } from '../../act/check-and-failover.ts';
+import { guestsInErrorState } from '../../act/exit-code.ts';
+import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
+import { repeatedOutagesText } from '../../decide/health/outages.ts';
+import { hasConnectivity } from '../../decide/health/connectivity.ts';
+import { nodesDown } from '../../decide/node-down.ts';
+import { bootOrder } from '../../decide/nodes/boot-order.ts';
+import { hasMisreported } from '../../decide/nodes/wrong-plug.ts';
+import { LONG_SUSPENSION_MS, pauseText } from '../../decide/suspensions.ts';
+import type { Decision } from '../../model/decision.ts';
+import { SYSTEM_AUTHOR, type Suspension, type GuestState } from '../../model/state/state.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { maintenanceLine } from '../views/brakes.ts';
+import { nodeDownAlert } from './node-down.ts';
+import type { Alert } from './notices.ts';
+import { addTo } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
+import { plainEvidence, stoppingGate } from '../../decide/gate.ts';
+import { INTERNAL } from '../../model/internal.ts';
+
+/** Short trouble of a network ends by itself, so people are only told if it lasts this long. */
+const ALERT_DELAY_MS = 600_000;
+/** How long a container may wait for another backup before its move until people are told. */
+const BUSY_ALERT_DELAY_MS = 300_000;
+const DAY_MS = 86_400_000;
+const WEEK_MS = 7 * DAY_MS;
+
+/**
+ * The needs of one whole run at `now`. A container without its service has a single need, even if the obstacles change: the
+ * text names today's obstacle, and the reminders go on.
+ */
+export function alertsOf(result: RunResult, inventory: Inventory, now: number): Alert[] {
+  return [
+    ...guestAlerts(result, inventory, now),
+    ...bootOrderAlerts(result),
+    ...visibilityAlerts(result),
+    ...poweredOffAlerts(result, inventory),
+    ...distrustedFenceAlerts(result, inventory),
+    ...pauseAlerts(result, now),
+    ...dailyCheckAlerts(result),
+  ];
+}
+
+/** Whether `status` lists the need. Its tables show the others. */
+export function isShownInStatus(key: string): boolean {
+  return key.startsWith('container ') || key === 'sight';
+}
+
+/** Why a container is not protected, and the next step for a person. */
+type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown'> & { readonly title?: string };
+
+function guestAlerts(result: RunResult, inventory: Inventory, now: number): Alert[] {
+  const { state, decisions, findings, outcomes } = result;
+  const ofNode = nodeDownReasons(result, inventory, now);
+  const off = new Set(guestsInErrorState(state, decisions));
+  const reasons = new Map<string, AlertReason[]>();
+  for (const name of off) addTo(reasons, name, errorStateReason(name, state.containers[name]?.error ?? null));
+  for (const decision of decisions)
+    if (decision.kind === 'blocked' && !off.has(decision.container))
+      addTo(reasons, decision.container, ofNode.get(decision.container) ?? whyBlocked(decision));
+    else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
+      addTo(reasons, decision.container, { ...whyBlocked(decision), delayMs: BUSY_ALERT_DELAY_MS });
+  // The next runs try again, and may get further.
+  for (const { container, outcome } of outcomes)
+    if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
+      addTo(reasons, container, { text: outcome.text, next: outcome.next, delayMs: ALERT_DELAY_MS });
+  for (const { container, text, next } of result.problems)
+    if (container !== undefined) addTo(reasons, container, { text, ...(next === undefined ? {} : { next }) });
+  for (const { container, text, later } of findings) if (later !== true) addTo(reasons, container, { text });
+  const urgent = [...reasons].map(([container, all]) => {
+    const next = all.find((why) => why.next !== undefined)?.next;
+    return {
+      key: `container ${container}`,
+      container,
+      title: `${container} needs you`,
+      ...all[0],
+      text: all.map(({ text }) => text).join('; '),
+      ...(next === undefined ? {} : { next }),
+      delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
+    };
+  });
+  const stopped = Object.entries(state.containers).flatMap(([container, { verdict, stoppedByHand }]) =>
+    verdict?.kind === 'stopped-by-hand' && verdict.until === undefined && stoppedByHand !== null
+      ? [
+          {
+            key: `stopped-by-hand ${container}`,
+            container,
+            title: `${container} is stopped by hand`,
+            text: `it is left alone until somebody starts it: ${stoppedByHand}`,
+            delayMs: DAY_MS,
+            reminderMs: DAY_MS,
+          },
+        ]
+      : [],
+  );
+  return [...urgent, ...stopped, ...flappingAlerts(state, now)];
+}
+
+/** By guest of a failed node: the node's alert, or else what would still block an operator's request. */
+function nodeDownReasons(
+  { observation, state, decisions }: RunResult,
+  inventory: Inventory,
+  now: number,
+): Map<string, AlertReason> {
+  const situation = { inventory, observation, state, now };
+  return new Map(
+    nodesDown(situation, decisions).flatMap((down) =>
+      down.requested.map((decision): [string, AlertReason] => [
+        decision.container,
+        decision.action === null ? whyBlocked(decision) : nodeDownAlert(situation, down, decision.action),
+      ]),
+    ),
+  );
+}
+
+/** Needs for repeated outages. Each outage ends before anything can be done about it. */
+function flappingAlerts({ containers, needs }: RunResult['state'], now: number): Alert[] {
+  return Object.entries(containers).flatMap(([container, record]) => {
+    const key = `again ${container}`;
+    const text = repeatedOutagesText(record, Object.hasOwn(needs, key), now);
+    const next = `\`proxwarden history ${container}\` and the logs of its node say more`;
+    return text === null
+      ? []
+      : [{ key, container, title: `${container} goes down again and again`, text, next, reminderMs: DAY_MS }];
+  });
+}
+
+/** The need for a container that ProxWarden leaves alone until `ack`. */
+export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
+  return { text: error?.reason ?? '', next: `mend that, then type \`proxwarden ack ${guest}\`` };
+}
+
+/** The reason of a block without the names of gates and the levels of proof, which are for `decide --explain`. */
+function whyBlocked(decision: Decision): AlertReason {
+  const { why, gates, verdict } = decision;
+  const stuck = stoppingGate(decision);
+  const next = gates.find(({ ok, flip }) => !ok && flip !== null)?.flip ?? null;
+  // The missing permission says nothing about the event, so the event is added.
+  const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
+  const event = offline === undefined ? '' : `node ${offline} is offline, and `;
+  return {
+    text: `${event}${stuck === undefined ? why : plainEvidence(stuck)}`,
+    ...(next === null ? {} : { next }),
+  };
+}
+
+/** Sent at once: after a power cut, the operator is about to power on the other nodes. */
+function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
+  return Object.values(observation.clusters).flatMap((view) => {
+    const order = bootOrder(state, view);
+    if (order === null || order.waiting.length === 0) return [];
+    const title = `power off ${listed(order.waiting)} before you power on other nodes`;
+    return [
+      {
+        key: `boot order ${view.cluster}`,
+        container: null,
+        title,
+        text: `cluster ${view.cluster} has no quorum`,
+        next: order.text,
+      },
+    ];
+  });
+}
+
+/** A need for trouble with the view: a cluster that can't be seen, and a view that says nothing, count as one. */
+function visibilityAlerts({ state, problems: all, decisions, observation }: RunResult): Alert[] {
+  // If the last of two nodes lacks something, each container that waits for it has a need with the remedy.
+  const general = all.filter(({ container }) => container === undefined);
+  const problems = general.filter(
+    ({ cluster }) =>
+      cluster === undefined ||
+      observation.clusters[cluster]?.leftAlone === undefined ||
+      !decisions.some(
+        (decision) =>
+          decision.kind === 'blocked' &&
+          decision.current?.cluster === cluster &&
+          stoppingGate(decision)?.gate === 'quorum',
+      ),
+  );
+  // A cluster without quorum has a message of its own.
+  const isExplained = all.length > 0 && hasConnectivity(observation);
+  const texts = [
+    ...(state.inconclusive === null || isExplained
+      ? []
+      : ["ProxWarden can't see your services: see to the network of the machine that it runs on"]),
+    ...problems.map(({ text }) => text),
+  ];
+  const next = problems.find((problem) => problem.next !== undefined)?.next;
+  const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
+  const title = blind ? "ProxWarden can't look after your services" : 'ProxWarden needs you';
+  return texts.length === 0
+    ? []
+    : [
+        {
+          key: 'sight',
+          container: null,
+          title,
+          text: texts.join('; '),
+          ...(next === undefined ? {} : { next }),
+          delayMs: ALERT_DELAY_MS,
+        },
+      ];
+}
+
+/**
+ * Needs for nodes that were switched off. Their containers are safe elsewhere, and a node stays off until somebody has seen why
+ * it died.
+ */
+function poweredOffAlerts({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): Alert[] {
+  return Object.entries(inventory.clusters).flatMap(([cluster, { nodes }]) =>
+    Object.keys(nodes).flatMap((node) => {
+      const place = `${cluster}/${node}`;
+      return poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) === null
+        ? []
+        : [
+            {
+              key: `off ${place}`,
+              container: null,
+              title: `node ${node} is off`,
+              text: 'its power was cut after it had died',
+              next: `see why it died, then ${powerOnAdvice(inventory, { cluster, node })}`,
+              reminderMs: DAY_MS,
+            },
+          ];
+    }),
+  );
+}
+
+function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): Alert[] {
+  return Object.entries(clusters).flatMap(([cluster, { nodes }]) =>
+    Object.keys(nodes)
+      .filter((node) => hasMisreported(state, `${cluster}/${node}`))
+      .map((node) => ({
+        key: `distrusted ${cluster}/${node}`,
+        container: null,
+        title: `the fence of ${node} is distrusted`,
+        text: `it reported off while ${node} responded, so a failover from ${node} needs your confirmation`,
+        next: `check that ${node} is connected to that plug, switch the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
+        reminderMs: WEEK_MS,
+      })),
+  );
+}
+
+/** Needs for brakes. Their authors know of them, but may forget them after a day; the others are told soon of a brake without an end. */
+function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult, now: number): Alert[] {
+  const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
+  const patience = ({ until }: Suspension) =>
+    until === null ? { ...forgotten, delayMs: ALERT_DELAY_MS } : forgotten;
+  const ofProxmox = Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>
+    nodes.flatMap((node) => (node.maintenance === true ? [{ cluster, name: node.name }] : [])),
+  );
+  return [
+    ...(paused === null
+      ? []
+      : [
+          {
+            key: 'paused',
+            container: null,
+            title: 'nothing is protected',
+            text: pauseText(paused, now),
+            next: '`proxwarden unpause` ends it',
+            // If ProxWarden itself has begun the pause, nobody knows of it.
+            ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
+          },
+        ]),
+    ...Object.entries(maintenance).map(([name, brake]) => ({
+      key: `maintenance ${name}`,
+      container: name.includes('/') ? null : name,
+      title: `${name.includes('/') ? `node ${name}` : name} is in maintenance`,
+      text: maintenanceLine(name, brake, now),
+      ...patience(brake),
+    })),
+    ...ofProxmox.map(({ cluster, name }) => ({
+      key: `maintenance mode ${cluster}/${name}`,
+      container: null,
+      title: `node ${name} is in maintenance mode`,
+      text: 'nothing on it is failed over',
+      next: `\`ha-manager crm-command node-maintenance disable ${name}\` ends it`,
+      ...forgotten,
+    })),
+  ];
+}
+
+/** Needs from the daily look ahead: everything runs, but the next death of a node would find containers without protection. */
+function dailyCheckAlerts({ state }: RunResult): Alert[] {
+  return (state.ahead?.found ?? []).map(({ key, title, text }) => ({
+    key: `ahead ${key}`,
+    container: null,
+    title,
+    text,
+    reminderMs: WEEK_MS,
+  }));
+}

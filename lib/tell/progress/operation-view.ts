@@ -1,0 +1,164 @@
+/** Draws an operation in the list: a line for each step, and a bar for steps that take time. */
+import type { DefaultRenderer, Listr, ListrTask, ListrTaskWrapper, SimpleRenderer } from 'listr2';
+import { redact } from '../../util/redact.ts';
+import { printable } from '../../util/text.ts';
+import { toAscii } from '../formats/ascii.ts';
+import { createTaskSlot, type TerminalInfo } from './task-list.ts';
+
+type Result = { readonly kind: 'done' | 'failed' | 'skipped' | 'cut'; readonly note: string };
+
+type Task = ListrTaskWrapper<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
+type Steps = Listr<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
+
+export interface OperationView {
+  begin(step: string): void;
+  /** The step that comes next, or goes on; undefined: none is left. */
+  next(): string | undefined;
+  show(step: string, text: string): void;
+  /** Shows what the current step waits for, unless the step reports its own progress. */
+  hint(text: string): void;
+  finish(step: string, result: Result): void;
+  /** Ends the drawing. Steps that have not begun are left out. */
+  end(rest: 'skipped' | 'cut'): void;
+  /** Draws the operation as this task of a list. */
+  draw(task: Task): Steps;
+}
+
+interface Slot {
+  readonly name: string;
+  readonly result: Promise<Result>;
+  readonly settle: (result: Result) => void;
+  begun: boolean;
+  settled: boolean;
+  /** The step reports its own progress. */
+  progresses: boolean;
+  text: string;
+  show: (text: string) => void;
+}
+
+/** Listr2's additions to a title, and a little space. A longer title would be cut. */
+const MARGIN = 10;
+/** The number of lines for unplanned steps: another target, an undo. */
+const EXTRA = 40;
+
+export function createOperationView(
+  title: string,
+  planned: readonly string[],
+  terminal: TerminalInfo,
+): OperationView {
+  const slots = new Map<string, Slot>(planned.map((name) => [name, createSlot(name)]));
+  const first = [...slots.values()];
+  const places = Array.from({ length: EXTRA }, () => createTaskSlot<Slot>());
+  let used = 0;
+
+  function extra(name: string): Slot {
+    skip([...slots.keys()], 'skipped');
+    const slot = createSlot(name);
+    slots.set(name, slot);
+    places[used]?.take(slot);
+    used += 1;
+    return slot;
+  }
+
+  function skip(names: readonly string[], rest: 'skipped' | 'cut'): void {
+    for (const name of names) {
+      const slot = slots.get(name);
+      slot?.settle({
+        kind: rest === 'cut' && slot.begun ? 'cut' : 'skipped',
+        note: rest === 'cut' ? 'not begun' : 'not needed',
+      });
+    }
+  }
+
+  return {
+    begin(step) {
+      const known = slots.get(step);
+      if (known !== undefined) skip(planned.slice(0, Math.max(planned.indexOf(step), 0)), 'skipped');
+      // If a planned step was skipped for an unplanned one, it is drawn again after that.
+      (known === undefined || known.settled ? extra(step) : known).begun = true;
+    },
+    next: () => [...slots.values()].find((slot) => !slot.settled)?.name,
+    show(step, text) {
+      const slot = slots.get(step);
+      if (slot === undefined) return;
+      slot.progresses = true;
+      slot.show(text);
+    },
+    hint(text) {
+      const slot = [...slots.values()].find((candidate) => candidate.begun && !candidate.settled);
+      if (slot?.progresses === false) slot.show(text);
+    },
+    finish: (step, result) => (slots.get(step) ?? extra(step)).settle(result),
+    end(rest) {
+      skip([...slots.keys()], rest);
+      for (const { take } of places) take(null);
+    },
+    draw(task) {
+      task.title = fitToWidth(title, terminal);
+      return task.newListr(
+        [
+          ...first.map((slot): ListrTask<unknown, typeof DefaultRenderer> => ({
+            title: fitToWidth(slot.name, terminal),
+            task: (_, step) => drawStep(slot, step, terminal),
+          })),
+          ...places.map(({ taken }): ListrTask<unknown, typeof DefaultRenderer> => ({
+            async task(_, step) {
+              const slot = await taken;
+              if (slot === null) return;
+              step.title = fitToWidth(slot.name, terminal);
+              await drawStep(slot, step, terminal);
+            },
+          })),
+        ],
+        { concurrent: false, exitOnError: false },
+      );
+    },
+  };
+}
+
+/** Rejects when the step has failed, so that Listr2 draws it in red. This does not decide about the operation. */
+async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise<void> {
+  slot.show = (text) => (task.title = fitToWidth(`${slot.name} ${text}`.trimEnd(), terminal));
+  if (slot.text !== '') slot.show(slot.text);
+  const { kind, note } = await slot.result;
+  if (kind === 'skipped') {
+    task.skip(fitToWidth(`${slot.name} (${note})`, terminal));
+    return;
+  }
+  task.title = fitToWidth(kind === 'cut' ? `${slot.name}: interrupted` : `${slot.name}: ${note}`, terminal);
+  if (kind !== 'done') throw new Error(task.title);
+}
+
+function createSlot(name: string): Slot {
+  let resolve: (result: Result) => void = () => undefined;
+  const result = new Promise<Result>((done) => (resolve = done));
+  const slot: Slot = {
+    name,
+    result,
+    settle(outcome) {
+      slot.settled = true;
+      resolve(outcome);
+    },
+    begun: false,
+    settled: false,
+    progresses: false,
+    text: '',
+    show: (text) => (slot.text = text),
+  };
+  return slot;
+}
+
+/**
+ * Matches an archive, `nas:backup/vzdump-lxc-101-2026_12_23-09_18_58.tar.zst`, which would fill the whole line; `history` shows
+ * it in full.
+ */
+const ARCHIVE = /\S+\/vzdump-(?:lxc|qemu)-\d+-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_\d\d\.[\w.]*\w/g;
+
+function fitToWidth(text: string, { columns, ascii }: TerminalInfo): string {
+  const line = printable(redact(text).replaceAll(/\s+/g, ' '));
+  const width = Math.max(columns() - MARGIN, 8);
+  const short = line.length > width ? line.replaceAll(ARCHIVE, 'backup $1-$2-$3 $4:$5') : line;
+  const plain = ascii ? toAscii(short) : short;
+  const dots = ascii ? '...' : '…';
+  return plain.length > width ? `${plain.slice(0, width - dots.length)}${dots}` : plain;
+}

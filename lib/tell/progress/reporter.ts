@@ -1,0 +1,125 @@
+/** The plain teller: lines with times for cron and CI, NDJSON for --json. On a terminal, Listr2 draws steps (progress/steps-reporter.ts). */
+import type { Clock } from '../../util/clock.ts';
+import { redact } from '../../util/redact.ts';
+import { githubActionsReporter } from './github-actions.ts';
+import type { Event, Reporter } from '../../model/events.ts';
+import { formatEvent } from './format.ts';
+import { toJson } from '../formats/json.ts';
+import { wrapLines } from '../formats/wrap.ts';
+import { formatStamp } from '../../util/units.ts';
+import { addTo } from '../../util/lists.ts';
+
+export interface ReporterOptions {
+  readonly io: {
+    err(text: string): void;
+    readonly workflow?: ((line: string) => void) | undefined;
+    readonly tty: boolean;
+    readonly columns: number;
+    readonly ascii?: boolean | undefined;
+  };
+  readonly clock: Clock;
+  readonly level: 'error' | 'warn' | 'info' | 'debug';
+  readonly json: boolean;
+  /** The command has long steps, which Listr2 shows on a terminal. */
+  readonly steps: boolean;
+}
+
+const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
+/** In a log, the progress of a step is shown after this time, and then each time after twice as long. */
+const PROGRESS_FIRST_MS = 10_000;
+const PROGRESS_MAX_MS = 300_000;
+
+function levelOf(event: Event): keyof typeof RANK {
+  if (event.kind === 'note') return event.level;
+  if (event.kind === 'step-failed') return 'warn';
+  if (event.kind === 'verdict' && event.repeats === true) return 'debug';
+  // The count of failures has just said this.
+  if (event.kind === 'availability' && event.down) return 'debug';
+  // There are no hooks, which is not worth a line.
+  if (event.kind === 'step-done' && event.skipped === true) return 'debug';
+  // A wait without gates says no more than the verdict and the count before it.
+  if (event.kind === 'decision') {
+    const { kind, gates } = event.decision;
+    return kind === 'none' || (kind === 'wait' && gates.length === 0) ? 'debug' : 'info';
+  }
+  return 'info';
+}
+
+/** Makes the teller for this output. */
+export function createReporter(options: ReporterOptions): Reporter {
+  const plain = plainReporter(options);
+  const { workflow } = options.io;
+  if (workflow !== undefined && !options.json) return githubActionsReporter(plain, workflow);
+  if (!options.steps || !options.io.tty || options.json) return plain;
+  return lazySteps(options, plain);
+}
+
+interface PlainReporter extends Reporter {
+  /** `at`: when it happened, if that was earlier. */
+  report(event: Event, at?: number): void;
+}
+
+function plainReporter({ io, clock, level, json }: ReporterOptions): PlainReporter {
+  const next = new Map<string, { at: number; pauseMs: number }>();
+  /** The errors of failed steps, by operation, since the operation's end need not repeat them. */
+  const failed = new Map<string, string[]>();
+  return {
+    report(event, now = clock.now()) {
+      if (event.kind === 'step-failed') addTo(failed, event.operation, event.note);
+      if (RANK[levelOf(event)] > RANK[level]) return;
+      if (event.kind === 'step-progress') {
+        const key = `${event.operation} ${event.step}`;
+        const due = next.get(key);
+        const pauseMs = due === undefined ? PROGRESS_FIRST_MS : Math.min(due.pauseMs * 2, PROGRESS_MAX_MS);
+        if (due === undefined || now >= due.at) next.set(key, { at: now + pauseMs, pauseMs });
+        if (due === undefined || now < due.at) return;
+      }
+      if (json) return io.err(redact(toJson({ at: now, ...event }, 0)));
+      const text = formatEvent(
+        event.kind === 'operation-ended'
+          ? { ...event, text: withoutRepeats(event.text, failed.get(event.operation) ?? []) }
+          : event,
+      );
+      if (text === null) return;
+      const line = redact(`${formatStamp(now)} ${text}`);
+      io.err(io.tty ? wrapLines(line, io.columns, true) : line);
+    },
+    end: () => Promise.resolve(),
+  };
+}
+
+/** The end of an operation without errors that its failed steps, undoing included, have reported already. */
+function withoutRepeats(text: string, failed: readonly string[]): string {
+  const cause = failed.find((note) => note !== '' && text.startsWith(note));
+  if (cause === undefined) return text;
+  return failed.reduce(
+    (shorter, note) => (note === '' ? shorter : shorter.replaceAll(`: ${note}`, '')),
+    `see above${text.slice(cause.length)}`,
+  );
+}
+
+/** Loads Listr2 only when the first operation starts. */
+function lazySteps({ io, clock }: ReporterOptions, plain: PlainReporter): Reporter {
+  let chain: Promise<Reporter> | null = null;
+  return {
+    report(event) {
+      const stepwise = event.kind.startsWith('step-') || event.kind.startsWith('operation-');
+      if (!stepwise && chain === null) return plain.report(event);
+      chain ??= import('./steps-reporter.ts').then(({ stepsReporter }) =>
+        stepsReporter({
+          columns: () => io.columns,
+          ascii: io.ascii ?? false,
+          now: () => clock.now(),
+          line: (e, at) => plain.report(e, at),
+        }),
+      );
+      chain = chain.then((reporter) => {
+        reporter.report(event);
+        return reporter;
+      });
+    },
+    async end() {
+      if (chain !== null) await (await chain).end();
+    },
+  };
+}

@@ -1,0 +1,125 @@
+/** Draws operations on a terminal with Listr2: simultaneous ones in one list, with the steps of each below it. */
+import type { Event, Reporter } from '../../model/events.ts';
+import { SLOT_WAIT_STEP } from '../../act/operation/restore-slot.ts';
+import { createOperationView, type OperationView } from './operation-view.ts';
+import { bar, formatEvent, operationTitle } from './format.ts';
+import { waitText } from '../../util/waits.ts';
+import { after, openTaskList, type TerminalInfo, type TaskList } from './task-list.ts';
+
+const HINT_EVERY_MS = 500;
+
+/**
+ * A teller that draws operations as long as any of them goes on. Other messages wait for the end of the list, since it would
+ * overwrite them.
+ */
+export function stepsReporter({
+  line,
+  now,
+  ...terminal
+}: {
+  readonly line: (event: Event, at: number) => void;
+  readonly now: () => number;
+} & TerminalInfo): Reporter {
+  const drawings = new Map<string, OperationView>();
+  const held: (() => void)[] = [];
+  let screen: TaskList | null = null;
+  let drawn: Promise<void> = Promise.resolve();
+  let hints: NodeJS.Timeout | undefined;
+
+  /** Shows what an operation waits for, but only if it is the only one: otherwise it would not be clear which one waits. */
+  function hint(): void {
+    const [only, another] = drawings.values();
+    if (another === undefined) only?.hint(waitText() ?? '');
+  }
+
+  function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
+    const title =
+      event.kind === 'operation-started' ? operationTitle(event) : (formatEvent(event) ?? event.operation);
+    const drawing = createOperationView(title, event.steps, terminal);
+    if (screen === null) {
+      screen = openTaskList(terminal, drawn);
+      drawn = screen.drawn;
+      hints = setInterval(hint, HINT_EVERY_MS).unref();
+    }
+    // There are never that many at a time. One more would be shown as lines when the others have ended.
+    if (!screen.take(drawing)) return hold(event);
+    if (event.kind === 'operation-resumed')
+      for (const step of event.steps.slice(0, event.steps.indexOf(event.after) + 1))
+        drawing.finish(step, { kind: 'done', note: 'done earlier' });
+    drawings.set(event.operation, drawing);
+  }
+
+  function end(operation: string, rest: 'skipped' | 'cut'): void {
+    drawings.get(operation)?.end(rest);
+    drawings.delete(operation);
+    if (drawings.size > 0 || screen === null) return;
+    clearInterval(hints);
+    screen.close();
+    screen = null;
+    drawn = after(drawn, () => {
+      for (const show of held.splice(0)) show();
+    });
+  }
+
+  /** Here a wait for a turn is no step of its own, and the next step shows it. */
+  function waitsForTurn(event: Extract<Event, { readonly step: string }>): void {
+    const drawing = drawings.get(event.operation);
+    const next = drawing?.next();
+    if (drawing === undefined || next === undefined) return;
+    drawing.begin(next);
+    if (event.kind === 'step-failed') drawing.finish(next, { kind: 'failed', note: event.note });
+    else drawing.show(next, event.kind === 'step-done' ? '' : 'waits for its turn');
+  }
+
+  function report(event: Event): void {
+    if ('step' in event && event.step === SLOT_WAIT_STEP) return waitsForTurn(event);
+    switch (event.kind) {
+      case 'operation-started':
+      case 'operation-resumed':
+        return open(event);
+      case 'step-started':
+        drawings.get(event.operation)?.begin(event.step);
+        return;
+      case 'step-progress':
+        drawings.get(event.operation)?.show(event.step, `${bar(event.percent)}${event.text}`);
+        return;
+      case 'step-done':
+        drawings.get(event.operation)?.finish(event.step, { kind: 'done', note: event.note });
+        return;
+      case 'step-failed':
+        drawings.get(event.operation)?.finish(event.step, { kind: 'failed', note: event.note });
+        return;
+      case 'operation-ended':
+        hold(event);
+        end(event.operation, 'skipped');
+        return;
+      case 'answers':
+        return;
+      case 'note':
+      case 'counted':
+      case 'verdict':
+      case 'availability':
+      case 'decision':
+      case 'reconciled':
+      case 'brake':
+        hold(event);
+    }
+  }
+
+  function hold(event: Event): void {
+    const at = now();
+    const show = (): void => line(event, at);
+    if (drawings.size > 0) held.push(show);
+    // Messages keep their order: earlier ones may not be on the screen yet.
+    else drawn = after(drawn, show);
+  }
+
+  return {
+    report,
+    async end() {
+      // An operation that has not ended by now was interrupted.
+      for (const operation of drawings.keys()) end(operation, 'cut');
+      await drawn;
+    },
+  };
+}

@@ -1,0 +1,75 @@
+/** Lists everything that waits for a person now, as `status` shows it: why, and what to do. Pure. */
+import type { State } from '../../model/state/state.ts';
+import { oneLine } from '../../util/text.ts';
+import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
+import {
+  groupDetails,
+  groupHeadline,
+  groupMessages,
+  type GuestMessage,
+  nextSteps,
+  reasonsOf,
+} from '../progress/group-messages.ts';
+
+/** `since`: epoch ms. */
+export type RequiredAction = GuestMessage & { readonly since: number };
+
+/** Present errors, and other needs from the last run. `busy`: containers with an operation under way; `only`: the requested ones. */
+export function requiredActions(
+  { containers, needs }: State,
+  busy: ReadonlySet<string>,
+  only?: ReadonlySet<string>,
+): RequiredAction[] {
+  const errors = Object.entries(containers).flatMap(([container, { error }]): RequiredAction[] =>
+    error === null
+      ? []
+      : [
+          {
+            since: error.at,
+            container,
+            title: `${container} needs you`,
+            ...errorStateReason(container, error),
+          },
+        ],
+  );
+  const known = new Set(errors.map(({ container }) => container));
+  // A need is kept until its container has been well for some runs, so that people are told only once of a service that comes
+  // and goes.
+  for (const [name, { down, verdict }] of Object.entries(containers))
+    if (down && verdict?.kind === 'healthy') known.add(name);
+  const others = Object.entries(needs).flatMap(
+    ([key, { since, container, title, text, next }]): RequiredAction[] =>
+      isShownInStatus(key) && !known.has(container) && !isAcknowledged(containers, container, next)
+        ? [{ since, container, title, text, ...(next === undefined ? {} : { next }) }]
+        : [],
+  );
+  return [...errors, ...others].filter(
+    ({ container }) => container === null || (!busy.has(container) && (only?.has(container) ?? true)),
+  );
+}
+
+/** Whether somebody has typed the requested command, and no run has come since. */
+function isAcknowledged(
+  guests: State['containers'],
+  guest: string | null,
+  next: string | undefined,
+): boolean {
+  return (
+    guest !== null && guests[guest]?.error === null && next?.includes(`\`proxwarden ack ${guest}\``) === true
+  );
+}
+
+/** The texts on one line each: `dns needs you: … → …`. */
+export function requiredActionTexts(waiting: readonly RequiredAction[]): string[] {
+  return groupMessages(waiting).map((group) =>
+    oneLine(`${groupHeadline(group)}: ${[reasonsOf(group).join('; '), ...nextSteps(group.all)].join(' → ')}`),
+  );
+}
+
+/** The lines, with equal texts joined. */
+export function requiredActionLines(waiting: readonly RequiredAction[]): string[] {
+  return groupMessages(waiting).flatMap((group) => [
+    `${groupHeadline(group)}:`,
+    ...groupDetails(group).map((line) => `  ${oneLine(line)}`),
+  ]);
+}
