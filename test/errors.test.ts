@@ -76,7 +76,7 @@ function spelledOut(source: string): string[] {
       (/\) throw [\w.]+;$/.test(statement) &&
         /!\([\w.]+ instanceof (?!Error\b)/.test(statement) &&
         /\|\|/.test(statement) &&
-        /\.aborted|staysInHand\(/.test(statement)),
+        /\.aborted|isResumable\(/.test(statement)),
   );
 }
 
@@ -85,12 +85,12 @@ test('the check of the sources finds spelled-out policies, and allows specific c
     'if (!(error instanceof PveError)) throw error;',
     'if (error instanceof PveError) return null;',
     'if (signal.aborted || !(error instanceof PveError))\n  throw error;',
-    'if (!(error instanceof ProxwardenError) || staysInHand(error, context)) throw error;',
+    'if (!(error instanceof ProxwardenError) || isResumable(error, context)) throw error;',
   ];
   const specific = [
     "if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;",
     'if (!(error instanceof StateError)) throw error;',
-    'if (staysInHand(error, context)) throw error;',
+    'if (isResumable(error, context)) throw error;',
   ];
   assert.equal(spelledOut(spelled.join('\n')).length, spelled.length);
   assert.deepEqual(spelledOut(specific.join('\n')), []);

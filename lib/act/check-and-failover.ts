@@ -150,12 +150,14 @@ function isQueued({ kind, gates }: Decision): boolean {
 type Executor = (op: Operation) => Promise<void> | undefined;
 
 /** The operations that are under way, and whether this look counts. */
-type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'underWay'> & { readonly count: boolean };
+type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'pendingCopies'> & {
+  readonly count: boolean;
+};
 
 async function pollAndAct(
   context: ActContext,
   options: RunOptions,
-  { busy, underWay, count }: PollContext,
+  { busy, pendingCopies, count }: PollContext,
   execute: Executor,
 ): Promise<Pick<RunResult, 'observation' | 'decisions' | 'findings'>> {
   const { inventory, apis, runtime, signal, silences, state } = context;
@@ -189,7 +191,7 @@ async function pollAndAct(
     ? updatedState
     : await protectPreOutageBackups(context, observation, busy, assess);
   const all = decide(
-    { inventory, observation, state: finalState, now, busy, pendingCopies: underWay },
+    { inventory, observation, state: finalState, now, busy, pendingCopies: pendingCopies },
     assess,
   );
   const decisions = all.filter((d) => options.only?.has(d.container) ?? true);

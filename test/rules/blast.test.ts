@@ -295,21 +295,23 @@ function sourcesWith(word: string): string[] {
 test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by a person, ever power a node on', () => {
   const rehearsal = 'lib/features/rehearsal/act/steps.ts';
   const command = 'lib/features/rehearsal/cli/rehearse.ts';
-  assert.deepEqual(sourcesWith('powerOnByHand'), [
-    'lib/act/fence/manual-power.ts',
-    rehearsal,
-    'lib/cli/commands/fence.ts',
-  ]);
-  assert.deepEqual(sourcesWith('powerSwitches'), [
-    'lib/act/fence/manual-power.ts',
-    'lib/act/fence/overview.ts',
-    rehearsal,
-    'lib/fence/driver.ts',
-  ]);
-  assert.deepEqual(sourcesWith('fence/manual-power.ts'), [rehearsal, 'lib/cli/commands/fence.ts']);
-  assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts']);
-  assert.deepEqual(sourcesWith('features/rehearsal/act/rehearse.ts'), [command]);
-  assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);
+  assert.deepEqual(
+    sourcesWith('powerOnManually'),
+    ['lib/act/fence/manual-power.ts', rehearsal, 'lib/cli/commands/fence.ts'].toSorted(),
+  );
+  assert.deepEqual(
+    sourcesWith('powerSwitches'),
+    [
+      'lib/act/fence/manual-power.ts',
+      'lib/act/fence/overview.ts',
+      rehearsal,
+      'lib/fence/driver.ts',
+    ].toSorted(),
+  );
+  assert.deepEqual(sourcesWith('fence/manual-power.ts'), [rehearsal, 'lib/cli/commands/fence.ts'].toSorted());
+  assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts'].toSorted());
+  assert.deepEqual(sourcesWith('features/rehearsal/act/rehearse.ts'), [command].toSorted());
+  assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts'].toSorted());
   const told = 'lib/features/rehearsal/tell/rehearsal.ts';
   assert.deepEqual(sourcesWith('features/rehearsal/act/steps.ts'), [command, told], 'and no run by itself');
 });

@@ -31,7 +31,7 @@ export async function preflight(context: OperationContext, action: FailoverActio
     guests: { ...context.inventory.guests, [guest.name]: guest },
   };
   const now = runtime.clock.now();
-  const { underWay } = busyGuests(context);
+  const { pendingCopies } = busyGuests(context);
   const [decision] = decide({
     inventory: { ...inventory, guests: { [guest.name]: guest } },
     neighbours: inventory.guests,
@@ -39,7 +39,7 @@ export async function preflight(context: OperationContext, action: FailoverActio
     state: withoutOwnCount(state.read(), guest.name, op.createdAt),
     now,
     busy: new Map(),
-    pendingCopies: underWay.filter((copy) => copy.operation !== op.id),
+    pendingCopies: pendingCopies.filter((copy) => copy.operation !== op.id),
     request: requestOf(action, now),
     // The target was chosen together with others of the same run, of which some may not have begun yet.
     target: action.target,

@@ -14,7 +14,7 @@ import { rehearsalJournals } from './journals.ts';
 /** Containers with an operation under way, or with a journal that can't be read, and the copies that are being made. */
 export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>): {
   busy: Map<string, string>;
-  underWay: PendingCopy[];
+  pendingCopies: PendingCopy[];
   cut: Operation[];
   problems: string[];
 } {
@@ -26,8 +26,8 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
       ? Object.keys(context.inventory.guests)
       : [problem.container])
       busy.set(name, `in ${problem.path} (which can't be read)`);
-  const underWay = running.map(pendingCopyOf).filter((copy) => copy !== null);
-  return { busy, underWay, cut: running, problems: problems.map((p) => p.message) };
+  const pendingCopies = running.map(pendingCopyOf).filter((copy) => copy !== null);
+  return { busy, pendingCopies, cut: running, problems: problems.map((p) => p.message) };
 }
 
 /** Throws LockedError while an operation of the container is under way. `hint`: the next step for a person. */
@@ -59,10 +59,10 @@ export function reservationsOfOthers(
   { guest, observation, but }: { guest: ProtectedGuest; observation: Observation; but?: string },
 ): Pick<PlacementInput, 'reserved' | 'apart' | 'diskUsed'> {
   const { keepApart, guests } = context.inventory;
-  const underWay = busyGuests(context).underWay.filter((copy) => copy.operation !== but);
+  const pendingCopies = busyGuests(context).pendingCopies.filter((copy) => copy.operation !== but);
   const state = context.state.read();
   return {
-    reserved: existingReservations(observation, underWay),
+    reserved: existingReservations(observation, pendingCopies),
     diskUsed: state.containers[guest.name]?.identity?.diskUsed,
     apart: nodesOccupiedByGroup({
       guest,

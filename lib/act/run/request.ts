@@ -145,14 +145,14 @@ async function decideOn(
   request: FailoverRequest,
 ): Promise<Decision> {
   const { inventory, runtime } = context;
-  const { underWay } = busyGuests(context);
+  const { pendingCopies } = busyGuests(context);
   const prepared = await withOwnVmid(context, guest, request, seen.observation);
   const [decision] = decide({
     inventory,
     ...seen,
     now: runtime.clock.now(),
     busy: new Map(),
-    pendingCopies: underWay,
+    pendingCopies: pendingCopies,
     request: prepared.request,
   });
   if (decision === undefined) throw new InputError(`${request.container} is mode: off`);
@@ -184,9 +184,9 @@ async function decideAll(
   const prepared = new Map<string, Awaited<ReturnType<typeof withOwnVmid>>>();
   for (const [guest, request] of failbackRequests)
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation));
-  const { busy, underWay } = busyGuests(context);
+  const { busy, pendingCopies } = busyGuests(context);
   return decideBatch(
-    { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies: underWay },
+    { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies: pendingCopies },
     new Map([...prepared].map(([name, { request }]) => [name, request])),
   ).map((decision) =>
     withVmidAndSettings(context, decision, prepared.get(decision.container)?.gate ?? null, {

@@ -62,7 +62,7 @@ export class RunnerMachines {
     return join(this.#folder, 'mounts');
   }
 
-  #versionedMachineType(who: string): Machine | null {
+  #machineOf(who: string): Machine | null {
     const { clusterFs } = this;
     return clusterFs !== null && this.#lab.hasNode(who) ? { node: who, fs: clusterFs } : null;
   }

@@ -131,7 +131,7 @@ test('a need is told at most once per schedule, whatever comes and goes, and clo
     container: fc.constantFrom('web', null),
     title: fc.string(),
     text: fc.string(),
-    patienceMs: fc.constantFrom(0, 600_000),
+    delayMs: fc.constantFrom(0, 600_000),
   });
   const steps = fc.array(
     fc.record({
@@ -151,12 +151,12 @@ test('a need is told at most once per schedule, whatever comes and goes, and clo
           repeatMs: REPEAT,
           unsettled: new Set(),
         });
-        for (const { key, patienceMs = 0 } of needs) {
+        for (const { key, delayMs = 0 } of needs) {
           const before = Object.hasOwn(known, key) ? known[key] : undefined;
           const said = notices.some((n) => n.key === `${key} ${now}`);
           const toldAt = before?.toldAt ?? null;
           if (toldAt !== null) assert.equal(said, now - Math.min(toldAt, now) >= REPEAT);
-          else assert.equal(said, now - Math.min(before?.since ?? now, now) >= patienceMs);
+          else assert.equal(said, now - Math.min(before?.since ?? now, now) >= delayMs);
         }
         assert.deepEqual(Object.keys(ledger).toSorted(), needs.map((n) => n.key).toSorted());
         known = ledger;
