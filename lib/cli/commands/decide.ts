@@ -41,14 +41,14 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
       `since the last look something was done for ${since.container} (${since.id})`,
       { hint: RUN_CHECK_HINT },
     );
-  const { busy, underWay } = busyGuests({ operations, inventory });
+  const { busy, pendingCopies } = busyGuests({ operations, inventory });
   const decisions = decide({
     inventory,
     observation,
     state: state.read(),
     now: observation.at,
     busy,
-    pendingCopies: underWay,
+    pendingCopies: pendingCopies,
   }).filter((d) => only?.has(d.container) ?? true);
   const plan = makePlan(inventory, decisions, now);
   const acts = planHasActions(plan);

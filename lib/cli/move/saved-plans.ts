@@ -89,7 +89,7 @@ function replanHint({ request, requests = request === undefined ? [] : [request]
 async function decideNow(session: Session): Promise<Decision[]> {
   const { inventory, state, apis, runtime, signal } = session;
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });
-  const { busy, underWay } = busyGuests(session);
+  const { busy, pendingCopies } = busyGuests(session);
   const now = runtime.clock.now();
-  return decide({ inventory, observation, state: state.read(), now, busy, pendingCopies: underWay });
+  return decide({ inventory, observation, state: state.read(), now, busy, pendingCopies: pendingCopies });
 }

@@ -118,10 +118,10 @@ export async function placeSideCopy(
         { hint: rejected.find(({ fix }) => fix !== undefined)?.fix },
       ),
     );
-  const { underWay } = busyGuests(context);
+  const { pendingCopies } = busyGuests(context);
   const queueReason = whyRestoreWaits(
     context.inventory.limits,
-    underWay,
+    pendingCopies,
     to,
     `${current.cluster}/${backup.storage}`,
   );
