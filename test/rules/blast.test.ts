@@ -310,8 +310,8 @@ test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by 
   );
   assert.deepEqual(sourcesWith('fence/manual-power.ts'), [rehearsal, 'lib/cli/commands/fence.ts'].toSorted());
   assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts'].toSorted());
-  assert.deepEqual(sourcesWith('features/rehearsal/act/rehearse.ts'), [command].toSorted());
-  assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts'].toSorted());
+  assert.deepEqual(sourcesWith('act/rehearse.ts'), [command]);
+  assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);
   const told = 'lib/features/rehearsal/tell/rehearsal.ts';
-  assert.deepEqual(sourcesWith('features/rehearsal/act/steps.ts'), [command, told], 'and no run by itself');
+  assert.deepEqual(sourcesWith('/act/steps.ts'), [command, told], 'and no run by itself');
 });
