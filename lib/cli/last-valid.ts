@@ -80,7 +80,7 @@ export async function loadFallbackInventory(
 /** The places of copies that the state knows; null: it knows no current one. */
 function copyLocations(record: State['containers'][string] | undefined) {
   if (record?.current == null) return null;
-  const keys = [record.resting, record.running, record.onbootOff].flatMap((one) => Object.keys(one));
+  const keys = [record.resting, record.running, record.onbootOff].flatMap((table) => Object.keys(table));
   return [
     record.current,
     ...(record.attempt === null ? [] : [record.attempt]),

@@ -104,10 +104,10 @@ export function decide(input: DecideInput, assessWith = assess): Decision[] {
     const { guest } = assessment;
     if (input.request !== undefined && input.request.container !== guest.name) continue;
     const record = input.state.containers[guest.name] ?? emptyGuestState();
-    const one = { ...input, ...assessment, record, neighbours, decidedNow, reserved, chosen };
-    const decision = decideGuest(one);
+    const guestCase = { ...input, ...assessment, record, neighbours, decidedNow, reserved, chosen };
+    const decision = decideGuest(guestCase);
     if (decision.action !== null && decision.kind === 'failover')
-      decidedNow.push(nodeNeedingFence(one) ?? guest.name);
+      decidedNow.push(nodeNeedingFence(guestCase) ?? guest.name);
     decisions.set(guest.name, decision);
   }
   const byPriority = assessments.flatMap(({ guest }) => decisions.get(guest.name) ?? []);

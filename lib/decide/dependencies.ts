@@ -23,10 +23,10 @@ export function dependenciesOf(
 }
 
 /** Whether `one` can't start before `other` has, directly or by way of others. */
-export function dependsOn(guests: Inventory['guests'], one: string, other: string): boolean {
-  const found = new Set([one]);
+export function dependsOn(guests: Inventory['guests'], dependent: string, other: string): boolean {
+  const found = new Set([dependent]);
   for (const name of found) for (const need of guests[name]?.needs ?? []) found.add(need);
-  return one !== other && found.has(other);
+  return dependent !== other && found.has(other);
 }
 
 /** Whether something that the container needs is down while its own node answers. Then it fails for that reason. */

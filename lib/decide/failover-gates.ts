@@ -269,6 +269,6 @@ function noBackupGate(
 }
 
 /** Whether two volids name the same archive, whatever their storages are called. */
-function isSameArchive(one: string, other: string): boolean {
-  return archiveOf(one) === archiveOf(other);
+function isSameArchive(volid: string, other: string): boolean {
+  return archiveOf(volid) === archiveOf(other);
 }

@@ -143,7 +143,7 @@ export function safetyGates(input: GuestCase): Gate[] {
         ),
   ];
   const left = abandonedCopies(input);
-  const pending = copies.pending.find((one) => !left.includes(one));
+  const pending = copies.pending.find((copy) => !left.includes(copy));
   if (pending !== undefined)
     gates.push(
       fail(
@@ -228,14 +228,14 @@ export function abandonedCopies({
   observation,
   record,
 }: Pick<GuestCase, 'copies' | 'observation' | 'record'>): Copy[] {
-  const pending = copies.pending.filter((one) => {
-    const view = observation.clusters[one.cluster];
-    const detail = detailOf(view, one);
+  const pending = copies.pending.filter((copy) => {
+    const view = observation.clusters[copy.cluster];
+    const detail = detailOf(view, copy);
     const isPartial = detail !== undefined && isHalfRestored(detail);
-    return isAttempt(one, record) && (!apiResponds(view, one.node) || isPartial);
+    return isAttempt(copy, record) && (!apiResponds(view, copy.node) || isPartial);
   });
   const usable = reusableCopies({ copies, observation, record });
-  return [...pending, ...copies.kept.filter((one) => !usable.includes(one))];
+  return [...pending, ...copies.kept.filter((copy) => !usable.includes(copy))];
 }
 
 /**
@@ -271,7 +271,7 @@ function nodesGate(input: GuestCase): Gate {
   const view = viewOf(input);
   // A stand-alone node counts together with all those that its containers may go to.
   const views = view?.standalone === true ? viewsOf(guest, observation, record) : [view];
-  const nodes = views.flatMap((one) => one?.nodes ?? []);
+  const nodes = views.flatMap((candidate) => candidate?.nodes ?? []);
   const down = nodes.filter((n) => !n.online).length;
   return down * 2 > nodes.length
     ? fail(

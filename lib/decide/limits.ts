@@ -70,7 +70,7 @@ function failoverKeysWithinHour(
     failovers
       .filter((at) => now - at < HOUR_MS)
       .map((at, index) => {
-        const own = off.findIndex((one) => one.at === at);
+        const own = off.findIndex((entry) => entry.at === at);
         return own === -1 ? `${index}` : (off.splice(own, 1)[0]?.node ?? '');
       }),
   );
@@ -96,7 +96,7 @@ export function countFailover(
   const counts = failoverKeysWithinHour(state, now);
   if (counts.size >= limit && !(node !== null && counts.has(node))) return null;
   const isRecent = (then: number): boolean => now - then < HOUR_MS;
-  const off = (state.failoversOff ?? []).filter((one) => isRecent(one.at));
+  const off = (state.failoversOff ?? []).filter((entry) => isRecent(entry.at));
   return {
     failovers: [...state.failovers.filter(isRecent), at],
     failoversOff: node === null ? off : [...off, { at, container, node }],
@@ -118,7 +118,9 @@ export function withoutOwnCount(state: State, guest: string, begunAt: number): S
     ...(state.failoversOff === undefined
       ? {}
       : {
-          failoversOff: state.failoversOff.filter((one) => one.at !== begunAt || one.container !== guest),
+          failoversOff: state.failoversOff.filter(
+            (entry) => entry.at !== begunAt || entry.container !== guest,
+          ),
         }),
     containers: {
       ...state.containers,

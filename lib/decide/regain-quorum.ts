@@ -150,7 +150,7 @@ function suspensionReason({
   const maintenances = [alone.node, alone.other].map((node) =>
     nodeInMaintenance({ state, observation, now }, { cluster, node }),
   );
-  return maintenances.find((one) => one !== null)?.why ?? null;
+  return maintenances.find((maintenance) => maintenance !== null)?.why ?? null;
 }
 
 /**
@@ -198,7 +198,8 @@ function outdatedAutostartGuest({ inventory, state, cluster, alone }: RegainQuor
   for (const ref of alone.guests) {
     const { vmid } = ref;
     const isCurrent = current.some(
-      (one) => one.at?.cluster === at.cluster && one.at.node === at.node && one.at.vmid === vmid,
+      (failover) =>
+        failover.at?.cluster === at.cluster && failover.at.node === at.node && failover.at.vmid === vmid,
     );
     const owner = Object.values(inventory.guests).find(
       (guest) => guest.mode !== 'off' && mayHaveVmid(guest, cluster, vmid),

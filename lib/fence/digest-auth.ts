@@ -29,7 +29,7 @@ export function digestAuthorization(request: DigestRequest): string | null {
     fieldsByName.get('nonce'),
     fieldsByName.get('opaque'),
   ];
-  const offered = (fieldsByName.get('qop') ?? '').split(',').map((one) => one.trim());
+  const offered = (fieldsByName.get('qop') ?? '').split(',').map((option) => option.trim());
   if (hash === undefined || realm === undefined || nonce === undefined || !offered.includes('auth'))
     return null;
   const digest = (text: string): string => createHash(hash).update(text).digest('hex');

@@ -4,7 +4,7 @@ import { isMap, isScalar, parseDocument, type YAMLMap } from 'yaml';
 /** The new text; null if the entry already has an `auto` of its own, or can't be changed like that (it is an alias). */
 export function withAutoEnabled(text: string, guest: string): string | null {
   const document = parseDocument(text);
-  const key = ['containers', 'guests'].find((one) => isMap(document.getIn([one, guest], true))) ?? '';
+  const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';
   const entry: unknown = document.getIn([key, guest], true);
   if (!isMap(entry) || entry.hasIn(['failover', 'auto'])) return null;
   const failover: unknown = entry.get('failover', true);

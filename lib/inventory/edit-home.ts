@@ -4,7 +4,7 @@ import { isMap, isPair, isScalar, parseDocument, type YAMLMap } from 'yaml';
 /** The new text; null if this is impossible (the entry is an alias, or has no vmid of its own). */
 export function withHomeNode(text: string, guest: string, node: string): string | null {
   const document = parseDocument(text);
-  const key = ['containers', 'guests'].find((one) => isMap(document.getIn([one, guest], true))) ?? '';
+  const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';
   const entry: unknown = document.getIn([key, guest], true);
   if (!isMap(entry)) return null;
   for (const word of [node, JSON.stringify(node)]) {

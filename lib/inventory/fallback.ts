@@ -77,7 +77,9 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
       ({ cluster: at, node }) => currentIndex.node(at, node) !== previousIndex.node(at, node),
     );
     if (fence !== undefined) return `the fence of node ${fence.node} is not as it was`;
-    const canaries = clusters.flatMap((one) => execPaths(old.inventory.clusters[one]?.canaries ?? []));
+    const canaries = clusters.flatMap((clusterName) =>
+      execPaths(old.inventory.clusters[clusterName]?.canaries ?? []),
+    );
     const program = [...guestPrograms(guest), ...canaries].find((path) => !isSame(path));
     return program === undefined
       ? null

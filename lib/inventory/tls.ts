@@ -13,7 +13,7 @@ const fingerprint = z
   });
 
 const fingerprints = z.union([
-  fingerprint.transform((one): string[] => [one]),
+  fingerprint.transform((sha256): string[] => [sha256]),
   z.array(fingerprint).min(1).max(64),
 ]);
 

@@ -61,7 +61,7 @@ export class VmidClaims {
         const vmid = isJsonMap(entry) ? entry['vmid'] : undefined;
         const failover = isJsonMap(entry) ? entry['failover'] : undefined;
         const list = isJsonMap(failover) ? failover['vmids'] : undefined;
-        for (const one of [vmid, ...(Array.isArray(list) ? list : [])]) this.#note(one);
+        for (const id of [vmid, ...(Array.isArray(list) ? list : [])]) this.#note(id);
         if (typeof vmid !== 'number') continue;
         this.#sharers.set(vmid, (this.#sharers.get(vmid) ?? 0) + 1);
         this.#claim(part, vmid, name, [...path, 'vmid'], 'each vmid belongs to one guest of a cluster');
@@ -121,7 +121,7 @@ export class VmidClaims {
 
   /** Vmids that derive from an original's, but that some file gives to another container. */
   #leftOut(original: number, vmids: readonly number[]): Pick<ProtectedGuest['failover'], 'othersVmids'> {
-    const others = [...(this.#written.get(original) ?? [])].filter((one) => !vmids.includes(one));
+    const others = [...(this.#written.get(original) ?? [])].filter((id) => !vmids.includes(id));
     return others.length === 0 ? {} : { othersVmids: others };
   }
 
@@ -142,12 +142,12 @@ export class VmidClaims {
     const derived = Array.from({ length: size }, (_, index) => usedSteps + index + 1)
       .filter((step) => step <= REMOTE_STEPS)
       .map((step) => step * REMOTE_POOL_STEP + vmid);
-    const isFree = (one: number): boolean => this.#isFree(cluster, one);
+    const isFree = (id: number): boolean => this.#isFree(cluster, id);
     const given = (vmids ?? []).filter(isFree);
-    const pool = [...given, ...derived.filter((one) => one <= VMID_MAX && isFree(one))];
+    const pool = [...given, ...derived.filter((id) => id <= VMID_MAX && isFree(id))];
     this.#steps.set(place, usedSteps + size);
-    for (const one of given)
-      this.#owners.set(`${cluster}/${one}`, { owner: `${name} (for copies)`, where: name });
+    for (const id of given)
+      this.#owners.set(`${cluster}/${id}`, { owner: `${name} (for copies)`, where: name });
     return [...new Set([...(isFree(vmid) ? [vmid] : []), ...pool])];
   }
 

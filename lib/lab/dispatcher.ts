@@ -190,7 +190,7 @@ function withQuery(path: string, query: Record<string, unknown> | undefined): st
   if (query === undefined) return path;
   const text = new URLSearchParams(
     Object.entries(query).flatMap(([key, value]) =>
-      (Array.isArray(value) ? value : [value]).map((one): [string, string] => [key, textOf(one)]),
+      (Array.isArray(value) ? value : [value]).map((item): [string, string] => [key, textOf(item)]),
     ),
   ).toString();
   return text === '' ? path : `${path}${path.includes('?') ? '&' : '?'}${text}`;

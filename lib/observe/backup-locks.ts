@@ -12,7 +12,7 @@ export async function addBackupLocks(view: ClusterView, deps: ViewDeps): Promise
   const locked = view.details.filter(({ lock }) => mayBeBackupLock(lock));
   if (locked.length === 0) return;
   const found = await Promise.all(locked.map((detail) => readBackupLock(detail, deps)));
-  view.backupLocks = found.filter((one) => one !== null);
+  view.backupLocks = found.filter((lock) => lock !== null);
 }
 
 /** Reads twice. A guest that is locked before and after a moment without any task has a lock that was left behind. */

@@ -160,8 +160,8 @@ export async function listBackupsViaNodes(
     if (!patient || !isNoResponse(failures.get(node))) continue;
     // A node hangs, or the storage is slow everywhere, so the first list that comes is taken.
     const late = tried.map(
-      async (one) =>
-        (await listVia(one, { timeoutMs: SLOW_LISTING_TIMEOUT_MS })) ?? Promise.reject(LISTING_FAILED),
+      async (lookup) =>
+        (await listVia(lookup, { timeoutMs: SLOW_LISTING_TIMEOUT_MS })) ?? Promise.reject(LISTING_FAILED),
     );
     const first = await Promise.any(late).catch(() => null);
     signal?.throwIfAborted();

@@ -140,14 +140,18 @@ async function probeConcurrently(
   try {
     const result = await new Promise<ProbeResult>((resolve, reject) => {
       const all = Array.from({ length: spec.attempts }, async (_, n) => {
-        const one = await attempt(n);
-        if (one.ok) resolve(one);
-        return one;
+        const candidate = await attempt(n);
+        if (candidate.ok) resolve(candidate);
+        return candidate;
       });
       // Of the failed attempts, one with a sign of life says most.
       Promise.all(all).then(
         (attemptResults) =>
-          resolve(attemptResults.find((one) => one.answered) ?? attemptResults[0] ?? noAttempts(spec)),
+          resolve(
+            attemptResults.find((attemptResult) => attemptResult.answered) ??
+              attemptResults[0] ??
+              noAttempts(spec),
+          ),
         reject,
       );
     });

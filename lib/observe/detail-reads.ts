@@ -106,23 +106,23 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
         like: guestsInVmidFamily,
       }))
         if (!isKnown(view.cluster, ref)) addTo(details, view.cluster, ref);
-    for (const one of all) {
-      const copyView = observation.clusters[one.cluster];
-      const ref = copyView && guestsAt(copyView, one.vmid).find((g) => g.node === one.node);
+    for (const copy of all) {
+      const copyView = observation.clusters[copy.cluster];
+      const ref = copyView && guestsAt(copyView, copy.vmid).find((g) => g.node === copy.node);
       if (
         trouble ||
         unknown ||
         mayBeBackupLock(ref?.lock) ||
-        (one !== current && (ref === undefined || !isKnown(one.cluster, ref)))
+        (copy !== current && (ref === undefined || !isKnown(copy.cluster, ref)))
       )
-        addTo(details, one.cluster, one);
+        addTo(details, copy.cluster, copy);
       if (trouble || all.length > 1)
-        troubled.set(one.cluster, (troubled.get(one.cluster) ?? new Set()).add(one.node));
+        troubled.set(copy.cluster, (troubled.get(copy.cluster) ?? new Set()).add(copy.node));
     }
     // A backup that was cut short leaves a lock, and of a virtual machine a QEMU without a guest.
     for (const [cluster, ref] of standbyCandidates(guest, observation)) {
       const isUnexpected = ref.lock === 'backup' || (ref.type === 'qemu' && ref.status === 'running');
-      if (isUnexpected && all.every((one) => one.cluster !== cluster || one.vmid !== ref.vmid))
+      if (isUnexpected && all.every((copy) => copy.cluster !== cluster || copy.vmid !== ref.vmid))
         addTo(details, cluster, ref);
     }
     // Clusters that may hold a later copy need reads as fresh as those of the container's own cluster.
@@ -136,15 +136,15 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       const home = homeOf(guest, copies, observation);
       targets.push(...guest.nodes, ...(home === null ? [] : [home]));
       if (input.backups !== false)
-        for (const one of standbyCandidates(guest, observation)) addTo(details, ...one);
+        for (const standby of standbyCandidates(guest, observation)) addTo(details, ...standby);
     }
   }
   for (const { copies } of trackedGuests(inventory, observation, state))
-    for (const one of [copies.current, ...copies.superseded])
-      if (one !== null) addTo(details, one.cluster, one);
+    for (const copy of [copies.current, ...copies.superseded])
+      if (copy !== null) addTo(details, copy.cluster, copy);
   for (const [cluster, list] of stale)
-    for (const one of list.toSorted((a, b) => a.readAt - b.readAt).slice(0, staleReadBudget(list.length)))
-      addTo(details, cluster, one);
+    for (const entry of list.toSorted((a, b) => a.readAt - b.readAt).slice(0, staleReadBudget(list.length)))
+      addTo(details, cluster, entry);
   return { assessments, due, targets, details, troubled, failing, moving };
 }
 
@@ -155,8 +155,8 @@ function standbyCandidates(
 ): [cluster: string, guest: GuestView][] {
   const view = standby === undefined ? undefined : clusters[standby.target.cluster];
   if (view === undefined) return [];
-  return standbyVmids(vmid).flatMap((one) =>
-    guestsAt(view, one).map((guest): [string, GuestView] => [view.cluster, guest]),
+  return standbyVmids(vmid).flatMap((id) =>
+    guestsAt(view, id).map((guest): [string, GuestView] => [view.cluster, guest]),
   );
 }
 

@@ -87,7 +87,7 @@ function expiringSlotLimit(slotCount: number, clock: Clock): Limit {
       const due = clock.now() + SLOT_HOLD_MS;
       await clock.sleep(SLOT_HOLD_MS);
       // If this process is late itself, it starts no more probes, since it has not looked at the answers yet.
-      if (clock.now() - due < SLOT_HOLD_MS / 2) for (const one of before) slotHolders.delete(one);
+      if (clock.now() - due < SLOT_HOLD_MS / 2) for (const holder of before) slotHolders.delete(holder);
       startNext();
     }
     isExpiring = false;
@@ -95,12 +95,12 @@ function expiringSlotLimit(slotCount: number, clock: Clock): Limit {
   return (job) =>
     new Promise((resolve, reject) => {
       waiting.push(() => {
-        const one = {};
+        const token = {};
         running += 1;
-        slotHolders.add(one);
+        slotHolders.add(token);
         const ended = (): void => {
           running -= 1;
-          slotHolders.delete(one);
+          slotHolders.delete(token);
           startNext();
         };
         job().then(resolve, reject).finally(ended);

@@ -41,6 +41,6 @@ export function withRun(text: string, at: number, healthy: boolean, latencyMs: n
     latencyMs: known.latencyMs + (latencyMs ?? 0),
   };
   return [...hours.filter((candidate) => candidate !== known), now]
-    .map((one) => `${one.hour}:${one.runs}/${one.healthy}/${Number(one.latencyMs.toFixed(1))}`)
+    .map((bucket) => `${bucket.hour}:${bucket.runs}/${bucket.healthy}/${Number(bucket.latencyMs.toFixed(1))}`)
     .join(' ');
 }

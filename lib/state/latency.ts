@@ -18,8 +18,8 @@ export function bucketOf(ms: number): string {
 /** Adds up the counts. */
 export function sumOf(many: readonly Latencies[]): Latencies {
   const sum: Record<string, number> = {};
-  for (const one of many)
-    for (const [bucket, count] of Object.entries(one)) sum[bucket] = (sum[bucket] ?? 0) + count;
+  for (const sample of many)
+    for (const [bucket, count] of Object.entries(sample)) sum[bucket] = (sum[bucket] ?? 0) + count;
   return sum;
 }
 

@@ -16,15 +16,15 @@ export function onAbort(signal: AbortSignal, listener: () => void): () => void {
     const waiting = new Set<() => void>();
     const callAll = (): void => {
       listeners.delete(signal);
-      for (const one of waiting) one();
+      for (const waiter of waiting) waiter();
     };
     signal.addEventListener('abort', callAll, { once: true });
     listeners.set(signal, waiting);
     registered = waiting;
   }
   // A new function each time, so that a listener that is added twice is called twice, and removed one at a time.
-  const one = (): void => listener();
-  registered.add(one);
+  const notify = (): void => listener();
+  registered.add(notify);
   const set = registered;
-  return () => void set.delete(one);
+  return () => void set.delete(notify);
 }

@@ -141,11 +141,11 @@ test('who stopped it is remembered while nothing can be seen, and forgotten with
 
 /** Makes runs at these distances (seconds), which all find the container dead; returns the failures after each. */
 function failuresOf(distances: readonly number[], patch: ContainerPatch = {}): number[] {
-  const one = containerOf(patch);
+  const protectedGuest = containerOf(patch);
   let [now, record, runs] = [NOW, emptyGuestState(), [] as number[]];
   return [0, ...distances].map((seconds) => {
     now += seconds * 1000;
-    record = updateCounts(record, { kind: 'unhealthy', reason: 'dead' }, one, now, { runs });
+    record = updateCounts(record, { kind: 'unhealthy', reason: 'dead' }, protectedGuest, now, { runs });
     runs = appendRunTime(runs, now);
     return record.failures;
   });

@@ -109,7 +109,7 @@ function ignorePveError(error: unknown, { signal }: OperationContext): null {
 async function blockingBackup(context: OperationContext, from: Copy): Promise<string | null> {
   const { apis, operations, signal } = context;
   const { cluster, node } = from;
-  const other = operations.running().find((one) => isAheadInQueue(context, from, one));
+  const other = operations.running().find((running) => isAheadInQueue(context, from, running));
   if (other !== undefined) return `${other.container} is being moved away from ${node}`;
   const [task] = (await apis.get(cluster)?.runningTasks(node, 'vzdump', { signal })) ?? [];
   if (task === undefined) return null;
@@ -117,17 +117,17 @@ async function blockingBackup(context: OperationContext, from: Copy): Promise<st
 }
 
 /** Whether another operation of ours, begun before this one, stops and backs up a container of that node. */
-function isAheadInQueue({ op, runtime }: OperationContext, from: Copy, one: Operation): boolean {
-  const { action, steps } = one;
+function isAheadInQueue({ op, runtime }: OperationContext, from: Copy, other: Operation): boolean {
+  const { action, steps } = other;
   return (
-    one.id !== op.id &&
-    phaseOf(one) !== 'rolling-back' &&
-    holdsQueuePosition(one, runtime.clock.now()) &&
+    other.id !== op.id &&
+    phaseOf(other) !== 'rolling-back' &&
+    holdsQueuePosition(other, runtime.clock.now()) &&
     action !== null &&
     isBackedUpFirst(action) &&
     action.from.cluster === from.cluster &&
     action.from.node === from.node &&
     !steps.some((step) => step.name === 'backup source' && step.status === 'done') &&
-    byQueueOrder(one, op) < 0
+    byQueueOrder(other, op) < 0
   );
 }

@@ -56,14 +56,16 @@ export async function listGuestBackups(context: ActContext, guest: ProtectedGues
     api,
     view,
     storage: guestForCluster(guest, cluster).backup.storage,
-    wanted: new Map([...vmids, ...standbyVmids(vmid)].map((one) => [one, macs])),
+    wanted: new Map([...vmids, ...standbyVmids(vmid)].map((id) => [id, macs])),
     damaged: context.state.read().damagedBackups,
     all: true,
     signal: context.signal,
   });
   if (node === null) throw new FailedError(`${name}: ${problem ?? 'its backups could not be listed'}`);
   // A backup job may also have backed up a standby while it waited, which is no backup of the guest.
-  const backups = found.filter((one) => vmids.has(one.vmid) || one.archived?.lineage?.container === name);
+  const backups = found.filter(
+    (listed) => vmids.has(listed.vmid) || listed.archived?.lineage?.container === name,
+  );
   const line = lineagesAt(view, current.vmid).find((l) => l.node === current.node)?.line ?? null;
   return { current, problems, macs, line, backups: backups.toSorted((a, b) => b.at - a.at), node };
 }

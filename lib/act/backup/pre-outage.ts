@@ -40,17 +40,17 @@ export async function protectPreOutageBackups(
     const { current } = copies;
     if (record === undefined || current === null || busy.has(guest.name) || guest.mode !== 'protect')
       continue;
-    const one = { ...context, observation, guest };
+    const guestContext = { ...context, observation, guest };
     for (const kept of record.kept ?? []) {
-      if (kept.released === true) await ifStorageReachable(kept, () => release(one, kept));
-      else await recordHealthySince(one, kept, record.verdict);
+      if (kept.released === true) await ifStorageReachable(kept, () => release(guestContext, kept));
+      else await recordHealthySince(guestContext, kept, record.verdict);
     }
     if (!record.down || record.downSince === null) continue;
     const macs = knownMacs(guest, current, observation, record);
     const last = lastBackupBefore(record.downSince, observation.backups, { guest, current, macs });
     if (last === null || last.protected) continue;
     const backup = { cluster: last.cluster, volid: last.volid };
-    await ifStorageReachable(backup, () => protect(one, backup));
+    await ifStorageReachable(backup, () => protect(guestContext, backup));
   }
   return state.read();
 }
@@ -177,10 +177,10 @@ async function storeEntry(
     const record = s.containers[guest.name];
     if (record === undefined) return;
     const before = record.kept ?? [];
-    const kept = before.flatMap((one) => (isSameArchive(one, backup) ? (now ?? []) : [one]));
+    const kept = before.flatMap((earlier) => (isSameArchive(earlier, backup) ? (now ?? []) : [earlier]));
     // After several outages, the backups from before the first and the last one are kept, since a token may protect only five.
-    if (now !== null && !before.some((one) => isSameArchive(one, backup)))
-      kept.splice(1, Infinity, ...kept.slice(1).map((one) => ({ ...one, released: true as const })), now);
+    if (now !== null && !before.some((earlier) => isSameArchive(earlier, backup)))
+      kept.splice(1, Infinity, ...kept.slice(1).map((older) => ({ ...older, released: true as const })), now);
     if (kept.length > 0) record.kept = kept;
     else delete record.kept;
     const ours = kept.filter(({ refused }) => refused === undefined);
@@ -190,6 +190,6 @@ async function storeEntry(
   });
 }
 
-function isSameArchive(one: PreOutageBackup, other: PreOutageBackup): boolean {
-  return archiveOf(one.volid) === archiveOf(other.volid);
+function isSameArchive(backup: PreOutageBackup, other: PreOutageBackup): boolean {
+  return archiveOf(backup.volid) === archiveOf(other.volid);
 }

@@ -38,7 +38,7 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   op.data.backupSize = entry.size;
   // We also lift the protection that was left by an operation which ended in error.
   const left = stillProtectedBackups(operations.list().operations);
-  const earlier = left.some((one) => archiveOf(one) === archiveOf(volid));
+  const earlier = left.some((leftVolid) => archiveOf(leftVolid) === archiveOf(volid));
   if (entry.protected && earlier) op.data.weProtected = true;
   if (entry.protected && !op.data.weProtected) return `${volid} is protected already`;
   op.data.weProtected = true;
@@ -107,8 +107,8 @@ async function onlineNodeWithStorage(
   { node, storage }: { readonly node: string; readonly storage: string },
 ): Promise<string | null> {
   const { storages } = await api.resources({ signal });
-  for (const one of storages)
-    if (one.storage === storage && one.node !== node && one.active)
-      if (await api.nodeAnswers(one.node, { signal })) return one.node;
+  for (const candidate of storages)
+    if (candidate.storage === storage && candidate.node !== node && candidate.active)
+      if (await api.nodeAnswers(candidate.node, { signal })) return candidate.node;
   return null;
 }

@@ -76,7 +76,7 @@ async function removeBackup(
   // The decision is some seconds old, and somebody may have begun to use the backup.
   if (entry.protected) throw new FailedError('it has been protected meanwhile');
   const inUse = volidsInUse(operations.running().filter(({ id }) => id !== op.id));
-  if ([...inUse].some((one) => archiveOf(one) === archiveOf(volid)))
+  if ([...inUse].some((used) => archiveOf(used) === archiveOf(volid)))
     throw new FailedError('an operation has begun to use it meanwhile');
   record.task = {
     node,

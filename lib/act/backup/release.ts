@@ -66,11 +66,13 @@ async function releasePreOutageBackups(
   next: BackupView,
 ): Promise<void> {
   const now = runtime.clock.now();
-  if (state.read().containers[name]?.kept?.some((one) => isRecoveredAndBackedUp(one, next, now)) !== true)
+  if (
+    state.read().containers[name]?.kept?.some((backup) => isRecoveredAndBackedUp(backup, next, now)) !== true
+  )
     return;
   await state.update((s) => {
-    for (const one of s.containers[name]?.kept ?? [])
-      if (isRecoveredAndBackedUp(one, next, now)) one.released = true;
+    for (const backup of s.containers[name]?.kept ?? [])
+      if (isRecoveredAndBackedUp(backup, next, now)) backup.released = true;
   });
 }
 

@@ -59,7 +59,9 @@ async function wait(context: OperationContext, { startedAt }: StepRecord): Promi
 /** Whether an operation, here or in another process, is bringing one of them back. That ends. */
 function isBeingRecovered({ operations, runtime }: OperationContext, names: readonly string[]): boolean {
   const now = runtime.clock.now();
-  return operations.running().some((one) => names.includes(one.container) && holdsQueuePosition(one, now));
+  return operations
+    .running()
+    .some((running) => names.includes(running.container) && holdsQueuePosition(running, now));
 }
 
 /** The needed containers that don't answer now. Those that somebody has stopped are not waited for. */

@@ -135,7 +135,7 @@ export async function addOnbootOff(
   const { apis, inventory, state, signal } = context;
   const known = state.read();
   const seen = allCopies(copiesOf(guest, observation, known.containers[guest.name]));
-  const all = from === null || seen.some((one) => isSameLocation(one, from)) ? seen : [...seen, from];
+  const all = from === null || seen.some((copy) => isSameLocation(copy, from)) ? seen : [...seen, from];
   for (const copy of all) {
     const { cluster, node, vmid } = copy;
     const view = observation.clusters[cluster];

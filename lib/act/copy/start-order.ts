@@ -97,12 +97,12 @@ async function bootingNode(context: OperationContext, at: Copy): Promise<string 
 function earlierStarts({ op, operations, runtime, inventory }: OperationContext): Operation[] {
   const now = runtime.clock.now();
   return operations.running().filter(
-    (one) =>
-      one.kind === 'start' &&
-      holdsQueuePosition(one, now) &&
+    (other) =>
+      other.kind === 'start' &&
+      holdsQueuePosition(other, now) &&
       // An operation that waits for something else holds nobody up.
-      !one.steps.some(({ name, status: how }) => name === DEPENDENCY_WAIT_STEP && how === 'started') &&
-      !dependsOn(inventory.guests, one.container, op.container) &&
-      priorityOf(one) < priorityOf(op),
+      !other.steps.some(({ name, status: how }) => name === DEPENDENCY_WAIT_STEP && how === 'started') &&
+      !dependsOn(inventory.guests, other.container, op.container) &&
+      priorityOf(other) < priorityOf(op),
   );
 }

@@ -87,13 +87,15 @@ export async function rollBack(
         if (!op.data.weStopped || (action.from.epoch === 0 && copiesAbandonedBy(context).length === 0))
           return false;
         ({ proven, unproven } = await unreachableCopies(context, action.from));
-        return unproven.some((one) => mayPowerOff(context, one));
+        return unproven.some((candidate) => mayPowerOff(context, candidate));
       },
       async run(c) {
         const message: string[] = [];
-        const byNode = new Map(unproven.map((one) => [`${one.cluster}/${one.node}`, one]));
-        for (const one of byNode.values())
-          if (mayPowerOff(c, one)) message.push(await fenceUnreachableTarget(c, one));
+        const byNode = new Map(
+          unproven.map((candidate) => [`${candidate.cluster}/${candidate.node}`, candidate]),
+        );
+        for (const candidate of byNode.values())
+          if (mayPowerOff(c, candidate)) message.push(await fenceUnreachableTarget(c, candidate));
         return message.join('; ');
       },
     },

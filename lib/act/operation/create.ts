@@ -22,7 +22,7 @@ export function createOperation(
   const now = runtime.clock.now();
   const { current = null } = state.read().containers[guest.name] ?? {};
   const known = [given.data, given.action?.from, given.data?.inPlace, current];
-  const ofVm = known.some((one) => one?.type === 'qemu');
+  const ofVm = known.some((listed) => listed?.type === 'qemu');
   const draft: OperationDraft = {
     version: ofVm ? 2 : 1,
     id: given.lost?.id ?? newOperationId(now, (bytes) => runtime.randomHex(bytes)),

@@ -129,12 +129,12 @@ function tryAcquireSlot(context: OperationContext, { target, from, takes }: Fail
   try {
     operations.save(op, (running) => {
       const now = runtime.clock.now();
-      alone = running.every((one) => sameOwner(one.lease, op.lease));
+      alone = running.every((other) => sameOwner(other.lease, op.lease));
       const others = running
         .filter(
-          (one) =>
-            one.id !== op.id &&
-            (one.data.turn || (holdsQueuePosition(one, now) && byQueueOrder(one, op) < 0)),
+          (other) =>
+            other.id !== op.id &&
+            (other.data.turn || (holdsQueuePosition(other, now) && byQueueOrder(other, op) < 0)),
         )
         .toSorted(byQueueOrder)
         .map(pendingCopyOf)

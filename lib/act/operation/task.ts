@@ -165,7 +165,7 @@ function expectedDurationMs(
   task: TaskRecord,
   work: TaskRequest['work'],
 ): number | null {
-  const verb = (['dump', 'restore'] as const).find((one) => isTask(task, one));
+  const verb = (['dump', 'restore'] as const).find((kind) => isTask(task, kind));
   if (work === undefined || verb === undefined) return null;
   const { node, guest: type } = task;
   return estimatorFromJournals(context).task({ ...work, verb, node, type, container: context.op.container });

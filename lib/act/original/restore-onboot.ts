@@ -103,6 +103,6 @@ export async function startUnguarded(
 
 /** The note without this operation; null: no other operation relies on it. */
 function noteWithoutOperation({ was, by }: OnbootNote, operation: string): OnbootNote | null {
-  const others = by.filter((one) => one !== operation);
+  const others = by.filter((id) => id !== operation);
   return others.length === 0 ? null : { was, by: others };
 }

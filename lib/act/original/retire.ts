@@ -104,7 +104,7 @@ export async function guardSuperseded(
   const seen = copiesOf(guest, observation, state.read().containers[guest.name]);
   const message: StepNote[] = [];
   // A copy that is still in the phase `restored` has no autostart.
-  for (const old of seen.superseded.filter((one) => one.phase !== 'restored' && isMeant(one))) {
+  for (const old of seen.superseded.filter((copy) => copy.phase !== 'restored' && isMeant(copy))) {
     const view = observation.clusters[old.cluster];
     if (view === undefined) throw new FailedError(`cluster ${old.cluster} can't be seen`);
     if (apiResponds(view, old.node)) continue;

@@ -24,14 +24,14 @@ export async function unreachableCopies(
   const state = context.state.read();
   const record = state.containers[guest.name];
   const unreachable = allCopies(copiesOf(guest, observation, record)).filter(
-    (one) =>
-      !isSameLocation(one, current) &&
-      !apiResponds(observation.clusters[one.cluster], one.node) &&
-      !isUnstarted(one, record),
+    (copy) =>
+      !isSameLocation(copy, current) &&
+      !apiResponds(observation.clusters[copy.cluster], copy.node) &&
+      !isUnstarted(copy, record),
   );
   const known = { observation, probes: [], inventory, state, now: runtime.clock.now() };
   const proven = unreachable.filter((copy) => isProofSufficient(proofOf({ ...known, copy }), guest.failover));
-  return { proven, unproven: unreachable.filter((one) => !proven.includes(one)) };
+  return { proven, unproven: unreachable.filter((copy) => !proven.includes(copy)) };
 }
 
 /**
@@ -42,5 +42,5 @@ export async function blockOlderCopies(context: OperationContext, current: Copy)
   if (current.epoch === 0) return;
   const { proven } = await unreachableCopies(context, current);
   if (proven.length > 0)
-    await guardSuperseded(context, (old) => proven.some((one) => isSameLocation(one, old)));
+    await guardSuperseded(context, (old) => proven.some((copy) => isSameLocation(copy, old)));
 }

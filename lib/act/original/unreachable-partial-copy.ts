@@ -30,9 +30,9 @@ export function copiesThatMayTakeOver(
   observation: Observation,
 ): readonly Copy[] {
   const record = context.state.read().containers[guest.name];
-  return pending.filter((one) => {
-    if (isUnstarted(one, record)) return false;
-    return !isOperationAbandoned(context, one) || proofAt(context, guest, one, observation).level < 3;
+  return pending.filter((copy) => {
+    if (isUnstarted(copy, record)) return false;
+    return !isOperationAbandoned(context, copy) || proofAt(context, guest, copy, observation).level < 3;
   });
 }
 

@@ -38,7 +38,7 @@ export function recordAvailability(
   if (seen.length === 0) return;
   try {
     updateDay(state.local, at, (day) => {
-      for (const one of seen) addSample(day, one, at, answeredAt);
+      for (const sample of seen) addSample(day, sample, at, answeredAt);
     });
   } catch (error) {
     if (!(error instanceof StateError)) throw error;

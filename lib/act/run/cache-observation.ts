@@ -120,7 +120,7 @@ type KnownNodes = State['clusters'][string]['nodes'];
  */
 export function updateKnownNodes({ nodes, endpoints }: ClusterView, before: KnownNodes = []): KnownNodes {
   return nodes.map(({ name, ip = null }) => {
-    const known = before.find((one) => one.name === name)?.endpoint;
+    const known = before.find((cached) => cached.name === name)?.endpoint;
     const endpoint = endpoints.find(
       (candidate) => candidate.node === name || (candidate.node === null && candidate.endpoint === known),
     )?.endpoint;

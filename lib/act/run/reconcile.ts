@@ -66,7 +66,7 @@ export function reconcileFindings(
       const isComplete = detail !== undefined && !isHalfRestored(detail);
       return isAttempt(old, state.containers[guest.name]) && !isComplete;
     });
-    for (const old of copies.superseded.filter((one) => !remains.includes(one))) {
+    for (const old of copies.superseded.filter((copy) => !remains.includes(copy))) {
       const locked = staleLockFinding(context, guest, old, observation);
       const back = locked?.act == null ? returnedCopyFinding(guest, copies, old, observation) : null;
       // The QEMU that a backup leaves of a virtual machine may hold all its memory.
@@ -78,21 +78,21 @@ export function reconcileFindings(
     const standbys = Object.values(observation.clusters)
       .flatMap((view) => view.standbys ?? [])
       .filter((standby) => standby.container === guest.name);
-    for (const one of [...(current === null ? [] : [current]), ...pending, ...kept, ...standbys]) {
-      const locked = staleLockFinding(context, guest, one, observation);
+    for (const copy of [...(current === null ? [] : [current]), ...pending, ...kept, ...standbys]) {
+      const locked = staleLockFinding(context, guest, copy, observation);
       if (locked !== null) found.push(locked);
     }
     const counting = copiesThatMayTakeOver(context, guest, copies, observation);
     // Nobody can delete a copy that a backup has locked.
-    const isFree = (one: Copy): boolean => !mayBeBackupLock(detailOfCopy(observation, one)?.lock);
-    for (const one of [...pending, ...remains].filter(isFree)) {
-      const down = counting.includes(one)
-        ? keptStoppedFinding(context, guest, copies, one, observation)
+    const isFree = (copy: Copy): boolean => !mayBeBackupLock(detailOfCopy(observation, copy)?.lock);
+    for (const copy of [...pending, ...remains].filter(isFree)) {
+      const down = counting.includes(copy)
+        ? keptStoppedFinding(context, guest, copies, copy, observation)
         : null;
-      found.push(down ?? unstartedCopyFinding(context, guest, one, observation));
+      found.push(down ?? unstartedCopyFinding(context, guest, copy, observation));
     }
-    for (const one of kept.filter(isFree)) {
-      const finding = reusableCopyFinding(context, assessment, one, observation);
+    for (const copy of kept.filter(isFree)) {
+      const finding = reusableCopyFinding(context, assessment, copy, observation);
       if (finding !== null) found.push(finding);
     }
     const guard = leftoverGuardFinding(guest, { ...copies, pending: counting }, observation);

@@ -40,7 +40,7 @@ const MESSAGE_REWRITES: readonly MessageRewrite[] = [
   [/^Missing argument values?: (.+)$/, ([, name = '']) => `--${name} needs a value`],
   [
     /^Arguments (\S+) and (\S+) are mutually exclusive$/,
-    ([, one = '', other = '']) => `--${one} and --${other} don't go together`,
+    ([, flag = '', other = '']) => `--${flag} and --${other} don't go together`,
   ],
   [
     /^Invalid values: Argument: (\S+), Given: (.+?), Choices: (.+)$/,

@@ -58,7 +58,7 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
         restartedAt: null,
         // The person has looked at the container, so the last backup from before the outage is not needed any more.
         ...(record.kept !== undefined && record.verdict?.kind === 'healthy'
-          ? { kept: record.kept.map((one) => ({ ...one, released: true as const })) }
+          ? { kept: record.kept.map((backup) => ({ ...backup, released: true as const })) }
           : {}),
         current: args.forgetCopy ? null : record.current,
       };

@@ -37,7 +37,7 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
     .map((guest) => ({ ...guest, written: args.write && write(inventory, guest) }));
   if (args.json) io.out(toJson(moved));
   else {
-    for (const one of moved) printOut(io, sentence(inventory, one));
+    for (const move of moved) printOut(io, sentence(inventory, move));
     if (moved.length === 0) printOut(io, 'every guest that is seen is at home');
   }
   return moved.length === 0 ? EXIT.ok : EXIT.unhealthy;

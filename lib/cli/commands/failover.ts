@@ -46,9 +46,9 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
     throw new UsageError('something is missing: proxwarden failover NAME, or --node NODE');
   if (name !== undefined && args.node !== undefined)
     throw new InputError('--node NODE stands for all that is down there: leave the names out');
-  const one = FOR_ONE.find((flag) => args[flag] !== undefined);
-  if (second !== undefined && one !== undefined)
-    throw new InputError(`--${one} is for one guest, and you have named ${listed(names)}`);
+  const singleGuestFlag = FOR_ONE.find((flag) => args[flag] !== undefined);
+  if (second !== undefined && singleGuestFlag !== undefined)
+    throw new InputError(`--${singleGuestFlag} is for one guest, and you have named ${listed(names)}`);
   if (args.confirmOff !== undefined && args.dryRun)
     throw new InputError('--confirm-off records a confirmation, so it cannot be combined with --dry-run');
   const session = await openSession(args, invocation, {

@@ -34,7 +34,7 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
   const inventory = loadInventory(inventoryDir(args, invocation), { env });
   if (args.against !== undefined) {
     const { io, runtime, signal, cwd } = invocation;
-    const side = (one: Inventory) => ({ inventory: one, programs: programDigests(one) });
+    const side = (version: Inventory) => ({ inventory: version, programs: programDigests(version) });
     const before = await readInventoryVersion(
       { version: args.against, flag: '--against', dir: inventory.dir, cwd },
       runtime,

@@ -73,7 +73,7 @@ async function decideAgain(session: Session, { request, requests }: Plan): Promi
   if (requests === undefined) return decideNow(session);
   return decideRequests(
     session,
-    requests.map((one) => [requireGuest(inventory, one.container), one]),
+    requests.map((wanted) => [requireGuest(inventory, wanted.container), wanted]),
   );
 }
 

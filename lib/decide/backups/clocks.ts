@@ -31,7 +31,7 @@ export function clusterClock(
   const sorted = aheads.toSorted((a, b) => a - b);
   const aheadMs = sorted[Math.floor(sorted.length / 2)];
   if (aheadMs === undefined || Math.abs(aheadMs) < SIGNIFICANT_OFFSET_MS) return null;
-  const agreeing = sorted.filter((one) => Math.abs(one - aheadMs) <= AGREE_MS);
+  const agreeing = sorted.filter((skew) => Math.abs(skew - aheadMs) <= AGREE_MS);
   const isYounger = made.some((at) => at > now + aheadMs + AGREE_MS);
   return { aheadMs, isSure: agreeing.length >= 2 && agreeing.length * 2 > sorted.length && !isYounger };
 }

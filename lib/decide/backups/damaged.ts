@@ -87,7 +87,7 @@ const NEIGHBOURS = 4;
  * isn't, or there are fewer than two neighbours.
  */
 export function suspiciousSize(backup: BackupView, all: readonly BackupView[]): string | null {
-  const distance = (one: BackupView): number => Math.abs(one.at - backup.at);
+  const distance = (other: BackupView): number => Math.abs(other.at - backup.at);
   const sizes = all
     .filter(
       (b) =>

@@ -85,7 +85,7 @@ export function backupListProblem(
   { cluster }: Pick<Copy, 'cluster'>,
 ): string | null {
   const { storage } = guestForCluster(guest, cluster).backup;
-  return unlisted.find((one) => one.cluster === cluster && one.storage === storage)?.why ?? null;
+  return unlisted.find((entry) => entry.cluster === cluster && entry.storage === storage)?.why ?? null;
 }
 
 /** Why the next backup of that copy does not fit onto the storage (`0 B free, and …`); null: it fits, or nobody knows. */

@@ -54,11 +54,11 @@ function coverageGapOf({ guest, copy }: GuestWithCopy, enabled: readonly BackupJ
   if (enabled.some((job) => coveredVmids(job).includes(copy.vmid) && (job.node ?? copy.node) === copy.node))
     return null;
   const found = enabled.flatMap((job) => {
-    const ours = coveredVmids(job).flatMap((one) => {
-      const epoch = lowestEpochOf(guest, guest.cluster, one);
-      return epoch === null ? [] : [{ one, epoch }];
+    const ours = coveredVmids(job).flatMap((covered) => {
+      const epoch = lowestEpochOf(guest, guest.cluster, covered);
+      return epoch === null ? [] : [{ vmid: covered, epoch }];
     });
-    const known = ours.toSorted((a, b) => a.epoch - b.epoch)[0]?.one;
+    const known = ours.toSorted((a, b) => a.epoch - b.epoch)[0]?.vmid;
     return known === undefined ? [] : [{ guest, copy, job, known }];
   });
   return found.find(({ job }) => job.storage === guest.backup.storage) ?? found[0] ?? null;

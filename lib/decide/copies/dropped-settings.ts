@@ -53,7 +53,9 @@ function droppedSettings(before: ArchivedConfig, now: ArchivedConfig, asRoot: bo
     ...before.mounts
       .filter(({ key, kind }) => kind !== 'volume' && !taken.has(key))
       .map((mount) => ({ key: mount.key, value: mountValue(mount) })),
-    ...before.raw.filter(({ key, value }) => !keptRaw.some((one) => one.key === key && one.value === value)),
+    ...before.raw.filter(
+      ({ key, value }) => !keptRaw.some((line) => line.key === key && line.value === value),
+    ),
   ];
 }
 

@@ -186,40 +186,40 @@ function listsVmid(view: ClusterView, { node, vmid }: Pick<Copy, 'node' | 'vmid'
 }
 
 /** The state's record of a copy that an operation of ours restored, gave up and could not delete. The copy before it wins. */
-export function attemptOf(one: Copy, record: Attempts | undefined): AbandonedCopy | undefined {
+export function attemptOf(copy: Copy, record: Attempts | undefined): AbandonedCopy | undefined {
   return attemptsOf(record).find(
     (attempt) =>
-      one.phase === 'restored' &&
-      one.operation === attempt.operation &&
-      one.epoch === attempt.epoch &&
-      isSameLocation(one, attempt),
+      copy.phase === 'restored' &&
+      copy.operation === attempt.operation &&
+      copy.epoch === attempt.epoch &&
+      isSameLocation(copy, attempt),
   );
 }
 
-export function isAttempt(one: Copy, record: Attempts | undefined): boolean {
-  return attemptOf(one, record) !== undefined;
+export function isAttempt(copy: Copy, record: Attempts | undefined): boolean {
+  return attemptOf(copy, record) !== undefined;
 }
 
 /** Whether a copy's start was never requested. It has no autostart either, so it does not keep the current copy stopped. */
-export function isUnstarted(one: Copy, record: Attempts | undefined): boolean {
-  return attemptOf(one, record)?.unstarted === true;
+export function isUnstarted(copy: Copy, record: Attempts | undefined): boolean {
+  return attemptOf(copy, record)?.unstarted === true;
 }
 
 /** Whether the copy's cluster lists a guest with its vmid on its node. */
-export function isListed(one: Copy, observation: Observation): boolean {
-  const view = observation.clusters[one.cluster];
-  return view !== undefined && listsVmid(view, one);
+export function isListed(copy: Copy, observation: Observation): boolean {
+  const view = observation.clusters[copy.cluster];
+  return view !== undefined && listsVmid(view, copy);
 }
 
 /** Whether somebody has started the copy, now or earlier. Then it counts like any other. */
-function wasStarted(one: Copy, observation: Observation): boolean {
-  const view = observation.clusters[one.cluster];
-  const listed = view && guestsAt(view, one.vmid).find(({ node }) => node === one.node);
-  const detail = detailOfCopy(observation, one);
+function wasStarted(copy: Copy, observation: Observation): boolean {
+  const view = observation.clusters[copy.cluster];
+  const listed = view && guestsAt(view, copy.vmid).find(({ node }) => node === copy.node);
+  const detail = detailOfCopy(observation, copy);
   const task = detail?.lastTask ?? null;
   return (
     // A list calls a stopped virtual machine running while a backup saves it.
-    (detail?.status ?? listed?.status) === 'running' || (task !== null && task.endedAt >= one.since)
+    (detail?.status ?? listed?.status) === 'running' || (task !== null && task.endedAt >= copy.since)
   );
 }
 
@@ -229,11 +229,11 @@ function classifyCopies(
   problems: string[],
 ): Omit<Copies, 'kept' | 'unread'> {
   const sorted = found.toSorted((a, b) => b.epoch - a.epoch);
-  for (const [index, one] of sorted.entries()) {
+  for (const [index, copy] of sorted.entries()) {
     const next = sorted[index + 1];
-    if (next !== undefined && next.epoch === one.epoch)
+    if (next !== undefined && next.epoch === copy.epoch)
       problems.push(
-        `two copies of ${name} have the epoch ${one.epoch}: ${copyName(one, cluster)} and ${copyName(next, cluster)}`,
+        `two copies of ${name} have the epoch ${copy.epoch}: ${copyName(copy, cluster)} and ${copyName(next, cluster)}`,
       );
   }
   const current = sorted.find((i) => i.phase !== 'restored') ?? null;

@@ -22,7 +22,7 @@ export function guestOnOwnVmid(
   const listed = view === undefined ? [] : guestsAt(view, vmid);
   const [other] = listed;
   const before = copy ?? known;
-  const guest = before === null ? other : listed.find((one) => isSameKind(one, before));
+  const guest = before === null ? other : listed.find((candidate) => isSameKind(candidate, before));
   if (before === null || guest !== undefined || other === undefined || copy !== undefined || before.epoch > 0)
     return { guest, doubt: null };
   if (apiResponds(view, before.node)) return { guest: other, doubt: null };

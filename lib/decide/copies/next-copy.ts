@@ -68,9 +68,9 @@ export function mayBeLaterCopyVmid(
   // too.
   if (!known && vmids[highest % vmids.length] === vmid) return true;
   for (const epoch of epochsAfter(guest, highest)) {
-    const one = vmidOfEpoch(guest, epoch);
-    if (one === vmid) return true;
-    if (!isVmidOccupied(guest, view, one, highest)) return false;
+    const candidate = vmidOfEpoch(guest, epoch);
+    if (candidate === vmid) return true;
+    if (!isVmidOccupied(guest, view, candidate, highest)) return false;
   }
   return false;
 }

@@ -42,7 +42,7 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
   if (detail?.lock === 'create' && highest > 0)
     return { is: null, doubt: `${what} is being made right now, perhaps by another runner` };
   const [latest] = [...named, ...(detail === undefined ? copiesKnownFromBackups(input) : [])]
-    .filter((one) => one.epoch > highest)
+    .filter((copy) => copy.epoch > highest)
     .toSorted((a, b) => b.epoch - a.epoch || b.since - a.since);
   if (latest === undefined) return { is: original, doubt: null };
   if (detail === undefined && isSameLocation(latest, at)) return { is: latest, doubt: null };

@@ -101,7 +101,7 @@ export function unreadableConfigProblems(
   if (unread.size === 0) return [];
   const superseded = supersededLocations(guest.name, observation);
   return [...unread.values()].flatMap(({ node, vmid }) => {
-    const before = superseded.some((one) => isSameLocation(one, { cluster, node, vmid }));
+    const before = superseded.some((copy) => isSameLocation(copy, { cluster, node, vmid }));
     const what = `${guestLabel({ vmid, type })} on ${node}`;
     // In another cluster the vmid doesn't tell the copy's epoch.
     if (cluster !== guest.cluster)

@@ -23,7 +23,7 @@ export function reusableCopies({
   readonly record: Attempts;
 }): readonly Copy[] {
   return copies.kept.filter(
-    (one) => isAttempt(one, record) && apiResponds(observation.clusters[one.cluster], one.node),
+    (copy) => isAttempt(copy, record) && apiResponds(observation.clusters[copy.cluster], copy.node),
   );
 }
 

@@ -45,8 +45,8 @@ export function updateOutages(before: GuestState, after: GuestState, around: Out
     was !== null && current !== null && (was.vmid !== current.vmid || was.node !== current.node);
   if (held || isMoved || verdict === null) return [];
   const recent = (before.outages ?? []).filter((outage) => isRecent(outage, now));
-  const open = recent.find((one) => one.open === true);
-  const others = recent.filter((one) => one !== open);
+  const open = recent.find((outage) => outage.open === true);
+  const others = recent.filter((outage) => outage !== open);
   // An inconclusive run has seen neither an outage nor its end.
   if (verdict.kind === 'inconclusive') return recent;
   if (verdict.kind === 'stopped-by-hand') return others;

@@ -27,7 +27,7 @@ export function bootOrder(
       ? nodesThatMissedFailover(record, state).map((node) => ({ guest, node }))
       : [],
   );
-  const outdated = nodes.filter((node) => missed.some((one) => one.node === node));
+  const outdated = nodes.filter((node) => missed.some((entry) => entry.node === node));
   const others = nodes.filter((node) => !outdated.includes(node));
   const up = poweredNodes(state, view);
   const isUp = (node: string): boolean => up.includes(`${cluster}/${node}`);

@@ -62,9 +62,9 @@ function bootingNode(
 ): Booting | null {
   // A stand-alone node counts together with all those that its containers may go to.
   const nodes = (view.standalone ? viewsOf(guest, observation, record) : [view]).flatMap((v) =>
-    v.nodes.map((one) => ({ ...one, bootedAt: bootedAt(v, one) })),
+    v.nodes.map((member) => ({ ...member, bootedAt: bootedAt(v, member) })),
   );
-  const boots = nodes.flatMap((one) => (one.online ? [one.bootedAt] : []));
+  const boots = nodes.flatMap((member) => (member.online ? [member.bootedAt] : []));
   const enough = Math.min(Math.floor(nodes.length / 2), boots.length - 1);
   const since = boots.toSorted((a, b) => a - b)[enough];
   const seenAt = state.lastSeenOnline[`${cluster}/${node}`] ?? -Infinity;

@@ -36,7 +36,7 @@ export function clusterDownAlert(
     const at = poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0);
     return at === null ? [] : [{ name, at }];
   });
-  const others = nodes.flatMap(({ name }) => (off.some((one) => one.name === name) ? [] : [name]));
+  const others = nodes.flatMap(({ name }) => (off.some((fenced) => fenced.name === name) ? [] : [name]));
   const switched = off.map(
     ({ name, at }) => `; ProxWarden has switched ${name} off ${formatAgo(at, observation.at)}`,
   );

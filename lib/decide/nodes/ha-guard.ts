@@ -67,7 +67,7 @@ export function isGuardEnforced(view: Pick<ClusterView, 'version' | 'nodes'>): b
 
 function versionsOf({ version, nodes }: Pick<ClusterView, 'version' | 'nodes'>): string[] {
   const all = [version, ...nodes.map((node) => node.version?.text)];
-  return [...new Set(all.filter((one) => one !== null && one !== undefined))].toSorted();
+  return [...new Set(all.filter((value) => value !== null && value !== undefined))].toSorted();
 }
 
 /** The parts of a guard of ours, also of one that is half-made or half-removed. */
@@ -91,12 +91,12 @@ export function findGuard(
         haRule.rule === migratedRule(name) && haRule.resources.some((sid) => isHaSidOf(sid, original.vmid)),
     ) ??
     null;
-  const found = ha.find((one) => isHaSidOf(one.sid, original.vmid));
+  const found = ha.find((resource) => isHaSidOf(resource.sid, original.vmid));
   const ours =
     found !== undefined &&
     (found.group === name || (found.group === null && (rule !== null || hasGuardComment(found))));
   const entry = ours ? found : null;
-  const needed = ha.some((one) => one.group === name && one !== entry);
+  const needed = ha.some((resource) => resource.group === name && resource !== entry);
   const group = needed ? undefined : haGroups.find((haGroup) => haGroup.group === name);
   if (entry === null && rule === null && group === undefined) return null;
   return { entry, rule, group: group ?? null };

@@ -29,7 +29,7 @@ export function fenceDoubt(state: FenceHistory, view: ClusterView, node: string)
     return { why: alarmText(state, [place, ...known.others], known.at), others: known.others };
   const found = newCollateralLosses(state, view).find((all) => all.includes(place));
   if (found !== undefined)
-    return { why: collateralText(found), others: found.filter((one) => one !== place) };
+    return { why: collateralText(found), others: found.filter((key) => key !== place) };
   if (known === null) return null;
   const why = hasMisreported(state, place)
     ? `the fence of ${node} reported off while ${node} responded`
@@ -93,7 +93,7 @@ export function clearAlarmIfConfirmed(kept: WrongPlugState, place: string): void
   const alarm = suspicionOf(kept, place);
   if (alarm === null || !alarm.others.every((other) => (kept.fenceConfirmed[other]?.at ?? 0) >= alarm.at))
     return;
-  for (const one of [place, ...alarm.others]) markSuspect(kept, one, alarm.at, []);
+  for (const key of [place, ...alarm.others]) markSuspect(kept, key, alarm.at, []);
 }
 
 /**
@@ -109,7 +109,7 @@ function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
     delete kept.fenceConfirmed[other];
   }
   markSuspect(kept, place, alarm.at, []);
-  const nodes = [place, ...alarm.others].map((one) => parseNodeKey(one).node);
+  const nodes = [place, ...alarm.others].map((key) => parseNodeKey(key).node);
   return [
     `${nodes[0] ?? ''} is back: the fences of ${listed(nodes)} count again once \`proxwarden rehearse\` has seen each of them take its own node down`,
   ];
@@ -141,8 +141,8 @@ export function isSuspicionKey(key: string): boolean {
 
 /** Forgets everything known about a node's fences, and suspects them. */
 function markSuspect({ takesDown }: WrongPlugState, place: string, at: number, all: readonly string[]): void {
-  const others = all.filter((one) => one !== place);
-  takesDown[place] = Object.fromEntries((others.length === 0 ? [place] : others).map((one) => [one, at]));
+  const others = all.filter((key) => key !== place);
+  takesDown[place] = Object.fromEntries((others.length === 0 ? [place] : others).map((key) => [key, at]));
 }
 
 type Node = ClusterView['nodes'][number];

@@ -115,10 +115,10 @@ export function startObjections(input: StartInput): Objection[] {
           `another runner has asked ${copyName(i, guest.cluster)} to start (${i.operation ?? '?'})`,
         ),
       ),
-    ...views.flatMap((one) =>
-      orphansOf(guest, one).map(({ node, vmid, type }) =>
+    ...views.flatMap((otherView) =>
+      orphansOf(guest, otherView).map(({ node, vmid, type }) =>
         definiteObjection(
-          `netstat of ${targetLabel({ cluster: one.cluster, node }, guest.cluster)} shows ${guestLabel({ vmid, type })}, which has no config there: it runs as an orphan`,
+          `netstat of ${targetLabel({ cluster: otherView.cluster, node }, guest.cluster)} shows ${guestLabel({ vmid, type })}, which has no config there: it runs as an orphan`,
         ),
       ),
     ),
@@ -147,7 +147,7 @@ function rivalsOf({ guest, copy, from, takenAt, observation, state }: StartInput
   if (takenAt === undefined) return [];
   const cached = state.containers[guest.name];
   return allCopies(copiesOf(guest, observation, cached, { makers: true })).filter(
-    (one) => one.epoch > (from?.epoch ?? 0) && !isSameLocation(one, copy) && !isAttempt(one, cached),
+    (other) => other.epoch > (from?.epoch ?? 0) && !isSameLocation(other, copy) && !isAttempt(other, cached),
   );
 }
 

@@ -31,11 +31,11 @@ export function usableStandbys(
   );
   if (found.length === 0)
     return { ready: [], unused: [{ what: 'a standby', why: whyNoStandby(view, target) }] };
-  const checked = found.map((one) => ({ one, why: whyStandbyUnusable(one, macs) }));
+  const checked = found.map((standby) => ({ standby, why: whyStandbyUnusable(standby, macs) }));
   return {
-    ready: checked.flatMap(({ one, why }) => (why === null ? [one] : [])).toSorted(newestFirst),
-    unused: checked.flatMap(({ one, why }) =>
-      why === null ? [] : [{ what: standbyName(one, cluster), why }],
+    ready: checked.flatMap(({ standby, why }) => (why === null ? [standby] : [])).toSorted(newestFirst),
+    unused: checked.flatMap(({ standby, why }) =>
+      why === null ? [] : [{ what: standbyName(standby, cluster), why }],
     ),
   };
 }

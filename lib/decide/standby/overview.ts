@@ -25,8 +25,11 @@ type StandbyBlocker = (standby: KnownStandby) => string | null;
 export function blockerFromLocks(
   locked: readonly Pick<ObservedStandby, 'cluster' | 'vmid' | 'lock'>[],
 ): StandbyBlocker {
-  return (one) =>
-    lockText(one, locked.find(({ cluster, vmid }) => cluster === one.cluster && vmid === one.vmid)?.lock);
+  return (standby) =>
+    lockText(
+      standby,
+      locked.find(({ cluster, vmid }) => cluster === standby.cluster && vmid === standby.vmid)?.lock,
+    );
 }
 
 /** By the clusters' own lists. `saved`: also while a backup is being made of it, which is soon over. */
@@ -34,23 +37,23 @@ export function blockerFromObservation(
   clusters: Readonly<Record<string, ClusterView>> = {},
   { saved = true }: { readonly saved?: boolean } = {},
 ): StandbyBlocker {
-  return (one) => {
-    const view = clusters[one.cluster];
+  return (standby) => {
+    const view = clusters[standby.cluster];
     // The record may be newer than the lists.
-    if (view?.via == null || one.at >= view.at) return null;
-    const node = view.nodes.find(({ name }) => name === one.node);
-    if (node?.online === false) return `${one.node} is offline, so no failover can start it now`;
-    const there = guestsAt(view, one.vmid)[0];
-    const name = `${guestLabel(one)} on ${one.node}`;
+    if (view?.via == null || standby.at >= view.at) return null;
+    const node = view.nodes.find(({ name }) => name === standby.node);
+    if (node?.online === false) return `${standby.node} is offline, so no failover can start it now`;
+    const there = guestsAt(view, standby.vmid)[0];
+    const name = `${guestLabel(standby)} on ${standby.node}`;
     if (there === undefined) return `${name} is gone`;
-    if (there.lock !== null) return saved || there.lock !== 'backup' ? lockText(one, there.lock) : null;
+    if (there.lock !== null) return saved || there.lock !== 'backup' ? lockText(standby, there.lock) : null;
     return there.status === 'running' ? `${name} runs, so no failover can take it now` : null;
   };
 }
 
-function lockText(one: KnownStandby, lock: string | null | undefined): string | null {
+function lockText(standby: KnownStandby, lock: string | null | undefined): string | null {
   if (lock == null) return null;
-  return `${guestLabel(one)} on ${one.node} is locked (${lock}), so no failover can start it now`;
+  return `${guestLabel(standby)} on ${standby.node} is locked (${lock}), so no failover can start it now`;
 }
 
 /**
@@ -78,17 +81,17 @@ export function standbyOverview(
       .filter((standby) => standby.container === container)
       .toSorted((a, b) => b.backupAt - a.backupAt);
     const waiting = own.filter(({ kept }) => kept === null);
-    const ready = waiting.find((one) => blocker(one) === null) ?? null;
+    const ready = waiting.find((standby) => blocker(standby) === null) ?? null;
     const problem = wanted.includes(container)
       ? (refreshed[container]?.problem ?? (waiting.length === 0 ? none(container) : null))
       : 'the inventory wants none';
     return {
       container,
       ready,
-      others: own.filter((one) => one !== ready),
+      others: own.filter((standby) => standby !== ready),
       notes: [
         ...(problem === null ? [] : [problem]),
-        ...waiting.flatMap((one) => blocker(one) ?? []),
+        ...waiting.flatMap((standby) => blocker(standby) ?? []),
         ...own.flatMap(({ vmid, node, kept, type }) =>
           kept === null ? [] : [`${guestLabel({ vmid, type })} on ${node} is left alone: ${kept}`],
         ),

@@ -125,8 +125,8 @@ const all = z
   .min(2)
   .max(8)
   .transform((of, context): FenceConfig => {
-    const duplicateIndex = of.findIndex((one, index) =>
-      of.slice(0, index).some((other) => isDeepStrictEqual(one, other)),
+    const duplicateIndex = of.findIndex((candidate, index) =>
+      of.slice(0, index).some((other) => isDeepStrictEqual(candidate, other)),
     );
     return duplicateIndex < 0
       ? { driver: 'all', of }
@@ -150,7 +150,7 @@ export const fence = z.union([
     .meta({ enum: ['manual', ...SIMPLE_DRIVERS] })
     .transform((value, context): FenceConfig => {
       if (value === 'manual') return { driver: 'manual', validMs: MANUAL_VALID_MS };
-      const simpleDriver = SIMPLE_DRIVERS.find((one) => one === value);
+      const simpleDriver = SIMPLE_DRIVERS.find((driver) => driver === value);
       if (simpleDriver !== undefined) return { driver: simpleDriver };
       return f.refuse(
         context,

@@ -159,7 +159,7 @@ const email = f
     password: f.secretRef.optional().describe('env:NAME or file:PATH, never the password itself.'),
     from: address.describe('Address of the sender. Required.').meta({ written: ['proxwarden@example.org'] }),
     to: z
-      .union([address.transform((one) => [one]), z.array(address).min(1).max(50)])
+      .union([address.transform((recipient) => [recipient]), z.array(address).min(1).max(50)])
       .describe('Who gets it: one address, or a list. Required.')
       .meta({ written: ['me@example.org'] }),
   })

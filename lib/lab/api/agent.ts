@@ -40,7 +40,7 @@ async function ping(call: Call): Promise<unknown> {
 
 async function interfaces(call: Call): Promise<unknown> {
   const { mac, disk } = await answering(call);
-  const one = (name: string, hardware: string, cidrs: readonly string[]): unknown => ({
+  const networkInterface = (name: string, hardware: string, cidrs: readonly string[]): unknown => ({
     name,
     'hardware-address': hardware,
     'ip-addresses': cidrs.map((cidr) => {
@@ -51,8 +51,9 @@ async function interfaces(call: Call): Promise<unknown> {
     statistics: { 'rx-bytes': 0, 'tx-bytes': 0 },
   });
   const address = disk?.content.system?.address;
-  const card = mac === null ? [] : [one('eth0', mac.toLowerCase(), address === undefined ? [] : [address])];
-  return { result: [one('lo', '00:00:00:00:00:00', ['127.0.0.1/8', '::1/128']), ...card] };
+  const card =
+    mac === null ? [] : [networkInterface('eth0', mac.toLowerCase(), address === undefined ? [] : [address])];
+  return { result: [networkInterface('lo', '00:00:00:00:00:00', ['127.0.0.1/8', '::1/128']), ...card] };
 }
 
 async function exec(call: Call): Promise<unknown> {

@@ -40,8 +40,8 @@ function reach({ nodes }: World, name: string, onIt: boolean): NodeState {
 
 /** Takes the requests that a node got while it hung, so that they are carried out only once. */
 export function takeBacklog({ backlog }: World, node: string): (() => Promise<unknown>)[] {
-  const mine = backlog.filter((one) => one.node === node).map((one) => one.work);
-  backlog.splice(0, backlog.length, ...backlog.filter((one) => one.node !== node));
+  const mine = backlog.filter((entry) => entry.node === node).map((entry) => entry.work);
+  backlog.splice(0, backlog.length, ...backlog.filter((entry) => entry.node !== node));
   return mine;
 }
 

@@ -134,7 +134,7 @@ function listGroups(call: Call): unknown {
 
 /** The nodes of `pve2:1,pve3`, without the priorities. */
 export function nodesOf(text: string): string[] {
-  return splitList(text).map((one) => one.split(':')[0] ?? one);
+  return splitList(text).map((item) => item.split(':')[0] ?? item);
 }
 
 function groupEntry(group: HaGroup): Record<string, unknown> {

@@ -159,7 +159,7 @@ function formatProblem(rule: Rule, value: string): string | null {
         : 'invalid characters in tag';
     case 'pve-storage-content':
     case 'pve-storage-content-list': {
-      const wrong = splitList(value).find((one) => !CONTENT_TYPES.has(one));
+      const wrong = splitList(value).find((item) => !CONTENT_TYPES.has(item));
       return wrong === undefined ? null : `invalid content type '${wrong}'`;
     }
     case 'pve-storage-id':
@@ -175,7 +175,7 @@ function formatProblem(rule: Rule, value: string): string | null {
     case 'pve-node':
       return NODE_NAME.test(value) ? null : 'value does not look like a valid node name';
     case 'pve-ha-node-list':
-      return splitList(value).every((one) => NODE_NAME.test(one.replace(/:\d+$/, '')))
+      return splitList(value).every((item) => NODE_NAME.test(item.replace(/:\d+$/, '')))
         ? null
         : 'value does not look like a valid node name';
     case 'pve-volume-id':
@@ -187,7 +187,7 @@ function formatProblem(rule: Rule, value: string): string | null {
         ? null
         : 'value does not look like a valid DNS name';
     case 'pve-ha-resource-id-list':
-      return splitList(value).every((one) => /^(ct|vm):[1-9]\d{2,8}$/.test(one))
+      return splitList(value).every((item) => /^(ct|vm):[1-9]\d{2,8}$/.test(item))
         ? null
         : `unable to parse HA resource '${value}'`;
     case 'pve-ha-resource-or-vm-id':
@@ -201,7 +201,7 @@ function formatProblem(rule: Rule, value: string): string | null {
 
 const NODE_NAME = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/i;
 
-const KEEP = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'].map((one) => `keep-${one}`);
+const KEEP = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'].map((period) => `keep-${period}`);
 const DISK = 'acl mountoptions quota replicate ro shared size'.split(' ');
 
 /** The keys of the property strings; `must`: the required keys; `main`: the key whose name may be left out. */

@@ -82,7 +82,7 @@ export class Tickets {
   /** Whether a write is allowed. Any of the user's CSRF tokens will do, not only the one that came with the ticket. */
   #mayWrite(name: string, csrf: string | undefined): boolean {
     return [...this.#issued].some(
-      ([ticket, one]) => one.csrf === csrf && one.user === name && this.#holds(ticket) !== null,
+      ([ticket, issued]) => issued.csrf === csrf && issued.user === name && this.#holds(ticket) !== null,
     );
   }
 }

@@ -30,8 +30,8 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
   const vmid = params.integer('vmid');
   const wanted = (kind: string): boolean =>
     (type === undefined ? true : type === kind) && storage.content.includes(kind);
-  const here = (one: { storage: string; node: string | null }): boolean =>
-    one.storage === storage.id && (one.node === null || one.node === node);
+  const here = (volume: { storage: string; node: string | null }): boolean =>
+    volume.storage === storage.id && (volume.node === null || volume.node === node);
   const entries: Record<string, unknown>[] = [];
   if (wanted('backup'))
     for (const archive of world.storages.archives)

@@ -124,7 +124,7 @@ export class Pmxcfs {
   list(node: string, kind?: Kind): number[] {
     const kinds: readonly Kind[] = kind === undefined ? ['lxc', 'qemu'] : [kind];
     return kinds
-      .flatMap((one) => this.files(`nodes/${node}/${KINDS[one].folder}`))
+      .flatMap((guestKind) => this.files(`nodes/${node}/${KINDS[guestKind].folder}`))
       .flatMap((path) => parseConfigPath(path)?.vmid ?? [])
       .toSorted((x, y) => x - y);
   }

@@ -135,7 +135,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
     })
     .filter(({ node }) => here(node))
     // ProxWarden starts the containers of stand-alone nodes (autostart: proxwarden).
-    .map((one) => ({ ...one, onboot: alone === undefined }));
+    .map((guest) => ({ ...guest, onboot: alone === undefined }));
   const vm = placeOf('homeassistant', shape);
   const address = ownAddress(portBase, vm.vmid);
   // A virtual machine moves only within its cluster.

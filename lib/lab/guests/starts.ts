@@ -38,7 +38,7 @@ export class Starts {
     const { core } = this.#world;
     for (;;) {
       const starting = [...this.#starting].filter(
-        (one) => one.node === node && (vmid === undefined || one.vmid === vmid),
+        (start) => start.node === node && (vmid === undefined || start.vmid === vmid),
       );
       const leftMs = Math.max(0, ...starting.map(({ since }) => this.takesMs() - core.since(since)));
       if (leftMs === 0) return;
@@ -47,6 +47,6 @@ export class Starts {
   }
 
   nodeLost(node: string): void {
-    for (const one of this.#starting) if (one.node === node) this.#starting.delete(one);
+    for (const start of this.#starting) if (start.node === node) this.#starting.delete(start);
   }
 }

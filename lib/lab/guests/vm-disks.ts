@@ -42,5 +42,5 @@ export function isFirmware(key: string): boolean {
 export function bootDisk(config: GuestConfig): [string, string] | undefined {
   const disks = disksOf(config).filter(([key]) => !isFirmware(key));
   const order = /order=([\w;]+)/.exec(config.values.get('boot') ?? '')?.[1]?.split(';') ?? [];
-  return order.flatMap((key) => disks.filter(([one]) => one === key))[0] ?? disks[0];
+  return order.flatMap((key) => disks.filter(([diskKey]) => diskKey === key))[0] ?? disks[0];
 }

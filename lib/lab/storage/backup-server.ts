@@ -47,8 +47,8 @@ export class BackupServers {
 
   /** Sets the state or the role, as a person or fate would. Throws InputError for a word that is not in SERVER_STATES or SERVER_ROLES. */
   set(storage: string, word: string): void {
-    const state = SERVER_STATES.find((one) => one === word);
-    const role = SERVER_ROLES.find((one) => `Datastore${one}` === word);
+    const state = SERVER_STATES.find((known) => known === word);
+    const role = SERVER_ROLES.find((known) => `Datastore${known}` === word);
     if (state === undefined && role === undefined)
       throw new InputError(`a backup server is never ${word}: ${SERVER_STATES.join(', ')}`);
     if (state !== undefined) this.#states.set(storage, { state, since: this.#core.now() });

@@ -223,8 +223,8 @@ export class Storages {
       isThick(storage, disk.volid)
         ? disk.sizeMiB
         : disk.content.usedMiB * (when === 'now' ? (this.filling.get(disk)?.() ?? 1) : 1);
-    const here = (one: { storage: string; node: string | null }): boolean =>
-      one.storage === storage.id && (one.node === null || one.node === node);
+    const here = (volume: { storage: string; node: string | null }): boolean =>
+      volume.storage === storage.id && (volume.node === null || volume.node === node);
     const disks = this.disks.filter(here).reduce((sum, disk) => sum + taken(disk) * MIB, 0);
     const archives = this.archives.filter(here).reduce((sum, archive) => sum + archive.size, 0);
     return Math.round(4 * MIB + disks + archives);

@@ -166,7 +166,7 @@ export function finish(
   if (!request.remove || most === null) return;
   worker.log(`INFO: prune older backups with retention: ${storage.pruneBackups ?? ''}`);
   const gone = unprotected(storages, storage, vmid).slice(most);
-  for (const one of gone) storages.removeArchive(one);
+  for (const pruned of gone) storages.removeArchive(pruned);
   worker.log(
     `INFO: pruned ${gone.length} backup(s)${gone.length > 0 ? ' not covered by keep-retention policy' : ''}`,
   );

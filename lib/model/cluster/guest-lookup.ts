@@ -22,15 +22,15 @@ class VmidIndex<T extends { readonly vmid: number }> {
 
   at(list: readonly T[], vmid: number): readonly T[] {
     const key = this.#keyOf(vmid);
-    if (list.length <= LINEAR_SEARCH_MAX) return list.filter((one) => this.#keyOf(one.vmid) === key);
+    if (list.length <= LINEAR_SEARCH_MAX) return list.filter((guest) => this.#keyOf(guest.vmid) === key);
     let index = this.#indices.get(list);
     if (index?.length !== list.length) {
       const byVmid = new Map<number, T[]>();
-      for (const one of list) {
-        const own = this.#keyOf(one.vmid);
+      for (const guest of list) {
+        const own = this.#keyOf(guest.vmid);
         const there = byVmid.get(own);
-        if (there === undefined) byVmid.set(own, [one]);
-        else there.push(one);
+        if (there === undefined) byVmid.set(own, [guest]);
+        else there.push(guest);
       }
       index = { length: list.length, byVmid };
       this.#indices.set(list, index);

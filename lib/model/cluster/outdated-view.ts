@@ -28,7 +28,7 @@ export function outdatedAt(
   view: View | undefined,
   copy: Pick<Copy, 'node' | 'vmid'> | null,
 ): OutdatedEntry | undefined {
-  return view?.outdated?.find((one) => one.copy.node === copy?.node && one.copy.vmid === copy.vmid);
+  return view?.outdated?.find((entry) => entry.copy.node === copy?.node && entry.copy.vmid === copy.vmid);
 }
 
 /** The same, in whichever cluster the copy is. */

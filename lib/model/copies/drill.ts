@@ -59,8 +59,8 @@ export function toDrillRange(number: number): number {
 export function drillVmid(vmid: number, taken: readonly number[]): number | null {
   const there = new Set(taken.filter(isDrillVmid));
   for (let step = 0; step < POOL_STEP; step += 1) {
-    const one = toDrillRange(vmid + step);
-    if (!there.has(one)) return one;
+    const candidate = toDrillRange(vmid + step);
+    if (!there.has(candidate)) return candidate;
   }
   return null;
 }

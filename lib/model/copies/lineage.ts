@@ -136,7 +136,7 @@ export function withoutLineage(description: string): string {
     .split(/\r?\n/)
     .filter(
       (text) =>
-        ![PREFIX, STANDBY_PREFIX, ONBOOT_PREFIX].some((one) => hasPrefix(text, one)) &&
+        ![PREFIX, STANDBY_PREFIX, ONBOOT_PREFIX].some((prefix) => hasPrefix(text, prefix)) &&
         !text.startsWith(SUMMARY_PREFIX),
     )
     .join('\n')

@@ -37,5 +37,5 @@ export function parseOnbootNote(description: string): OnbootNote | null {
   const values = parseNotesLine(description, ONBOOT_PREFIX);
   const [was, by] = [values?.get('was'), values?.get('by')];
   if (by === undefined || (was !== '0' && was !== '1')) return null;
-  return { was: was === '1', by: by.split(ID_SEPARATOR).filter((one) => one !== '') };
+  return { was: was === '1', by: by.split(ID_SEPARATOR).filter((id) => id !== '') };
 }

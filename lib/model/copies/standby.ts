@@ -109,5 +109,5 @@ export function standbyVmids(vmid: number): readonly number[] {
 
 /** The vmid for the next standby; null: none is free. */
 export function standbyVmid(vmid: number, taken: readonly number[]): number | null {
-  return standbyVmids(vmid).find((one) => !taken.includes(one)) ?? null;
+  return standbyVmids(vmid).find((id) => !taken.includes(id)) ?? null;
 }

@@ -109,7 +109,8 @@ export function missingPrivilegeText(raw: string, who: string): string | null {
   const subject = `${isTokenId(who) ? 'token' : 'user'} ${who}`;
   const [, vmid] = /^\/vms\/(\d+)$/.exec(path) ?? [];
   const ofDrill =
-    isDrillVmid(Number(vmid)) && needed.every((one) => privilegesOf('ProxWardenDrill').includes(one));
+    isDrillVmid(Number(vmid)) &&
+    needed.every((privilege) => privilegesOf('ProxWardenDrill').includes(privilege));
   return `${subject} lacks ${needed.join(' or ')} on ${path} — ${ofDrill ? COPY_PRIVILEGES_HINT : grantCommand(path, needed, who)}`;
 }
 

@@ -240,7 +240,7 @@ const TLS_HINT =
 function encode(params: NonNullable<Call['params']>): string {
   const form = new URLSearchParams();
   for (const [key, value] of Object.entries(params))
-    if (typeof value === 'object') for (const one of value) form.append(key, one);
+    if (typeof value === 'object') for (const item of value) form.append(key, item);
     else if (value !== undefined)
       form.append(key, typeof value === 'boolean' ? (value ? '1' : '0') : String(value));
   return form.toString();

@@ -80,8 +80,8 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
   ): Call {
     return { method, path: apiPath, params, what, node: null };
   }
-  async function send(one: Call, options?: CallOptions): Promise<void> {
-    await write(one, z.unknown(), options);
+  async function send(request: Call, options?: CallOptions): Promise<void> {
+    await write(request, z.unknown(), options);
   }
   const changeAcl = (entry: AclEntry, remove: boolean, options?: CallOptions): Promise<void> => {
     const { role, who, propagate } = entry;
@@ -120,11 +120,11 @@ export function createAccounts({ read, write }: Pick<EndpointRotation, 'read' | 
     },
     async acl(options) {
       const reply = await read(getCall('reading the permissions', null, '/access/acl'), AclReply, options);
-      return reply.map(({ roleid, ugid, ...one }) => ({
-        path: one.path,
+      return reply.map(({ roleid, ugid, ...entry }) => ({
+        path: entry.path,
         role: roleid,
         who: ugid,
-        propagate: one.propagate,
+        propagate: entry.propagate,
       }));
     },
     async pools(options) {

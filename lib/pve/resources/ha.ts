@@ -104,5 +104,5 @@ function nodeNames(list: string): string[] {
 /** Whether HA is disarmed, or being disarmed, so that it ignores its entries. */
 export function ignoresEntries(status: z.infer<typeof HaStatusReply>): boolean {
   // Only the mode `freeze` is known to keep them.
-  return status.some((one) => one.type === 'fencing' && (one.resource_mode ?? 'freeze') !== 'freeze');
+  return status.some((entry) => entry.type === 'fencing' && (entry.resource_mode ?? 'freeze') !== 'freeze');
 }

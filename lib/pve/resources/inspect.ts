@@ -150,8 +150,8 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       const call = getCall(`reading the backup defaults of ${node}`, node, where, { storage });
       const paths = (await read(call, schemas.VzdumpDefaultsReply, options))['exclude-path'] ?? [];
       return (typeof paths === 'string' ? paths.split(',') : paths)
-        .map((one) => one.trim())
-        .filter((one) => one !== '');
+        .map((candidate) => candidate.trim())
+        .filter((candidate) => candidate !== '');
     },
     async backupNotes(node, volid, options) {
       const where = path('nodes', node, 'storage', storageOf(volid), 'content', volid);
@@ -212,16 +212,16 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
         schemas.StorageDefinitionsReply,
         options,
       );
-      return reply.map((one) => ({
-        storage: one.storage,
-        type: one.type,
-        shared: one.shared,
-        disabled: one.disable,
-        sparse: one.sparse,
-        retention: retention(one['prune-backups'] ?? ''),
-        encryptionKey: one['encryption-key'] ?? null,
-        maxProtected: one['max-protected-backups'] ?? null,
-        location: locationOf(one),
+      return reply.map((entry) => ({
+        storage: entry.storage,
+        type: entry.type,
+        shared: entry.shared,
+        disabled: entry.disable,
+        sparse: entry.sparse,
+        retention: retention(entry['prune-backups'] ?? ''),
+        encryptionKey: entry['encryption-key'] ?? null,
+        maxProtected: entry['max-protected-backups'] ?? null,
+        location: locationOf(entry),
       }));
     },
     async votes(options) {

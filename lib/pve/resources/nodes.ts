@@ -47,7 +47,7 @@ export function nodeMethods(
         const quorumCall = getCall('reading whether the node has quorum', null, '/cluster/ha/status/current');
         try {
           const haStatus = await rotation.sendTo(endpoint, quorumCall, HaStatusReply, limits);
-          return { ...view, quorate: haStatus.some((one) => one.type === 'quorum' && one.quorate) };
+          return { ...view, quorate: haStatus.some((entry) => entry.type === 'quorum' && entry.quorate) };
         } catch (error) {
           // The endpoint has answered, so it isn't silent; but without this fact it counts as without quorum.
           return { ...view, error: messageOf(error) };

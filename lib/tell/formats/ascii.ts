@@ -28,6 +28,8 @@ export function toAscii(text: string): string {
 /** Whether the locale says UTF-8. If it isn't set, the answer is yes, since most terminals know UTF-8. */
 export function isUtf8(env: Readonly<Record<string, string | undefined>>): boolean {
   // The first variable that is set and not empty counts, as for every program (POSIX).
-  const locale = [env['LC_ALL'], env['LC_CTYPE'], env['LANG']].find((one) => one !== undefined && one !== '');
+  const locale = [env['LC_ALL'], env['LC_CTYPE'], env['LANG']].find(
+    (value) => value !== undefined && value !== '',
+  );
   return locale === undefined || /utf-?8/i.test(locale);
 }

@@ -7,19 +7,19 @@ const LATEST_MS = 8.64e15;
 
 /** The value as JSON; each time `at` in it gets an `atIso` in ISO 8601. `indent` 0: all on one line. */
 export function toJson(value: unknown, indent = 2): string {
-  return JSON.stringify(value, (_, one: unknown) => withDates(one), indent);
+  return JSON.stringify(value, (_, item: unknown) => withDates(item), indent);
 }
 
 function withDates(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(
-    Object.entries(value).flatMap(([key, one]: [string, unknown]) =>
-      MOMENT.test(key) && typeof one === 'number' && Math.abs(one) <= LATEST_MS
+    Object.entries(value).flatMap(([key, item]: [string, unknown]) =>
+      MOMENT.test(key) && typeof item === 'number' && Math.abs(item) <= LATEST_MS
         ? [
-            [key, one],
-            [`${key}Iso`, new Date(one).toISOString()],
+            [key, item],
+            [`${key}Iso`, new Date(item).toISOString()],
           ]
-        : [[key, one]],
+        : [[key, item]],
     ),
   );
 }

@@ -82,7 +82,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         for (const notice of notices) {
           const { key, outage = key } = notice;
           const isKnown = outbox.known.includes(key) || outbox.known.includes(outage);
-          outbox.known.push(...[...new Set([key, outage])].filter((one) => !outbox.known.includes(one)));
+          outbox.known.push(...[...new Set([key, outage])].filter((id) => !outbox.known.includes(id)));
           if (isKnown) continue;
           for (const { name, topics } of targets)
             if (wants(topics, notice))

@@ -22,10 +22,10 @@ export interface MessageGroup<T extends GuestMessage> {
 /** Groups messages whose titles only differ in the container, in the order in which the groups begin. */
 export function groupMessages<T extends GuestMessage>(all: readonly T[]): MessageGroup<T>[] {
   const groups = new Map<string, T[]>();
-  for (const one of all) {
-    const predicate = predicateOf(one);
-    const key = `${predicate === one.title ? '' : '-'}${predicate}`;
-    groups.set(key, [...(groups.get(key) ?? []), one]);
+  for (const message of all) {
+    const predicate = predicateOf(message);
+    const key = `${predicate === message.title ? '' : '-'}${predicate}`;
+    groups.set(key, [...(groups.get(key) ?? []), message]);
   }
   return [...groups.values()].flatMap((group) => {
     const [first] = group;

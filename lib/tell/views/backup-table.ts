@@ -64,7 +64,7 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
   // If there is only one container, its name is known.
   const name = guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase();
-  const one = new Set(rows.map((row) => row.container)).size === 1 ? [name] : [];
+  const onlyGuest = new Set(rows.map((row) => row.container)).size === 1 ? [name] : [];
   return table(
     [name, 'VOLID', 'MADE', 'AGE', 'SIZE', 'OF', 'VERIFIED', 'FLAGS', 'USE'],
     rows.map((row) => [
@@ -85,7 +85,7 @@ export function backupTable(rows: readonly BackupRow[], now: number, columns: nu
       row.verdict,
     ]),
     columns,
-    ['MADE', 'FLAGS', 'VERIFIED', 'OF', 'SIZE', ...one],
+    ['MADE', 'FLAGS', 'VERIFIED', 'OF', 'SIZE', ...onlyGuest],
   );
 }
 

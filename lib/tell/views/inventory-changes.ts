@@ -20,7 +20,7 @@ export function changesSummary(changes: readonly InventoryChange[]): string {
     [count('gains'), 'gain it', 'gains it'],
     [count('changes'), 'keep it with other settings', 'keeps it with other settings'],
   ] as const;
-  const said = parts.flatMap(([n, many, one]) => (n === 0 ? [] : [`${n} ${n === 1 ? one : many}`]));
+  const said = parts.flatMap(([n, many, singular]) => (n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`]));
   const others = count('everything');
   return [
     ...(said.length === 0 ? [] : [said.join(', ')]),

@@ -201,8 +201,8 @@ function isShutDown({ nodeStops }: State, { cluster, node }: Pick<NodeRow, 'clus
 function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'others'>): string {
   const of = (...fates: readonly (NodeFailureOutcome | null)[]): string[] =>
     containers.filter((guest) => fates.includes(guest.ifNodeDies)).map(({ container }) => container);
-  const phrase = (names: readonly string[], one: string, many: string): string[] =>
-    names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? one : many}`];
+  const phrase = (names: readonly string[], singular: string, many: string): string[] =>
+    names.length === 0 ? [] : [`${listed(names)} ${names.length === 1 ? singular : many}`];
   const more = others === null || others === 0 ? [] : [counted(others, 'other guest')];
   const unknown = of(null);
   if (unknown.length > 0 && of('automatic', 'by-hand', 'blocked').length === 0) {

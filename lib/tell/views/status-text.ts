@@ -78,7 +78,7 @@ export function statusNotes(status: Status): string[] {
 /** A line for each node. */
 function homeNotes(back: Status['homeIsBack']): string[] {
   return [...new Set(back.map(({ home }) => home))].map((home) => {
-    const names = back.flatMap((one) => (one.home === home ? [one.container] : []));
+    const names = back.flatMap((entry) => (entry.home === home ? [entry.container] : []));
     return `${parseNodeKey(home).node} is back, the home of ${listed(names)}: \`proxwarden failback ${names.join(' ')}\` takes ${names.length === 1 ? 'it' : 'them'} there`;
   });
 }

@@ -9,8 +9,8 @@ import { format } from 'node:util';
 export default function y18n() {
   return {
     __: (phrase: string, ...values: readonly unknown[]): string => format(phrase, ...values),
-    __n: (one: string, many: string, count: number, ...values: readonly unknown[]): string =>
-      format(count === 1 ? one : many, ...values),
+    __n: (singular: string, many: string, count: number, ...values: readonly unknown[]): string =>
+      format(count === 1 ? singular : many, ...values),
     getLocale: (): string => 'en',
     setLocale: (): void => undefined,
     updateLocale: (): void => undefined,

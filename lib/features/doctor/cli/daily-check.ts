@@ -34,7 +34,7 @@ export async function runDailyCheck(session: Session, result: RunResult): Promis
     });
     // Nobody can predict the fate of a container that is down, so earlier findings stay meanwhile.
     if (result.decisions.some(({ verdict }) => verdict.kind === 'unhealthy'))
-      found.push(...ahead.found.filter(({ key }) => found.every((one) => one.key !== key)));
+      found.push(...ahead.found.filter(({ key }) => found.every((candidate) => candidate.key !== key)));
     const known = new Set(ahead.found.map(({ key }) => key));
     for (const { key, title, text } of found)
       if (!known.has(key))

@@ -38,8 +38,8 @@ export async function runDiagnosis(
         ],
   );
   const access = new Map<string, ClusterAccess>();
-  for (const one of Object.values(inventory.clusters))
-    if (wanted.has(one.name)) access.set(one.name, await openAccess(one, invocation));
+  for (const config of Object.values(inventory.clusters))
+    if (wanted.has(config.name)) access.set(config.name, await openAccess(config, invocation));
   let runner = runnerFacts(stateDir);
   let state = emptyState();
   let drilled: DoctorFacts['drilled'];

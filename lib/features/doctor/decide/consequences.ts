@@ -230,7 +230,7 @@ function simulateDecisions(
     if (guest === undefined) continue;
     const cluster = decision.current?.cluster ?? guest.cluster;
     const { standalone = false, nodes = [] } = facts.observation.clusters[cluster] ?? {};
-    const offline = nodes.flatMap((one) => (one.online || one.name === node ? [] : [one.name]));
+    const offline = nodes.flatMap((member) => (member.online || member.name === node ? [] : [member.name]));
     const common = {
       cluster,
       event,

@@ -108,7 +108,10 @@ function couldShareCertificate({ config, facts }: ClusterContext): boolean {
   const { tls } = config;
   if (tls.kind !== 'fingerprint') return false;
   const shown = facts.endpoints.flatMap((e) => e.certificate?.fingerprint ?? []);
-  return shown.some((one) => tls.sha256.includes(one)) && !shown.every((one) => tls.sha256.includes(one));
+  return (
+    shown.some((fingerprint) => tls.sha256.includes(fingerprint)) &&
+    !shown.every((fingerprint) => tls.sha256.includes(fingerprint))
+  );
 }
 
 function checkPinning(cluster: ClusterContext): DoctorFinding[] {
@@ -182,7 +185,7 @@ function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
   if (facts.endpoints.some((e) => !e.ok)) return [];
   const without = facts.nodes.filter((n) => !known.has(n.name));
   if (without.length === 0) return [];
-  const one = config.endpoints.length === 1;
+  const isSingle = config.endpoints.length === 1;
   const about: Subject = { cluster: cluster.name, kind: 'cluster', name: cluster.name };
   const add = without.map((n) => (n.ip === null ? n.name : `https://${n.ip}:8006`));
   return [
@@ -190,12 +193,12 @@ function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
       ...finding(
         'endpoint-missing',
         about,
-        one
+        isSingle
           ? `${config.endpoints[0] ?? ''} is the only endpoint: when its node dies the cluster can't be asked, and nothing is failed over`
           : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not among the endpoints: when the others are down nobody can be asked`,
         `add to api.endpoints: ${add.join(', ')}`,
       ),
-      level: one ? 'fail' : 'warn',
+      level: isSingle ? 'fail' : 'warn',
     },
   ];
 }

@@ -185,7 +185,7 @@ function withFailuresCounted(
   for (const { cluster, nodes } of Object.values(facts.observation.clusters))
     for (const { name, online } of nodes) if (online) state.lastSeenOnline[`${cluster}/${name}`] = facts.at;
   // A node that has just come back has answered for long enough by then.
-  for (const one of Object.values(state.returned ?? {})) one.at = 0;
+  for (const entry of Object.values(state.returned ?? {})) entry.at = 0;
   for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
     const record = (state.containers[guest.name] ??= emptyGuestState());
     const { current } = copies;

@@ -44,12 +44,12 @@ function checkPoolMembership({
   if (privileges === null) return [];
   const usual = heldAt(privileges, '/vms');
   const extra = [...heldAt(privileges, `/pool/${DRILL_POOL}`)].filter(
-    (one) => one.startsWith('VM.') && !usual.has(one),
+    (privilege) => privilege.startsWith('VM.') && !usual.has(privilege),
   );
   return containers.flatMap(({ guest: { name, vmid }, at }) => {
     if (at === null || extra.length === 0 || !standbyVmids(vmid).includes(at.vmid)) return [];
     const granted = heldAt(privileges, `/vms/${at.vmid}`);
-    if (!extra.every((one) => granted.has(one))) return [];
+    if (!extra.every((privilege) => granted.has(privilege))) return [];
     return [
       finding(
         'standby-in-pool',

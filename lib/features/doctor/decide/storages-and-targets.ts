@@ -185,7 +185,7 @@ function checkFreeSpace(
     finding(
       'storage-full',
       about,
-      `no room for the next backup of ${listed(short.map((one) => one.name))}: ${first.why}`,
+      `no room for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.why}`,
       more,
       [`proxwarden backup ${prunes ? 'prune' : 'list'} ${first.name}`],
     ),

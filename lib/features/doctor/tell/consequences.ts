@@ -229,7 +229,9 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
   const off = nodes.length === 0 ? '' : `${nodes.join(' and ')} is powered off, `;
   if (sourceAlive) return `it is stopped, backed up, and moved to ${to}`;
   const ages = new Set(
-    actions.map((one) => (one.backupAt === null ? '' : `of ${formatAgo(one.backupAt, now)}`)),
+    actions.map((candidate) =>
+      candidate.backupAt === null ? '' : `of ${formatAgo(candidate.backupAt, now)}`,
+    ),
   );
   const age = ages.size > 1 ? null : [...ages].join('');
   const risk = retire === 'risk-accepted' ? '; the original may start when its node returns' : '';
@@ -281,14 +283,14 @@ export function predictionTable(rows: readonly PredictionRow[], columns: number)
 }
 
 function line(
-  one: readonly string[],
+  singular: readonly string[],
   two: readonly string[],
   three: readonly string[],
   first: number,
   second: number,
 ): string {
-  const height = Math.max(one.length, two.length, three.length);
+  const height = Math.max(singular.length, two.length, three.length);
   return Array.from({ length: height }, (_, i) =>
-    `${(one[i] ?? '').padEnd(first)}  ${(two[i] ?? '').padEnd(second)}  ${three[i] ?? ''}`.trimEnd(),
+    `${(singular[i] ?? '').padEnd(first)}  ${(two[i] ?? '').padEnd(second)}  ${three[i] ?? ''}`.trimEnd(),
   ).join('\n');
 }

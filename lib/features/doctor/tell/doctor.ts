@@ -138,8 +138,8 @@ function subjectBlock(cluster: string | null, all: readonly SubjectLine[], colum
   const rows = sorted.flatMap((line) => {
     const head = `  ${LABEL[line.level].padEnd(5)} ${line.label.padEnd(10)}  ${line.name.padEnd(names)}  `;
     const [text = '', ...more] = wrapText(subjectText(line), Math.max(columns - head.length, 24), '');
-    return [`${head}${text}`, ...more.map((one) => `${' '.repeat(head.length)}${one}`)].map((row) =>
-      row.trimEnd(),
+    return [`${head}${text}`, ...more.map((candidate) => `${' '.repeat(head.length)}${candidate}`)].map(
+      (row) => row.trimEnd(),
     );
   });
   return [cluster ?? 'here', ...rows].join('\n');

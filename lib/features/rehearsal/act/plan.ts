@@ -76,8 +76,8 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   );
   const protectedAt = (vmid: number): string | null =>
     [...at].find(
-      ([name, one]) =>
-        one?.cluster === cluster && one.vmid === vmid && inventory.guests[name]?.mode === 'protect',
+      ([name, other]) =>
+        other?.cluster === cluster && other.vmid === vmid && inventory.guests[name]?.mode === 'protect',
     )?.[0] ?? null;
   const vmids = Array.from({ length: VMID_COUNT }).reduce<number[]>((taken) => {
     const next = drillVmid(FIRST_VMID, [...view.guests.map(({ vmid }) => vmid), ...taken]);

@@ -87,7 +87,7 @@ export async function beginRehearsalMaintenance(
   const { name: by } = operator;
   const data = rehearsalDataOf(op);
   const { cluster, node, held } = data;
-  const armed = (await armedNodes(context, cluster)).filter((one) => one !== node);
+  const armed = (await armedNodes(context, cluster)).filter((name) => name !== node);
   if (armed.length > 0) {
     operator.hears(
       `The HA watchdog of ${listed(armed)} is armed, and would reset it without ${node}: that has to end first, which may take ten minutes.`,

@@ -14,7 +14,7 @@ export function backupJobPlanText({ job, free, leftOut }: BackupJobPlan, facts: 
     ...(job === null
       ? []
       : [...jobLines(job, free, facts.storage), ...existingBackupLines(job, facts.storage)]),
-    ...leftOut.flatMap((one) => leftOutLines(one, free, facts)),
+    ...leftOut.flatMap((guest) => leftOutLines(guest, free, facts)),
   ];
 }
 

@@ -37,5 +37,5 @@ export function bytesPerRun(guests: readonly SizedGuest[], storages: readonly St
 }
 
 function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0);
+  return numbers.reduce((total, value) => total + value, 0);
 }

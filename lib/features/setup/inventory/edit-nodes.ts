@@ -4,7 +4,7 @@ import { isMap, isPair, isScalar, parseDocument } from 'yaml';
 /** The new text; null if the entry is none of that kind: it names nodes already, or is an alias. */
 export function withTargetNodes(text: string, guest: string, nodes: readonly string[]): string | null {
   const document = parseDocument(text);
-  const key = ['containers', 'guests'].find((one) => isMap(document.getIn([one, guest], true))) ?? '';
+  const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';
   const entry: unknown = document.getIn([key, guest], true);
   if (!isMap(entry) || entry.has('nodes')) return null;
   const mode = entry.items.find((p) => isPair(p) && isScalar(p.key) && p.key.value === 'mode');

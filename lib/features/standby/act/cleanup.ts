@@ -56,7 +56,7 @@ export async function cleanUpRefresh(context: OperationContext): Promise<string 
 
 async function removeOld(context: OperationContext, old: readonly OldStandby[]): Promise<string | null> {
   try {
-    for (const one of old) await runStep(context, standbyRemovalStep(one));
+    for (const standby of old) await runStep(context, standbyRemovalStep(standby));
     return null;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);

@@ -38,7 +38,7 @@ export async function planStandby(
   const volid = volidInCluster(given, target.cluster, backup.volid);
   const there = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
   const fresh = there.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
-  if (fresh !== undefined) return { make: null, old: own.filter((one) => one !== fresh), none: null };
+  if (fresh !== undefined) return { make: null, old: own.filter((standby) => standby !== fresh), none: null };
   // The runner that starts a standby sets its tags, by which others find it.
   const obstacle = await readTagObstacle(context, target.cluster);
   if (obstacle !== null)

@@ -13,9 +13,12 @@ import type { StepNote } from '../../../model/step-note.ts';
 
 /** The step that deletes a standby which `operation` made. Its note says what happened; a standby that has changed stays. */
 export function standbyRemovalStep(
-  one: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>,
+  standby: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>,
 ): Step {
-  return { name: `delete ${guestLabel(one)}`, run: (context, record) => remove(context, record, one) };
+  return {
+    name: `delete ${guestLabel(standby)}`,
+    run: (context, record) => remove(context, record, standby),
+  };
 }
 
 async function remove(

@@ -82,7 +82,9 @@ export async function removeStandbys(
     if (guest === null)
       throw new BlockedError(
         `${name} is not in the inventory, and the journal of its standby is gone: a person has to delete it`,
-        { hint: old.map((one) => `on ${one.node}, \`${destroyStandbyCommand(one)}\``).join('; ') },
+        {
+          hint: old.map((standby) => `on ${standby.node}, \`${destroyStandbyCommand(standby)}\``).join('; '),
+        },
       );
     const isBack = context.inventory.guests[name]?.standby !== undefined;
     const none = isBack ? 'its next backup brings a new one, unless the inventory says standby: off' : null;
@@ -118,19 +120,19 @@ function recordRefresh(
 async function runEach<T extends { readonly name: string }>(
   context: ActContext,
   those: readonly T[],
-  run: (one: T) => Promise<string>,
+  run: (item: T) => Promise<string>,
 ): Promise<StandbySeriesResult> {
   const done: { container: string; text: string }[] = [];
   const failed: { container: string; error: ProxwardenError }[] = [];
-  for (const [index, one] of those.entries()) {
+  for (const [index, item] of those.entries()) {
     if (index > 0 && failoverUnderWay(context) !== null)
       return { done, failed, left: those.slice(index).map(({ name }) => name) };
     try {
-      done.push({ container: one.name, text: await run(one) });
+      done.push({ container: item.name, text: await run(item) });
     } catch (error) {
       rethrowUnlessExpected(error, context.signal);
       if (error instanceof StateError) throw error;
-      failed.push({ container: one.name, error });
+      failed.push({ container: item.name, error });
     }
   }
   return { done, failed, left: [] };

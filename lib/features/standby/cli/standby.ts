@@ -103,7 +103,7 @@ async function preview(
       : [
           `restore ${make.volid}, the backup of ${formatAgo(make.backup.at, now)}, on ${make.copy.node} as ${guestLabel(make.copy)}`,
         ]),
-    ...old.map((one) => `delete ${guestLabel(one)}`),
+    ...old.map((standby) => `delete ${guestLabel(standby)}`),
   ];
   if (steps.length > 0) return { text: `${name}: would ${steps.join(', then ')}`, changes: true };
   return { text: `${name}: ${none ?? 'has a standby of its newest backup'}`, changes: false };
@@ -120,18 +120,18 @@ async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolea
       if (session.inventory.guests[name] === undefined) requireGuest(session.inventory, name);
       printOut(io, `${name} has no standby`);
     }
-  const kept = own.filter((one) => one.kept !== null);
+  const kept = own.filter((standby) => standby.kept !== null);
   printWarnings(
     io,
     kept.map(
-      ({ container, node, kept: why, ...one }) =>
-        `${container}: ${guestLabel(one)} stays: ${why ?? ''} → see what is in it, then on ${node}, \`${guestCommand(one, 'destroy')}\``,
+      ({ container, node, kept: why, ...standby }) =>
+        `${container}: ${guestLabel(standby)} stays: ${why ?? ''} → see what is in it, then on ${node}, \`${guestCommand(standby, 'destroy')}\``,
     ),
   );
-  const going = own.filter((one) => one.kept === null);
+  const going = own.filter((standby) => standby.kept === null);
   if (dryRun) {
-    for (const { container, node, ...one } of going)
-      printOut(io, `${container}: would delete ${guestLabel(one)} on ${node}`);
+    for (const { container, node, ...standby } of going)
+      printOut(io, `${container}: would delete ${guestLabel(standby)} on ${node}`);
     return going.length > 0 ? EXIT.unhealthy : EXIT.ok;
   }
   const code = await told(session, await removeStandbys(session, going));

@@ -27,8 +27,8 @@ interface Placed extends AuditedGuest {
 /** The changes, the worst first. `after`: the audit with the change. */
 export function auditChanges(before: readonly NodeAudit[], after: readonly NodeAudit[]): AuditChange[] {
   const [old, now] = [placed(before), placed(after)];
-  const changes = [...now.values()].flatMap((one): AuditChange[] => {
-    const { container, outcome, cluster, node } = one;
+  const changes = [...now.values()].flatMap((current): AuditChange[] => {
+    const { container, outcome, cluster, node } = current;
     const was = old.get(container);
     if (was?.outcome === outcome) return [];
     const isWorse = was !== undefined && OUTCOME_RANK[outcome] < OUTCOME_RANK[was.outcome];
@@ -40,7 +40,7 @@ export function auditChanges(before: readonly NodeAudit[], after: readonly NodeA
         cluster,
         node,
         kind: was === undefined ? 'new' : isWorse ? 'worse' : 'better',
-        text: `with this change ${container} ${outcomeText} when ${node} dies${reasonOf(one)}`,
+        text: `with this change ${container} ${outcomeText} when ${node} dies${reasonOf(current)}`,
       },
     ];
   });

@@ -25,8 +25,8 @@ export function outcomeSummary({ containers }: NodeAudit): string {
   const [back, waiting, down] = [count('automatic'), count('by-hand'), count('stays-down')];
   if (length === 1)
     return `${containers[0]?.container ?? ''} ${back > 0 ? 'comes back by itself' : waiting > 0 ? 'waits for you' : 'stays down'}`;
-  const some = (n: number, one: string, many: string): string[] =>
-    n === 0 ? [] : [`${n} ${n === 1 ? one : many}`];
+  const some = (n: number, singular: string, many: string): string[] =>
+    n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`];
   const all = `${length === 2 ? 'both' : `all ${length}`} ${guestNoun(containers)}s`;
   if (back === length) return `${all} come back by themselves`;
   if (waiting === length) return `${all} wait for you`;
@@ -77,12 +77,12 @@ export function auditProblems({ containers, slowed }: NodeAudit): AuditProblem[]
     ...all.slice(0, MAX_LISTED).flatMap((group): AuditProblem[] => {
       const [first] = group;
       if (first === undefined) return [];
-      const [one, many] =
+      const [singular, many] =
         first.outcome === 'stays-down' ? ['stays down', 'stay down'] : ['waits for you', 'wait for you'];
       const commands = commandsOf(group);
       return [
         {
-          text: `${listed(group.map(({ container }) => container))} ${group.length === 1 ? one : many}: ${first.why ?? ''}`,
+          text: `${listed(group.map(({ container }) => container))} ${group.length === 1 ? singular : many}: ${first.why ?? ''}`,
           remedy: first.remedy,
           commands: commands.slice(0, MAX_LISTED),
         },

@@ -70,7 +70,7 @@ export async function surveyForBackupJob(
     api.inspect.storages(options),
   ]);
   const withoutJob = request.guests.filter(
-    ({ vmid }) => all.some((one) => one.vmid === vmid) && !hasBackupJob(vmid, jobs),
+    ({ vmid }) => all.some((guest) => guest.vmid === vmid) && !hasBackupJob(vmid, jobs),
   );
   if (withoutJob.length === 0) return null;
   const uncovered = withoutJob.map(({ name }) => name);
@@ -89,7 +89,7 @@ export async function surveyForBackupJob(
 
   const backups = (await api.backups(node, id, options)).toSorted((a, b) => b.at - a.at);
   const affected = all
-    .filter(({ vmid }) => hasNoEnabledJob(jobs) || withoutJob.some((one) => one.vmid === vmid))
+    .filter(({ vmid }) => hasNoEnabledJob(jobs) || withoutJob.some((guest) => guest.vmid === vmid))
     .toSorted((a, b) => a.vmid - b.vmid);
   const own: BackupDirectory = { cluster, storage, guests: affected, jobs: [], backups };
   const conflicts = conflictsOf(own, await otherDirectories(request, context));
@@ -100,7 +100,7 @@ export async function surveyForBackupJob(
   const guests = await limit.map(affected, (guest) => readGuest(api, guest, request, backups, options));
   const since = runtime.clock.now() - RECENT_MS;
   const foreign = (await limit.map(guests, (guest) => foreignBackup(api, node, guest, since, options))).find(
-    (one) => one !== null,
+    (value) => value !== null,
   );
   if (foreign !== undefined)
     return refuse(

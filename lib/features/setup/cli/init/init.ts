@@ -278,7 +278,9 @@ async function surveyAndDraft(
     const backupStorage = await selectStorage('backup', surveyed, flags.backupStorage, context);
     const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
     for (const problem of surveyed.problems) log(`not read: ${problem}`);
-    const storages = [backupStorage.storage, restoreStorage.storage].filter((one) => one !== NO_STORAGE);
+    const storages = [backupStorage.storage, restoreStorage.storage].filter(
+      (candidate) => candidate !== NO_STORAGE,
+    );
     const madeFile =
       login.token === null ? await createDedicatedToken(api, { cluster, storages }, context) : null;
     const tokenStorage =

@@ -75,7 +75,7 @@ export function planPrivileges(
     tokens: tokens.map(({ name }) => name),
     roles,
     createsPool: !existing.pools.includes(DRILL_POOL),
-    grants: wanted.filter((one) => !existing.acl.some((entry) => covers(entry, one))),
+    grants: wanted.filter((grant) => !existing.acl.some((entry) => covers(entry, grant))),
     token: token === null ? freeTokenName(tokens.map(({ name }) => name)) : null,
     before9,
   };

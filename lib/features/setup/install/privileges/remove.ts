@@ -48,7 +48,7 @@ export async function uninstallBlockers(
   const [copies, unknown] = [named('standby', 'test'), named('unknown')];
   const protectedBackups = Object.entries(state.containers).flatMap(([name, record]) =>
     (record.kept ?? [])
-      .filter((one) => one.cluster === cluster && one.refused === undefined)
+      .filter((candidate) => candidate.cluster === cluster && candidate.refused === undefined)
       .map(({ volid }) => ({ name, volid })),
   );
   const release = [...new Set(protectedBackups.map(({ name }) => `\`proxwarden ack ${name}\``))];

@@ -206,7 +206,7 @@ export function storageCandidates(
   const needed =
     content === 'backup' || guests.length === 0 ? [content] : [...new Set(guests.map(diskContent))];
   const matching = surveyed.storages.filter(
-    (s) => needed.some((one) => s.content.includes(one)) && isValidName('storage', s.storage),
+    (s) => needed.some((candidate) => s.content.includes(candidate)) && isValidName('storage', s.storage),
   );
   return [...new Set(matching.map(({ storage }) => storage))]
     .map((storage) => ({ storage, entries: matching.filter((entry) => entry.storage === storage) }))
@@ -215,7 +215,7 @@ export function storageCandidates(
       shared: entries.some((entry) => entry.shared),
       nodes: entries.map(({ node }) => node),
       free: Math.min(...entries.map(freeBytes)),
-      lacks: needed.filter((one) => !entries.some((entry) => entry.content.includes(one))),
+      lacks: needed.filter((candidate) => !entries.some((entry) => entry.content.includes(candidate))),
     }))
     .toSorted(
       (a, b) =>
@@ -258,7 +258,7 @@ export function chooseStorage(
         ]
       : []),
     ...chosen.lacks.map(
-      (one) => `it takes no ${one}, which some of the guests need: \`pvesm set\` allows it`,
+      (candidate) => `it takes no ${candidate}, which some of the guests need: \`pvesm set\` allows it`,
     ),
     ...(without.length > 0
       ? [`${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} none of that name`]
