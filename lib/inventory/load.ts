@@ -7,6 +7,7 @@ import { inventoryDigest } from './digest.ts';
 import { readInventoryDirectory, type InventoryDirectory } from './files.ts';
 import { maskLiteralSecrets } from './literal-secrets.ts';
 import { checkDependencies } from './dependencies.ts';
+import { withPairs } from './pairs.ts';
 import { parseInventoryFile, type ParsedFile } from './parsed-file.ts';
 import { formatProblem, InventoryError, type InventoryProblem } from './problems.ts';
 import { allowedPrograms, FileFinder, type FileLookup } from './programs.ts';
@@ -104,7 +105,7 @@ function resolve(
 ): Pick<Inventory, 'clusters' | 'guests' | 'limits' | 'keepApart' | 'notify' | 'heartbeat'> {
   const claims = new VmidClaims(context.report);
   claims.claimOriginals(parts);
-  const clusters = resolveClusters(parts, context);
+  const clusters = withPairs(resolveClusters(parts, context), parts, context);
   const hooks = new HookLists(parts, context);
   const guests = resolveGuests(parts, { context, clusters, hooks, claims });
   checkDependencies(parts, context);

@@ -153,6 +153,29 @@ export const InventoryFile = f.strict({
     })
     .optional()
     .describe('How much may be done by itself, over all clusters.'),
+  pair: f
+    .strict({
+      nodes: z
+        .array(f.clusterName)
+        .length(2)
+        .describe('The two stand-alone nodes, each by the name under cluster: in its file. Required.')
+        .meta({ written: [['pve1', 'pve2']] }),
+      acceptRisk: z
+        .enum(['unseen-power-on'])
+        .describe(
+          'Accepts that a fenced node starts its old guests if it is powered on while ProxWarden is down or cannot reach it. Required.',
+        ),
+      plugsRestoreLastState: z
+        .boolean()
+        .optional()
+        .describe(
+          'Confirms that both plugs restore their last state after a power cut. Needed for plugs that do not report this setting. Default false.',
+        ),
+    })
+    .optional()
+    .describe(
+      'Lets two stand-alone nodes, each with a plug, fail over automatically: a silent node is powered off if the other cannot reach it either.',
+    ),
   keepApart: z
     .record(f.guestName, z.array(f.guestName).min(2).max(100))
     .optional()

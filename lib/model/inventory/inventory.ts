@@ -55,6 +55,17 @@ export interface Cluster {
   readonly orphans?: Exclude<OrphanPolicy, 'reboot'> | undefined;
   /** When one of two nodes is proven off, the other one goes on alone. Undefined: a person decides. */
   readonly lowerVotes?: 'after-fence' | undefined;
+  /** Set on both members of a pair, whose owner has accepted the risk of an unseen power-on. */
+  readonly pair?: PairMember | undefined;
+}
+
+/** A stand-alone node that may be powered off automatically when its peer can't reach it either. */
+export interface PairMember {
+  /** The only node of this cluster. It has a fence that switches its power. */
+  readonly node: string;
+  readonly peer: Target;
+  /** The owner confirms that a plug that is off stays off after a power cut. A device's own answer overrides this. */
+  readonly plugsRestoreLastState: boolean;
 }
 
 /** A node that a container may go to. `cluster` is the container's own unless the inventory says `cluster/node`. */
