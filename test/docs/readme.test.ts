@@ -14,9 +14,11 @@ import { commandLines } from './command-lines.ts';
 const DOCUMENTS = [
   'README.md',
   ...['inventory', 'lib', 'scripts', 'state', 'test'].map((folder) => `${folder}/README.md`),
-  ...readdirSync('.github')
-    .filter((file) => file.endsWith('.md'))
-    .map((file) => `.github/${file}`),
+  ...['.github', 'docs'].flatMap((directory) =>
+    readdirSync(directory)
+      .filter((file) => file.endsWith('.md'))
+      .map((file) => `${directory}/${file}`),
+  ),
 ];
 
 async function helpOf(command: string): Promise<string> {

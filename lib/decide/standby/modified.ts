@@ -3,6 +3,7 @@ import { guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';
 
+// Stored in standbys.json and read back by destroyStandbyCommand. Do not reword them.
 const STARTED_REASON = 'somebody has started it';
 const PROTECTED_REASON = 'somebody has protected it';
 
