@@ -1,7 +1,7 @@
 import { archiveVolid } from './storage/names.ts';
 import { changedConfig, formatConfig, formatNet, formatSize, sizeMiB } from './guests/config.ts';
 import { KINDS, type Kind } from './guests/kind.ts';
-import { isCdrom, isDrive, volumeIn } from './guests/vm-disks.ts';
+import { isCdrom, isDrive, snippetsIn, volumeIn } from './guests/vm-disks.ts';
 import type { DiskContent } from './storage/storage.ts';
 import { guestsOf, type BackupSpec, type GuestSpec } from './spec.ts';
 import { isPbs } from './storage/types.ts';
@@ -88,10 +88,14 @@ function uuidOf(vmid: number, what: number): string {
   return `${what.toString().padStart(8, '0')}-0000-4000-8000-${vmid.toString(16).padStart(12, '0')}`;
 }
 
-/** Adds a further disk from the specification's config lines, or an ISO in a drive, which lies only on the guest's node. */
+/** Adds a further disk from the specification's config lines, or an ISO or snippet, which only the guest's node has unless its storage is shared. */
 function addVolume({ core, storages }: World, spec: GuestSpec, key: string, value: string): void {
+  if (key === 'cicustom') {
+    for (const volid of snippetsIn(value)) storages.addFile(volid, spec.node);
+    return;
+  }
   if (isDrive(key) && isCdrom(value)) {
-    if (volumeIn(value).includes(':')) storages.addIso(volumeIn(value), spec.node);
+    if (volumeIn(value).includes(':')) storages.addFile(volumeIn(value), spec.node);
     return;
   }
   const [, mounted, on, size] = /^(([^:/,]+):[^,]+),.*\bsize=(\w+)/.exec(value) ?? [];

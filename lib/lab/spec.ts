@@ -160,6 +160,29 @@ interface NodeSpec {
   readonly machine?: string;
   /** The flags of its processor, as Linux names them. Default: those that `x86-64-v3` needs. */
   readonly flags?: string;
+  /** The number of logical processors. Default 2. */
+  readonly cpus?: number | undefined;
+  /** Default 0. */
+  readonly swapMiB?: number | undefined;
+  /** The node's PCI devices. Default: none is listed, and a VM may name any. */
+  readonly pci?: readonly PciSpec[] | undefined;
+}
+
+interface PciSpec {
+  /** `0000:01:00.0` */
+  readonly id: string;
+  /** `0x030000` is a VGA controller, `0x010601` a SATA controller. */
+  readonly class: string;
+  readonly name: string;
+}
+
+/** A resource mapping: the cluster's name for one device or directory on each of `nodes`. */
+export interface MappingSpec {
+  readonly kind: 'pci' | 'usb' | 'dir';
+  readonly id: string;
+  readonly nodes: readonly string[];
+  /** The PCI address, USB port or directory, which is the same on all of these nodes. Default: one that no other mapping has. */
+  readonly path?: string | undefined;
 }
 
 /** A bridge of a node. */
@@ -202,6 +225,8 @@ export interface WorldSpec {
   readonly storages: readonly StorageSpec[];
   readonly containers: readonly ContainerSpec[];
   readonly vms?: readonly VmSpec[];
+  /** A mapping that a VM's config names, and that is not listed here, exists on all nodes. */
+  readonly mappings?: readonly MappingSpec[];
   readonly backups?: readonly BackupSpec[];
   readonly jobs?: readonly BackupJobSpec[];
   /** Pools in addition to those that containers name. */

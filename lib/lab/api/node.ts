@@ -1,3 +1,4 @@
+import { swapBytesOf } from '../guests/hardware.ts';
 import { machinesOf } from '../guests/machine-types.ts';
 import { nodeUsage } from '../guests/view.ts';
 import { shutdownNode } from '../cluster/power.ts';
@@ -24,6 +25,7 @@ function status({ world, node }: Call): unknown {
     machine: world.spec.nodes.find(({ name }) => name === node)?.machine ?? 'x86_64',
     version: '#1 SMP PREEMPT_DYNAMIC PMX',
   };
+  const swap = swapBytesOf(world, node);
   const free = usage.maxdisk - usage.disk;
   return {
     uptime: usage.uptime,
@@ -32,13 +34,13 @@ function status({ world, node }: Call): unknown {
     idle: 0,
     loadavg: ['0.22', '0.42', '0.43'],
     memory: { total: usage.maxmem, used: usage.mem, free: usage.maxmem - usage.mem },
-    swap: { total: 0, used: 0, free: 0 },
+    swap: { total: swap, used: 0, free: swap },
     rootfs: { total: usage.maxdisk, used: usage.disk, avail: free, free },
     ksm: { shared: 0 },
     cpuinfo: {
       model: 'lab',
-      cores: 2,
-      cpus: 2,
+      cores: usage.maxcpu,
+      cpus: usage.maxcpu,
       sockets: 1,
       mhz: '2596.130',
       user_hz: 100,

@@ -29,6 +29,10 @@ const WHICH = 'node!:pve-node vmid!:int(100,999999999)';
 const CHANGE = `${CONFIG} delete:pve-configid-list digest:str<40 force^delete:bool revert:pve-configid-list skiplock:bool`;
 
 export const VM_PARAMETERS: Readonly<Record<string, string>> = {
+  'GET /cluster/mapping/dir': 'check-node:pve-node',
+  'GET /cluster/mapping/pci': 'check-node:pve-node',
+  'GET /cluster/mapping/usb': 'check-node:pve-node',
+  'GET /nodes/{node}/hardware/pci': 'node!:pve-node pci-class-blacklist:string-list verbose:bool',
   'GET /nodes/{node}/capabilities/qemu/machines': 'arch:enum(x86_64|aarch64) node!:pve-node',
   'GET /nodes/{node}/qemu': 'full:bool node!:pve-node',
   'POST /nodes/{node}/qemu': `${CONFIG}

@@ -8,6 +8,7 @@ import { reach } from '../cluster/reachability.ts';
 import { agentRoutes } from './agent.ts';
 import { backupJobRoutes } from './backup-jobs.ts';
 import { clusterRoutes } from './cluster.ts';
+import { hardwareRoutes } from './hardware.ts';
 import { haRoutes } from './ha.ts';
 import { haRuleRoutes } from './ha-rules.ts';
 import { inspectRoutes } from './inspect.ts';
@@ -26,6 +27,7 @@ import type { World } from '../world.ts';
 const ROUTES: readonly (Route & { method: string; segments: readonly string[] })[] = [
   ...clusterRoutes,
   ...nodeRoutes,
+  ...hardwareRoutes,
   ...networkRoutes,
   ...lxcRoutes,
   ...qemuRoutes,

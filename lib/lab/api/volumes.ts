@@ -62,6 +62,16 @@ async function content({ world, caller, node, params }: Call): Promise<unknown> 
       ...diskFields(storage, disk),
     });
   }
+  // Snippets are listed only with Datastore.Allocate (Proxmox's source).
+  for (const volid of world.storages.filesOn(storage, node))
+    if (volid.includes(':iso/') && wanted('iso'))
+      entries.push({ volid, content: 'iso', format: 'iso', size: 1_048_576, ctime: 1_795_378_456 });
+    else if (
+      volid.includes(':snippets/') &&
+      wanted('snippets') &&
+      caller.may(`/storage/${storage.id}`, 'Datastore.Allocate')
+    )
+      entries.push({ volid, content: 'snippets', format: 'snippet', size: 90, ctime: 1_795_378_456 });
   if (wanted('vztmpl') && vmid === undefined)
     entries.push({
       volid: `${storage.id}:vztmpl/${TEMPLATE}`,

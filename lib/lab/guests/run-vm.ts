@@ -1,9 +1,10 @@
 /** Starts and stops a virtual machine inside a worker. Measured on 9.2; the texts are Proxmox's. */
 import { withPending, type GuestConfig } from './config.ts';
+import { demandHardware } from './hardware.ts';
 import { withoutState } from './hibernation.ts';
 import { demandMachine } from './machine-types.ts';
 import { demandBridgesHere, endShutdowns, type PowerDriver } from './power-driver.ts';
-import { drivesOf, isCloudInit, volumeIn } from './vm-disks.ts';
+import { drivesOf, isCloudInit, snippetsIn, volumeIn } from './vm-disks.ts';
 import { TaskFailure } from '../tasks.ts';
 import type { World } from '../world.ts';
 
@@ -120,6 +121,10 @@ function checkLock(config: GuestConfig): void {
  * doesn't have; a missing CD-ROM is enough.
  */
 export function demandStartable(world: World, node: string, config: GuestConfig): void {
+  // Proxmox reads the snippets only when it generates cloud-init's image (its source).
+  if (drivesOf(config).some(([, value]) => isCloudInit(value)))
+    for (const volid of snippetsIn(config.values.get('cicustom') ?? ''))
+      if (!world.storages.hasVolume(volid, node)) throw new TaskFailure(`volume '${volid}' does not exist`);
   for (const [, value] of drivesOf(config)) {
     const volid = volumeIn(value);
     if (['none', 'cdrom'].includes(volid) || isCloudInit(value) || world.storages.hasVolume(volid, node))
@@ -128,4 +133,5 @@ export function demandStartable(world: World, node: string, config: GuestConfig)
   }
   demandBridgesHere(world, node, config);
   demandMachine(world, node, config.values.get('machine') ?? '');
+  demandHardware(world, node, config);
 }

@@ -1,3 +1,4 @@
+import { cpusOf } from './hardware.ts';
 import { parseConfig, parseProperties, sizeMiB } from './config.ts';
 import { KINDS, nameOf } from './kind.ts';
 import { bootDisk } from './vm-disks.ts';
@@ -125,7 +126,7 @@ export function nodeUsage(
   );
   return {
     cpu: 0.05,
-    maxcpu: 2,
+    maxcpu: cpusOf(world, name),
     mem,
     maxmem: node.memoryBytes,
     disk: 9_285_632,

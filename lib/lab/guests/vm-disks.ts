@@ -14,7 +14,12 @@ export function isCdrom(value: string): boolean {
 
 /** Whether a drive is cloud-init's image, which Proxmox creates anew for each start. */
 export function isCloudInit(value: string): boolean {
-  return volumeIn(value).includes('-cloudinit');
+  return /[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2|vmdk))?$/.test(volumeIn(value));
+}
+
+/** The volumes that a `cicustom` value names: `user=local:snippets/user.yaml`. */
+export function snippetsIn(cicustom: string): string[] {
+  return [...parseProperties(cicustom).values()].filter((volid) => volid !== '');
 }
 
 /** The volume of a config entry: `local:201/vm-201-disk-0.raw`, `none`; empty if the entry is missing. */

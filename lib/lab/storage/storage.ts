@@ -71,8 +71,8 @@ export class Storages {
   readonly servers: BackupServers;
   /** Nodes that read every archive wrongly because of a bad memory module. */
   readonly #misreading = new Set<string>();
-  /** `local:iso/debian.iso@pve1` */
-  readonly #isos = new Set<string>();
+  /** ISOs and snippets: `local:iso/debian.iso@pve1` */
+  readonly #files = new Set<string>();
   disks: Disk[] = [];
   /** For disks that a restore writes: the share of their content that has reached the storage. */
   readonly filling = new WeakMap<Disk, () => number>();
@@ -239,16 +239,24 @@ export class Storages {
     return this.disks.find((disk) => disk.volid === volid && (disk.node === null || disk.node === node));
   }
 
-  /** Whether the node has this disk or ISO. */
+  /** Whether the node has this disk, ISO or snippet. */
   hasVolume(volid: string, node: string): boolean {
     const [id = ''] = volid.split(':', 1);
     const place = this.find(id) === undefined || isShared(this.demand(id, node)) ? '' : node;
-    return this.disk(volid, node) !== undefined || this.#isos.has(`${volid}@${place}`);
+    return this.disk(volid, node) !== undefined || this.#files.has(`${volid}@${place}`);
   }
 
-  addIso(volid: string, node: string): void {
+  /** The ISOs and snippets that a node sees on a storage. */
+  filesOn(storage: StorageSpec, node: string): string[] {
+    const place = `@${this.placeOf(storage, node) ?? ''}`;
+    return [...this.#files]
+      .filter((file) => file.startsWith(`${storage.id}:`) && file.endsWith(place))
+      .map((file) => file.slice(0, -place.length));
+  }
+
+  addFile(volid: string, node: string): void {
     const storage = this.demand(volid.split(':', 1)[0] ?? '', node);
-    this.#isos.add(`${volid}@${this.placeOf(storage, node) ?? ''}`);
+    this.#files.add(`${volid}@${this.placeOf(storage, node) ?? ''}`);
   }
 
   addDisk(disk: Disk): void {

@@ -39,6 +39,9 @@ const Node = z.union([
     excludePath: z.string().optional(),
     qemu: z.string().optional(),
     flags: z.string().optional(),
+    cpus: z.number().optional(),
+    swapMiB: z.number().optional(),
+    pci: z.array(z.strictObject({ id: z.string(), class: z.string(), name: z.string() })).optional(),
   }),
 ]);
 
@@ -122,6 +125,17 @@ const Cluster = z.strictObject({
   ]),
   containers: z.array(Container).default([]),
   vms: z.array(Vm).default([]),
+  /** Resource mappings. One that a VM names, and that is not listed here, exists on all nodes. */
+  mappings: z
+    .array(
+      z.strictObject({
+        kind: z.enum(['pci', 'usb', 'dir']),
+        id: z.string(),
+        nodes: z.array(z.string()),
+        path: z.string().optional(),
+      }),
+    )
+    .default([]),
   /** Adds this many copies of the first container, with the names `name-1` … and the next vmids and addresses. For fleets. */
   clones: z.number().default(0),
   backups: z.array(Backup).default([]),
@@ -206,11 +220,15 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
         ...(excludePath === undefined ? {} : { excludePath }),
         ...(qemu === undefined ? {} : { qemu }),
         ...(flags === undefined ? {} : { flags }),
+        cpus: 'cpus' in node ? node.cpus : undefined,
+        swapMiB: 'swapMiB' in node ? node.swapMiB : undefined,
+        pci: 'pci' in node ? node.pci : undefined,
       };
     }),
     storages,
     containers: fleet(file).map((one) => guest(one, net)),
     vms: file.vms.map((one) => guest(one, net)),
+    mappings: file.mappings,
     backups: file.backups.map(({ age, verification, encrypted, foreign, ...one }) => ({
       ...one,
       ageSeconds: age / 1000,
