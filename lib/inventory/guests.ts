@@ -13,7 +13,7 @@ import {
   defaultsUnknown,
   nearestSetting,
 } from './layers.ts';
-import { resolveStandby, resolveTargets } from './targets.ts';
+import { resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -177,6 +177,7 @@ function resolveGuest(
         mode === 'protect',
       ),
       mountStorage: get((s) => s.failover?.restoreStorage)?.mounts ?? {},
+      ...resolveNodeStorages(cluster, layers, shared),
       restoreVia: get((s) => s.failover?.restoreVia) ?? 'api',
       acceptLoss: [...new Set(get((s) => s.failover?.acceptLoss) ?? [])],
       ...shared.claims.claimPool(part, name, {

@@ -1,7 +1,7 @@
 /** Resolves the `nodes:` of a container: the places where it may go. */
 import { closestMatch, type YamlPath } from './problems.ts';
 import type { ParsedFile } from './parsed-file.ts';
-import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
+import type { DiskStorages, ProtectedGuest, Target } from '../model/inventory/inventory.ts';
 import { type SettingsLayer, type GuestResolveContext, defaultsUnknown } from './layers.ts';
 import { parseNodeKey } from '../model/cluster/node-key.ts';
 
@@ -67,6 +67,33 @@ export function resolveStandby(
         `add it to nodes, or name one of them: ${nodes.map(({ node }) => node).join(', ')}`,
       )
     : {};
+}
+
+/**
+ * Resolves `failover.restoreStorageOn`. The nearest layer that names a storage for a node wins, so a guest's own
+ * `restoreStorage` also applies to the nodes for which the defaults name another.
+ */
+export function resolveNodeStorages(
+  cluster: string,
+  layers: readonly SettingsLayer[],
+  shared: GuestResolveContext,
+): Pick<ProtectedGuest['failover'], 'nodeStorages'> {
+  const nodeStorages: Record<string, DiskStorages> = {};
+  for (const [depth, { part, path, settings }] of layers.entries())
+    for (const [text, { rootfs, mounts }] of Object.entries(settings.failover?.restoreStorageOn ?? {})) {
+      const target = parseTarget(text, cluster);
+      checkTarget(target, { cluster, part, path: [...path, 'failover', 'restoreStorageOn', text] }, shared);
+      const isOverridden = layers
+        .slice(0, depth)
+        .some(({ settings: { failover } }) =>
+          target.cluster === cluster
+            ? failover?.restoreStorage !== undefined
+            : failover?.restoreStorageIn?.[target.cluster] !== undefined,
+        );
+      if (!isOverridden)
+        nodeStorages[`${target.cluster}/${target.node}`] ??= { restoreStorage: rootfs, mountStorage: mounts };
+    }
+  return Object.keys(nodeStorages).length === 0 ? {} : { nodeStorages };
 }
 
 function parseTarget(text: string, cluster: string): Target {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadInventory } from '../../lib/inventory/load.ts';
+import { guestForTarget } from '../../lib/decide/copies/clusters-and-vmids.ts';
+import { StoredGuest } from '../../lib/model/inventory/protected-guest-schema.ts';
 import { container, folder, HEAD, linesOf } from './folder.ts';
 
 const SHELL = 'shell: { ssh: { port: 2222, key: file:/etc/pw/key, knownHosts: /etc/pw/known } }\n';
@@ -92,3 +94,23 @@ for (const [what, text, wanted] of WRONG)
     assert.match(lines[0] ?? '', wanted);
     assert.doesNotMatch(lines[0] ?? '', /BEGIN KEY/);
   });
+
+test('the nearest layer that names a storage for a node decides where disks go there', (t) => {
+  const storagesOf = (own: string): unknown => {
+    const text = failover(own).replace(
+      'restoreStorage: local-lvm',
+      'restoreStorage: local-lvm, restoreStorageOn: { pve2: local-zfs }',
+    );
+    const guest = loadInventory(folder(t, { 'a.yaml': text }), { env: {} }).guests['dns'];
+    assert.ok(guest !== undefined);
+    assert.deepEqual(StoredGuest.parse(guest).failover, guest.failover);
+    return ['pve2', 'pve3'].map((node) => {
+      const { restoreStorage, mountStorage } = guestForTarget(guest, { cluster: 'home', node }).failover;
+      return [restoreStorage, ...Object.values(mountStorage)].join('+');
+    });
+  };
+  assert.deepEqual(storagesOf(''), ['local-zfs', 'local-lvm']);
+  assert.deepEqual(storagesOf('restoreStorage: fast'), ['fast', 'fast']);
+  assert.deepEqual(storagesOf('restoreStorageOn: { pve3: { rootfs: ssd, mp0: hdd } }'), ['local-zfs', 'ssd+hdd']);
+  assert.deepEqual(storagesOf('restoreStorage: fast, restoreStorageOn: { home/pve2: ssd }'), ['ssd', 'fast']);
+});

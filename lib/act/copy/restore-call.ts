@@ -1,7 +1,7 @@
 /** Makes the restore call, after a last look at what would be lost. */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/guest-issues.ts';
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { explicitMounts } from '../../decide/target/mounts.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { isHostUsbDevice } from '../../model/cluster/resource-mappings.ts';
@@ -26,7 +26,7 @@ export function buildRestoreCall(
   replaces: () => Promise<boolean> = () => Promise.resolve(false),
 ): Pick<TaskRequest, 'prepare' | 'issue' | 'owner'> {
   const { op, signal } = context;
-  const guest = guestForCluster(context.guest, cluster);
+  const guest = guestForTarget(context.guest, { cluster, node });
   const blockers = guestIssues(guest, config, UNKNOWN_PRIVILEGES).filter(
     (issue) => issue.severity === 'blocks',
   );

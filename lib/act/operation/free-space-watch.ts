@@ -2,7 +2,7 @@
  * Watches the storages that a restore writes to, and stops the restore before one is full. Proxmox VE does not: a full thin pool
  * makes the file systems of its other guests read-only, and shows nothing of it once the failed restore has removed its disks.
  */
-import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { abortThreshold } from '../../decide/target/disk-space.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
@@ -41,7 +41,8 @@ export async function withFreeSpaceWatch<T>(
   ended: Promise<T>,
 ): Promise<T> {
   if (!isTask(restore.task, 'restore')) return ended;
-  const { restoreStorage, mountStorage } = guestForCluster(context.guest, restore.cluster).failover;
+  const target = { cluster: restore.cluster, node: restore.task.node };
+  const { restoreStorage, mountStorage } = guestForTarget(context.guest, target).failover;
   const over = new AbortController();
   const signal = AbortSignal.any([over.signal, ...(context.signal === undefined ? [] : [context.signal])]);
   const watches = [...new Set([restoreStorage, ...Object.values(mountStorage)])].map(

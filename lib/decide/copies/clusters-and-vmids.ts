@@ -68,8 +68,8 @@ export function entriesOnCopyVmids<T extends { readonly vmid: number }>(
 }
 
 /**
- * The container's entry for another cluster: the backup storage has its name there, and the disks go to that
- * cluster's storages.
+ * The guest's entry for another cluster, where the backup storage may have another name. For the storages of a copy's
+ * disks, use `guestForTarget`.
  */
 export function guestForCluster(guest: ProtectedGuest, cluster: string): ProtectedGuest {
   const there = cluster === guest.cluster ? undefined : guest.elsewhere[cluster];
@@ -80,6 +80,22 @@ export function guestForCluster(guest: ProtectedGuest, cluster: string): Protect
     backup: { ...guest.backup, storage: backupStorage },
     failover: { ...guest.failover, restoreStorage, mountStorage },
   };
+}
+
+/** The guest's entry for a copy on one node: `failover.restoreStorage` and `mountStorage` name that node's storages. */
+export function guestForTarget(guest: ProtectedGuest, { cluster, node }: Target): ProtectedGuest {
+  const inCluster = guestForCluster(guest, cluster);
+  const onNode = guest.failover.nodeStorages?.[`${cluster}/${node}`];
+  return onNode === undefined ? inCluster : { ...inCluster, failover: { ...inCluster.failover, ...onNode } };
+}
+
+/** All storages of a cluster to which the disks of the guest's copies may go. */
+export function restoreStoragesIn(guest: ProtectedGuest, cluster: string): string[] {
+  const onNodes = Object.entries(guest.failover.nodeStorages ?? {}).flatMap(([key, storages]) =>
+    parseNodeKey(key).cluster === cluster ? [storages] : [],
+  );
+  const all = [guestForCluster(guest, cluster).failover, ...onNodes];
+  return [...new Set(all.flatMap((each) => [each.restoreStorage, ...Object.values(each.mountStorage)]))];
 }
 
 /** Whether a vmid belongs to the container in a cluster, the original's included. False for clusters where no copy may be. */

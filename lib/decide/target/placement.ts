@@ -7,7 +7,7 @@ import { antiAffinityConflict, type OccupiedNode } from './anti-affinity.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
-import { clustersOf, guestForCluster, isSameLocation } from '../copies/clusters-and-vmids.ts';
+import { clustersOf, guestForCluster, guestForTarget, isSameLocation } from '../copies/clusters-and-vmids.ts';
 import type { Reservations } from '../../model/copies/pending-copy.ts';
 import { diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
@@ -169,18 +169,20 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
     }),
   });
   const { vmid, type } = input.current;
-  const own = { ...guestForCluster(guest, cluster), vmid, type };
+  const own = { ...guestForTarget(guest, { cluster, node }), vmid, type };
   const needs = {
     memory,
     memoryUsed: usedMemory(input),
     disk: (storage: StorageView) => requiredBytesOn(cluster, storage, input),
   };
-  // The container's own issues have been reported, so only the rights are listed here that the token of this other cluster
-  // lacks.
-  const barred = (rights: RestorePrivileges): RestoreIssue[] =>
-    config === null ? [] : guestIssues(own, config, rights).filter((i) => i.severity === 'blocks');
-  const known = new Set(barred(UNKNOWN_PRIVILEGES).map((issue) => issue.what));
-  const rights = cluster === input.current.cluster ? [] : barred(there);
+  // The guest's own issues have been reported. What remains are the privileges that the token lacks in another cluster, or
+  // for this node's storages.
+  const barred = (entry: ProtectedGuest, rights: RestorePrivileges): RestoreIssue[] =>
+    config === null ? [] : guestIssues(entry, config, rights).filter((i) => i.severity === 'blocks');
+  const reported =
+    cluster === input.current.cluster ? barred({ ...guest, vmid }, there) : barred(own, UNKNOWN_PRIVILEGES);
+  const known = new Set(reported.map((issue) => issue.what));
+  const rights = barred(own, there);
   return [...rights.filter((issue) => !known.has(issue.what)), ...targetIssues(own, config, there, needs)];
 }
 

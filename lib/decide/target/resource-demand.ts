@@ -3,7 +3,7 @@ import type { ResourceDemand } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
-import { guestForCluster } from '../copies/clusters-and-vmids.ts';
+import { guestForCluster, guestForTarget } from '../copies/clusters-and-vmids.ts';
 import { requiredDiskBytes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
 import type { PlacementInput } from './placement.ts';
@@ -12,7 +12,7 @@ import { diskNeedKey } from './reservations.ts';
 /** The room that a copy will take on its target: memory up to its limit, and disks up to their size, not the archive's. */
 export function resourceDemandOf(input: PlacementInput, { cluster, node }: Target): ResourceDemand {
   const { guest, current, memory, config, observation, reserved } = input;
-  const { failover } = guestForCluster(guest, cluster);
+  const { failover } = guestForTarget(guest, { cluster, node });
   const disks: Record<string, number> = {};
   for (const { kind, key, bytes } of config?.mounts ?? []) {
     if (kind !== 'volume') continue;
@@ -49,7 +49,7 @@ export function requiredBytesOn(cluster: string, storage: StorageView, input: Pl
   const { guest, config, observation, over = null } = input;
   const need = requiredDiskBytes(
     storage,
-    guestForCluster(guest, cluster).failover,
+    guestForTarget(guest, { cluster, node: storage.node }).failover,
     config,
     restoreContentOf(input),
   );

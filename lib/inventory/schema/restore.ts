@@ -40,6 +40,11 @@ export const restoreShape = {
     .optional()
     .describe('The same for copies in other clusters: { office: local-zfs }. Default: the same storage.')
     .meta({ written: [{ office: 'local-zfs' }] }),
+  restoreStorageOn: z
+    .record(f.targetName, restoreStorage)
+    .optional()
+    .describe('The same for copies on single nodes: { pve2: local-zfs }. Default: the same storage.')
+    .meta({ written: [{ pve2: 'local-zfs' }] }),
   restoreVia: z
     .enum(['api', 'shell'])
     .optional()

@@ -74,15 +74,18 @@ export interface Target {
   readonly node: string;
 }
 
+/** The storages for a copy's disks, as in `failover`. */
+export interface DiskStorages {
+  readonly restoreStorage: string;
+  readonly mountStorage: Readonly<Record<string, string>>;
+}
+
 /** The settings that differ for a container's copies in another cluster. */
-interface RemoteClusterSettings {
+interface RemoteClusterSettings extends DiskStorages {
   /** The vmids that copies may take there, in order. */
   readonly vmids: readonly number[];
   /** The name of `backup.storage` there. */
   readonly backupStorage: string;
-  /** As in `failover`. */
-  readonly restoreStorage: string;
-  readonly mountStorage: Readonly<Record<string, string>>;
 }
 
 /** The proof that is needed before a copy is started: at least P3, P2 or P1. */
@@ -175,6 +178,8 @@ export interface ProtectedGuest {
     readonly restoreStorage: string;
     /** The storage for each mount point (`mp0`). */
     readonly mountStorage: Readonly<Record<string, string>>;
+    /** The storages that differ on single nodes, by `CLUSTER/NODE`. Read them through `guestForTarget`. */
+    readonly nodeStorages?: Readonly<Record<string, DiskStorages>> | undefined;
     /** `shell`: `pct restore` as root on the target, for what a token cannot restore. */
     readonly restoreVia: 'api' | 'shell';
     /** Mount points (and `lxc.mount.entry`) whose content is in no backup, and which a copy may do without. */

@@ -104,6 +104,12 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     restoreStorage: z.string(),
     // Journals of an earlier version lack these.
     mountStorage: z.record(z.string(), z.string()).default({}),
+    nodeStorages: z
+      .record(
+        z.string(),
+        z.object({ restoreStorage: z.string(), mountStorage: z.record(z.string(), z.string()) }),
+      )
+      .optional(),
     restoreVia: z.enum(['api', 'shell']).default('api'),
     acceptLoss: z.array(z.string()).default([]),
     vmids: z.array(z.int()),

@@ -21,6 +21,10 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     /^copies (\S+) (\d+)$/,
     (s, name, n) => assert.equal(s.labs.containers().filter((c) => c.hostname === name).length, Number(n)),
   ],
+  [
+    /^disk of (\d+) on (\S+)$/,
+    async (s, vmid, storage) => assert.equal((await rootDiskOf(s, vmid)).split(':')[0], storage),
+  ],
   [/^no vmid (\d+(?:@\S+)?)$/, (s, which) => assert.equal(guest(s, which), undefined)],
   [/^vmid (\d+) on (\S+)$/, (s, vmid, node) => assert.equal(guest(s, `${vmid}@${node}`)?.node, node)],
   [
@@ -164,10 +168,21 @@ function guest({ labs }: Stage, which = '') {
 const Locked = z.object({ data: z.object({ lock: z.string().default('none') }) });
 
 async function lockOf(stage: Stage, which = ''): Promise<string> {
+  return Locked.parse(await configOf(stage, which)).data.lock;
+}
+
+async function configOf(stage: Stage, which: string): Promise<unknown> {
   const one = guest(stage, which);
   assert.ok(one !== undefined, `there is no guest ${which}`);
   const body = await stage.run(stage.labs.of(one.node).admin('GET', guestPath(one.node, one, 'config'), []));
-  return Locked.parse(JSON.parse(body)).data.lock;
+  return JSON.parse(body);
+}
+
+const Disks = z.object({ data: z.object({ rootfs: z.string().optional(), scsi0: z.string().optional() }) });
+
+async function rootDiskOf(stage: Stage, which = ''): Promise<string> {
+  const { rootfs, scsi0 } = Disks.parse(await configOf(stage, which)).data;
+  return rootfs ?? scsi0 ?? '';
 }
 
 function callsOf({ labs }: Stage, pattern = ''): string[] {

@@ -18,7 +18,8 @@ import type { DoctorFacts, DoctorFinding, FindingLevel, Subject } from './facts.
 import { checkFences } from './fences.ts';
 import { buildDoctorContext, type ClusterContext, type DoctorContext } from './context.ts';
 import { checkBackupFrequency } from './backup-frequency.ts';
-import { checkStoragesAndTargets, restoreStorages, usableTargets } from './storages-and-targets.ts';
+import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
+import { checkStoragesAndTargets, usableTargets } from './storages-and-targets.ts';
 import { checkRestores } from './restores.ts';
 import { exposureText } from './node-return.ts';
 import { checkPrivileges } from './privileges.ts';
@@ -180,10 +181,13 @@ function nodeSummary({ view, facts, config }: ClusterContext, name: string): str
   ].join(', ');
 }
 
-function storagesOf({ containers }: ClusterContext): string[] {
+function storagesOf({ name, containers }: ClusterContext): string[] {
   return [
     ...new Set(
-      containers.flatMap((c) => [c.guest.backup.storage, ...(c.isProtected ? restoreStorages(c.guest) : [])]),
+      containers.flatMap((c) => [
+        c.guest.backup.storage,
+        ...(c.isProtected ? restoreStoragesIn(c.guest, name) : []),
+      ]),
     ),
   ].toSorted();
 }

@@ -7,7 +7,7 @@ import { isGuardEnforced } from '../../../decide/nodes/ha-guard.ts';
 import { needsNoGuard } from '../../../decide/proof/autostart-block.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
-import { restoreStorages } from './storages-and-targets.ts';
+import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { privilegesOf, type Role } from '../../../model/cluster/roles.ts';
 import { listed } from '../../../util/text.ts';
 import { groupBy } from '../../../util/lists.ts';
@@ -197,7 +197,9 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     found.push(
       need(`/storage/${guest.backup.storage}`, 'ProxWardenStore', 'list, make and read backups'),
       ...(isProtected
-        ? restoreStorages(guest).map((id) => need(`/storage/${id}`, 'ProxWardenStore', 'restore to it'))
+        ? restoreStoragesIn(guest, cluster.name).map((id) =>
+            need(`/storage/${id}`, 'ProxWardenStore', 'restore to it'),
+          )
         : []),
     );
   }

@@ -3,6 +3,7 @@ import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../model/cluster/guest-kind.ts';
 import { diskUsedBy, memoryUsedBy } from '../../../model/cluster/guest-lookup.ts';
 import { guestIssues, restoreTarget } from '../../../decide/target/guest-issues.ts';
+import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import { targetIssues } from '../../../decide/target/node-issues.ts';
 import { requiredDiskBytes } from '../../../decide/target/disk-space.ts';
 import type { ResourceNeeds, RestoreIssue } from '../../../decide/target/issue.ts';
@@ -59,16 +60,21 @@ function checkTargetIssues(cluster: ClusterContext, context: GuestContext, about
     rootUsed: context.at === null ? null : diskUsedBy(view, context.at),
     backup: context.choice?.chosen ?? null,
   };
-  const needs: ResourceNeeds = {
+  const memory: Omit<ResourceNeeds, 'disk'> = {
     memory: config?.memory ?? context.detail?.memMax ?? null,
     memoryUsed: context.at === null ? null : memoryUsedBy(view, context.at),
-    disk: (storage) => requiredDiskBytes(storage, context.guest.failover, config, content),
   };
   const byIssue = new Map<string, { issue: RestoreIssue; nodes: string[] }>();
   let free = places.length;
-  for (const { node } of places) {
+  for (const target of places) {
+    const { node } = target;
+    const guest = guestForTarget(context.guest, target);
+    const needs: ResourceNeeds = {
+      ...memory,
+      disk: (storage) => requiredDiskBytes(storage, guest.failover, config, content),
+    };
     const issues = uniqueIssues(
-      targetIssues(withCurrentVmid(context), config, restoreTarget(view, node), needs),
+      targetIssues(withCurrentVmid({ ...context, guest }), config, restoreTarget(view, node), needs),
     );
     if (issues.some((issue) => issue.severity === 'blocks')) free -= 1;
     for (const issue of issues) {

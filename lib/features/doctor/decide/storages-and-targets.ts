@@ -1,5 +1,5 @@
 /** Checks the storages of backups, and the nodes that containers may go to. Pure. */
-import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
+import type { Target } from '../../../model/inventory/inventory.ts';
 import { nextEpoch, nextVmid, freeVmidCount } from '../../../decide/copies/next-copy.ts';
 import { backupSpaceProblem } from '../../../decide/backups/fresh-backup.ts';
 import type { StorageView } from '../../../model/cluster/storage.ts';
@@ -68,11 +68,6 @@ export function usableTargets(
   return [...nodes, ...(home === null || isNamed ? [] : [home])].filter(
     (t) => t.cluster === name && (at?.cluster !== name || t.node !== at.node) && known.has(t.node),
   );
-}
-
-/** Storages to which a copy's disks may go. */
-export function restoreStorages({ failover }: ProtectedGuest): string[] {
-  return [...new Set([failover.restoreStorage, ...Object.values(failover.mountStorage)])];
 }
 
 /** The uses by the cluster's own containers, and by those that may come from other clusters. */

@@ -8,7 +8,7 @@ import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
-import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import { guestIssues } from '../../../decide/target/guest-issues.ts';
 import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
 import { hazardsOf } from './hazards.ts';
@@ -73,7 +73,7 @@ export function testCopyOf(
 export function capacityProblem(input: PlacementInput, target: Target, copies = 1): string | null {
   const { guest, config, observation, reserved } = input;
   const { cluster, node } = target;
-  const { failover } = guestForCluster(guest, cluster);
+  const { failover } = guestForTarget(guest, target);
   const unsized = (config?.mounts ?? []).filter(
     ({ kind, backup, bytes }) => kind === 'volume' && backup && !bytes,
   );

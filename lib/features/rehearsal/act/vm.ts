@@ -3,6 +3,7 @@
  * much room as that machine, and nobody asks it anything.
  */
 import { rehearsalGuest, rehearsalVmNets } from '../decide/guest.ts';
+import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import { FailedError } from '../../../util/errors.ts';
 import type { Copy } from '../../../model/decision.ts';
 import { DRILL_TAG, drillDescription } from '../../../model/copies/drill.ts';
@@ -53,7 +54,8 @@ export async function planRehearsalVm(
     (candidate) =>
       candidate.node === node && candidate.active && candidate.content.includes(diskContent(current)),
   );
-  const preferred = storages.find(({ storage }) => storage === like.failover.restoreStorage);
+  const { restoreStorage } = guestForTarget(like, { cluster, node }).failover;
+  const preferred = storages.find(({ storage }) => storage === restoreStorage);
   const { storage } = preferred ?? storages[0] ?? {};
   if (storage === undefined)
     throw new FailedError(`${node} has no storage for the disks of virtual machines that can be seen`);

@@ -1,6 +1,5 @@
 /** `init --rights`: gives the token of a cluster in the inventory its missing rights, with root's password. */
-import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { restoreStorages } from '../../../doctor/decide/storages-and-targets.ts';
+import { guestForCluster, restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { InputError, PveError } from '../../../../util/errors.ts';
 import { privilegeCommands } from '../../install/privileges/text.ts';
 import { getOwn } from '../../../../util/lists.ts';
@@ -94,7 +93,7 @@ export function storagesUsedIn(inventory: Inventory | null, cluster: string): st
   return Object.values(inventory?.guests ?? {})
     .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
     .map((guest) => guestForCluster(guest, cluster))
-    .flatMap((guest) => [guest.backup.storage, ...restoreStorages(guest)]);
+    .flatMap((guest) => [guest.backup.storage, ...restoreStoragesIn(guest, cluster)]);
 }
 
 /**

@@ -1,0 +1,20 @@
+- run doctor
+- expect not said /is not there/
+- run drill web
+- expect exit 0
+- run standby refresh dns
+- expect exit 0
+- cron
+- run audit
+- expect not said /is not there|stays? down/
+- wait 20s
+- kill pve1
+- cron 5
+- expect running web on pve2
+- expect running dns on pve2
+- expect disk of 1000101 on local-zfs
+- plug pve1 on
+- cron 6
+- run failback web
+- expect running web on pve1
+- expect disk of 101 on local-lvm
