@@ -148,6 +148,8 @@ interface NodeSpec {
   readonly clockOffsetSeconds?: number;
   /** `exclude-path` in the node's /etc/vzdump.conf, comma-separated. */
   readonly excludePath?: string;
+  /** `startall-onboot-delay`, in seconds. Default: 0. */
+  readonly onbootDelay?: number;
   /** The SHA-256 fingerprint of its API's certificate, as in GET /nodes. */
   readonly fingerprint?: string;
   /** The node's version, if it differs from the cluster's. */

@@ -253,6 +253,8 @@ export interface PveApi extends PveReads {
 
   /** Asks a living node to restart or to shut down, guests first; it begins some seconds later. Needs Sys.PowerMgmt on the node. */
   powerNode(node: string, command: 'reboot' | 'shutdown', options?: CallOptions): Promise<void>;
+  /** Sets how long the node waits at boot before it starts its guests; 0 removes the setting. Needs Sys.Modify on `/`. */
+  setOnbootDelay(node: string, seconds: number, options?: CallOptions): Promise<void>;
   /** Asks the node to interrupt a task of this token (for another's: Sys.Modify). The task ends soon afterwards. */
   stopTask(upid: string, options?: CallOptions): Promise<void>;
 }

@@ -211,6 +211,16 @@ export function powerNodeCall(node: string, command: 'reboot' | 'shutdown'): Cal
   };
 }
 
+export function onbootDelayCall(node: string, seconds: number): Call {
+  return {
+    method: 'PUT',
+    path: path('nodes', node, 'config'),
+    params: seconds === 0 ? { delete: 'startall-onboot-delay' } : { 'startall-onboot-delay': seconds },
+    what: `change of the start delay of ${node}`,
+    node,
+  };
+}
+
 export function stopTaskCall(node: string, upid: string): Call {
   return {
     method: 'DELETE',

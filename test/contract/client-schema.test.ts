@@ -147,7 +147,7 @@ function passes(check: Check, held: Privileges, values: ReadonlyMap<string, stri
 }
 
 /** Only root uses `accounts.`; the privileges for the others are granted by hand. */
-const BY_ROOT = /^(?:accounts|powerNode)$/;
+const BY_ROOT = /^(?:accounts|powerNode|setOnbootDelay)$/;
 
 test('the roles that init makes hold what the schema asks for each call', async (t) => {
   const held: Record<string, Record<string, boolean>> = {};

@@ -67,6 +67,7 @@ export const DRIVES: {
   inspect: [
     (api) => api.inspect.nodeTime('pve1'),
     (api) => api.inspect.timeZone('pve1'),
+    (api) => api.inspect.onbootDelay('pve1'),
     (api) => api.inspect.nodeVersion('pve1'),
     (api) => api.inspect.machineTypes('pve1'),
     (api) => api.inspect.processorFlags('pve1'),
@@ -233,6 +234,7 @@ export const DRIVES: {
   storageStatus: [(api) => api.storageStatus('pve1', 'local')],
   volumes: [(api) => api.volumes('pve1', 'local', 101)],
   powerNode: [(api) => api.powerNode('pve1', 'reboot'), (api) => api.powerNode('pve1', 'shutdown')],
+  setOnbootDelay: [(api) => api.setOnbootDelay('pve1', 120), (api) => api.setOnbootDelay('pve1', 0)],
   stopTask: [(api) => api.stopTask(TOKEN_UPID)],
   taskStatus: [(api) => api.taskStatus(TOKEN_UPID)],
   taskLog: [(api) => api.taskLog(TOKEN_UPID), (api) => api.taskLog(TOKEN_UPID, { start: 700 })],

@@ -12,7 +12,11 @@ export const nodeRoutes: readonly Route[] = [
   },
   { endpoint: 'GET /nodes/{node}/status', demands: ['/nodes/{node}', 'Sys.Audit'], answer: status },
   { endpoint: 'POST /nodes/{node}/status', demands: ['/nodes/{node}', 'Sys.PowerMgmt'], answer: power },
+  { endpoint: 'GET /nodes/{node}/config', demands: ['/', 'Sys.Audit'], answer: config },
+  { endpoint: 'PUT /nodes/{node}/config', demands: ['/', 'Sys.Modify'], answer: setConfig },
 ];
+
+const ONBOOT_DELAY_KEY = 'startall-onboot-delay';
 
 /** The flags of a processor from the last ten years. */
 const FLAGS = 'fpu sse sse2 pni ssse3 fma sse4_1 sse4_2 movbe popcnt aes xsave avx f16c abm bmi1 avx2 bmi2';
@@ -52,6 +56,19 @@ function status({ world, node }: Call): unknown {
     kversion: `${kernel.sysname} ${kernel.release} ${kernel.version}`,
     pveversion: managerOf(world),
   };
+}
+
+/** Of a node's settings, the lab has only the start delay. */
+function config({ world, node }: Call): unknown {
+  const { onbootDelay } = world.nodes.get(node);
+  return onbootDelay === 0 ? {} : { [ONBOOT_DELAY_KEY]: onbootDelay };
+}
+
+function setConfig({ world, node, params }: Call): unknown {
+  const state = world.nodes.get(node);
+  if (params.text('delete') === ONBOOT_DELAY_KEY) state.onbootDelay = 0;
+  state.onbootDelay = params.integer(ONBOOT_DELAY_KEY) ?? state.onbootDelay;
+  return null;
 }
 
 function power({ world, node, params }: Call): unknown {

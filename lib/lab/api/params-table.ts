@@ -29,6 +29,12 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
   'GET /nodes': '',
   'GET /nodes/{node}/status': 'node!:pve-node',
   'POST /nodes/{node}/status': 'command!:enum(reboot|shutdown) node!:pve-node',
+  'GET /nodes/{node}/config': `
+    node!:pve-node
+    property:enum(acme|acmedomain0|acmedomain1|acmedomain2|acmedomain3|acmedomain4|acmedomain5|ballooning-target|description|startall-onboot-delay|wakeonlan)`,
+  'PUT /nodes/{node}/config': `
+    acme:props acmedomain[n]:props ballooning-target:int(0,100) delete:pve-configid-list description:str<65536
+    digest:str<40 node!:pve-node startall-onboot-delay:int(0,300) wakeonlan:props`,
   'GET /nodes/{node}/netstat': 'node!:pve-node',
   'GET /nodes/{node}/network': `
     node!:pve-node

@@ -28,6 +28,8 @@ export interface NodeState {
   removed: boolean;
   /** The node has the boot hold: `startall` begins only after 15 s of unbroken quorum. */
   bootHold: boolean;
+  /** `startall-onboot-delay`, in seconds. */
+  onbootDelay: number;
   /** pmxcfs runs in local mode, in which it is writable without other nodes. */
   separated: boolean;
 }
@@ -52,6 +54,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     reporting: true,
     removed: false,
     bootHold: false,
+    onbootDelay: node.onbootDelay ?? 0,
     separated: false,
   }));
 }

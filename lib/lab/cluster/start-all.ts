@@ -9,20 +9,21 @@ import { requestStart } from './ha-requests.ts';
 /** How often `startall` and the boot hold check for quorum, and how long the hold needs it without a break, in milliseconds. */
 const TIMES = { poll: 1_000, hold: 15_000 } as const;
 
-/** Runs `startall` on a node that has booted, after the boot hold if the node has it. */
+/** Runs `startall` on a node that has booted, after its start delay and the boot hold, if it has them. */
 export function startGuests(world: World, node: string): void {
   const { core, nodes } = world;
   const state = nodes.get(node);
   if (state.separated) nodes.expectOne(node);
-  if (!state.bootHold || nodes.standalone) return startAll(world, node);
   const { bootedAt } = state;
   const hold = (quorateMs: number): void => {
     if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;
+    if (!state.bootHold || nodes.standalone) return startAll(world, node);
     const quorate = nodes.quorate(node);
     if (state.separated || (quorate && quorateMs >= TIMES.hold)) startAll(world, node);
     else core.after(TIMES.poll, () => hold(quorate ? quorateMs + TIMES.poll : 0));
   };
-  hold(0);
+  if (state.onbootDelay === 0) hold(0);
+  else core.after(state.onbootDelay * 1000, () => hold(0));
 }
 
 /**

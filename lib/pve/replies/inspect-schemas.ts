@@ -30,6 +30,8 @@ export const GuestNetsReply = z.looseObject({});
 /** `time` is UTC; `localtime` is the same moment on the node's wall clock. */
 export const NodeTimeReply = z.looseObject({ time: seconds, timezone: lenient(text) });
 
+export const NodeConfigReply = z.looseObject({ 'startall-onboot-delay': omitted(number, 0) });
+
 /** Retention as a property string (`keep-last=3`, as in GET /storage) or taken apart (as the schema has it for jobs). */
 const Retention = z.union([z.string(), z.record(z.string(), omitted(z.union([number, flag]), 0))]);
 

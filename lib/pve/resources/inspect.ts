@@ -21,6 +21,8 @@ export interface Inspection {
   nodeTime(node: string, options?: CallOptions): Promise<number>;
   /** The node's time zone, `Europe/Berlin`; undefined: it does not say. Needs Sys.Audit on the node. */
   timeZone(node: string, options?: CallOptions): Promise<string | undefined>;
+  /** Seconds that the node waits at boot before it starts its guests. Needs Sys.Audit on `/`. */
+  onbootDelay(node: string, options?: CallOptions): Promise<number>;
   nodeVersion(node: string, options?: CallOptions): Promise<string>;
   /** When the node was started, epoch ms by its own clock, accurate to two seconds. Needs Sys.Audit on the node. */
   bootedAt(node: string, options?: CallOptions): Promise<number>;
@@ -104,6 +106,10 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
     async timeZone(node, options) {
       const call = getCall(`reading the time zone of ${node}`, node, path('nodes', node, 'time'));
       return (await read(call, schemas.NodeTimeReply, options)).timezone;
+    },
+    async onbootDelay(node, options) {
+      const call = getCall(`reading the start delay of ${node}`, node, path('nodes', node, 'config'));
+      return (await read(call, schemas.NodeConfigReply, options))['startall-onboot-delay'];
     },
     async nodeVersion(node, options) {
       const call = getCall(`reading the version of ${node}`, node, path('nodes', node, 'version'));

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { messageOf } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
-import { getCall, path, powerNodeCall } from '../calls.ts';
+import { getCall, onbootDelayCall, path, powerNodeCall } from '../calls.ts';
 import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
 import { isNetworkFailure, isPeerFailure, isUnknownNode, RequestError } from '../http/failure.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
@@ -22,7 +22,10 @@ const ENDPOINT_VIEW_MS = 4000;
 const UNRESPONSIVE_ENDPOINT_MS = 1000;
 const NODE_ANSWERS_MS = 5000;
 
-type Methods = Pick<PveApi, 'endpointView' | 'nodeAnswers' | 'netstat' | 'nodeFacts' | 'powerNode'>;
+type Methods = Pick<
+  PveApi,
+  'endpointView' | 'nodeAnswers' | 'netstat' | 'nodeFacts' | 'powerNode' | 'setOnbootDelay'
+>;
 
 /** `send`: for questions that only the present endpoint is asked, and whose failures don't count against it. */
 export function nodeMethods(
@@ -91,6 +94,9 @@ export function nodeMethods(
         read(status, NodeMachineReply, options),
       ]);
       return { bridges: bridgesFrom(bridges), machine: kernel['current-kernel']?.machine ?? null };
+    },
+    async setOnbootDelay(node, seconds, options) {
+      await rotation.write(onbootDelayCall(node, seconds), z.unknown(), options);
     },
     async powerNode(node, command, options) {
       await rotation.write(powerNodeCall(node, command), z.unknown(), options);
