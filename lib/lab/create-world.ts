@@ -8,6 +8,7 @@ import { Core } from './core.ts';
 import { ConfigLocks } from './guests/config-locks.ts';
 import { Guests } from './guests/guests.ts';
 import { lockFile } from './guests/kind.ts';
+import { followHosts } from './hosted.ts';
 import { Databases } from './cluster/databases.ts';
 import { Ha } from './cluster/ha.ts';
 import { Nodes } from './cluster/nodes.ts';
@@ -96,5 +97,6 @@ export function createWorld(options: LabOptions): World {
     ha.membershipChanged();
     watchdog.look();
   };
+  followHosts(world);
   return world;
 }

@@ -85,7 +85,7 @@ export interface StorageSpec {
   readonly pruneBackups?: string;
   /** Labs with the same shelves see the same archives on storages with the same export. */
   readonly export?: string;
-  /** Host of a network storage. */
+  /** Host of a network storage. If a guest or a node has that address, the storage fails with it. */
   readonly server?: string;
   /** How many protected backups a guest may have on the storage; -1: any number. Default: as in PVE, 5 without Datastore.Allocate. */
   readonly maxProtected?: number;

@@ -55,11 +55,24 @@ export interface Runtime {
     readonly macs: readonly string[];
     readonly upMs: number;
   }>;
+  /** How this machine reaches a host. Sends nothing but a name lookup, and never rejects. Absent: not known. */
+  route?(host: string): Promise<HostRoute>;
   /** The process that our leases of operations name. Default: this process; scenarios run several runners in one. */
   readonly runner?: {
     readonly self?: Omit<Lease, 'heartbeatAt'>;
     readonly liveness?: (owner: Lease) => 'alive' | 'dead' | 'unknown' | 'offline';
   };
+}
+
+export interface HostRoute {
+  /** Null: the name was not resolved. */
+  readonly address: string | null;
+  /** The MAC address (upper case) that last responded for that address; null: unknown, or in another network. */
+  readonly mac: string | null;
+  /** The servers of which one must respond to resolve the name; empty: none is needed, or none is known. */
+  readonly nameServers: readonly string[];
+  /** Null: the host is in a local network, or the route is unknown. */
+  readonly gateway: string | null;
 }
 
 export interface PeerCertificateInfo {

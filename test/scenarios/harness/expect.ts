@@ -8,9 +8,29 @@ import type { Stage } from './stage.ts';
 
 type Check = (stage: Stage, ...groups: string[]) => void | Promise<void>;
 
+const Audit = z.object({
+  nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),
+});
+const Findings = z.object({ findings: z.array(z.object({ id: z.string() })) });
+
 const checks: readonly (readonly [RegExp, Check])[] = [
   [/^exit (\d+|killed)$/, (s, code) => assert.equal(String(s.exit ?? 'killed'), code, s.log.recent())],
   [/^running (\S+) on (.+)$/, (s, name, nodes) => assert.deepEqual(nodesOf(s, name), nodes?.split(' '))],
+  [
+    /^audit (\S+) (automatic|by-hand|stays-down)$/,
+    async (s, name, outcome) => {
+      const { nodes } = Audit.parse(await s.json(['audit']));
+      const all = nodes.flatMap(({ containers }) => containers);
+      assert.equal(all.find(({ container }) => container === name)?.outcome, outcome);
+    },
+  ],
+  [
+    /^(no )?finding (\S+)$/,
+    async (s, no, id) => {
+      const ids = Findings.parse(await s.json(['doctor'])).findings.map((finding) => finding.id);
+      assert.equal(ids.includes(id), no === '', ids.join(' '));
+    },
+  ],
   [/^nothing runs of (\S+)$/, (s, name) => assert.deepEqual(nodesOf(s, name), [])],
   [
     /^answers (\S+)$/,
@@ -88,6 +108,7 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     ({ mails }, pattern) =>
       assert.match(`${mails.at(-1)?.subject}\n${mails.at(-1)?.text}`, new RegExp(pattern ?? '', 's')),
   ],
+  [/^no mail$/, ({ mails }) => assert.deepEqual(mails, [])],
   [/^said \/(.+)\/$/, (s, pattern) => assert.match(s.log.recent(), new RegExp(pattern ?? ''))],
   [/^not said \/(.+)\/$/, (s, pattern) => assert.doesNotMatch(s.log.recent(), new RegExp(pattern ?? ''))],
   [

@@ -2,11 +2,12 @@
 import { withDeadline } from '../../../lib/util/clock.ts';
 import { FailedError } from '../../../lib/util/errors.ts';
 import { labDispatcher } from '../../../lib/lab/dispatcher.ts';
-import type { LabRequest } from '../../../lib/lab/types.ts';
+import { LabUnreachable, type LabRequest } from '../../../lib/lab/types.ts';
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Runtime } from '../../../lib/model/runtime.ts';
 import type { Labs } from './labs.ts';
-import { leadsOut, probeLab, type Network } from './prober.ts';
+import { probeLab, type Network } from './prober.ts';
+import { resolve, responds, routeTo } from './routes.ts';
 import type { Runner } from './runner.ts';
 import { shellOnLab } from './shell.ts';
 import { PLUGS } from './staged-lab.ts';
@@ -32,6 +33,8 @@ export interface Surroundings {
   readonly hex: (bytes: number) => string;
   /** The address of the runners' machine. */
   readonly runnerAt: string;
+  /** The guest that is the runners' machine. */
+  readonly runnerIn?: { readonly name: string; readonly mac: string } | undefined;
   /** When the runners' machine was started. */
   readonly bootedAt: number;
   /** Operations belong to the real processes that carry them out. */
@@ -59,13 +62,21 @@ export function runtimeOf(
   const its = {
     handle: (node: string, request: LabRequest) => labs.serve(node, request, runner),
   };
-  const api = labDispatcher(its, clock, (origin) => labs.nodeAt(new URL(origin).hostname));
+  const api = labDispatcher(its, clock, (origin) => {
+    const address = resolve(new URL(origin).hostname, labs.all, network);
+    if (address === null) throw new LabUnreachable(origin, 'timeout');
+    return labs.nodeAt(address);
+  });
+  const plugsAt = (origin: string): string => {
+    if (!responds(new URL(origin).hostname, labs.all, network)) throw new LabUnreachable(origin, 'timeout');
+    return PLUGS;
+  };
   return {
     clock: own,
     env: { PROXWARDEN_TOKEN: TOKEN, SUDO_USER: 'anna', ...variables },
     randomHex: around.hex,
     dispatcher: () => Promise.resolve(api),
-    httpDispatcher: () => Promise.resolve(labDispatcher(its, clock, () => PLUGS)),
+    httpDispatcher: () => Promise.resolve(labDispatcher(its, clock, plugsAt)),
     probe: (spec, signal) =>
       runner.alive(
         probeLab(spec, { labs: labs.all, network, clock, signal, from: runner.machine?.node ?? null }),
@@ -83,7 +94,7 @@ export function runtimeOf(
       return { exitCode: code, stdout: '', stderr: code === 0 ? '' : 'no' };
     },
     mail: async ({ server, subject, to, text }, limitMs, signal) => {
-      if (!leadsOut(server.host, labs.all, network)) {
+      if (!responds(server.host, labs.all, network)) {
         await runner.alive(clock.sleep(limitMs, signal));
         throw new FailedError(`${server.host} does not answer`);
       }
@@ -112,7 +123,12 @@ export function runtimeOf(
         ),
       ),
     machine: () =>
-      Promise.resolve({ addresses: [around.runnerAt], macs: [], upMs: clock.now() - around.bootedAt }),
+      Promise.resolve({
+        addresses: [around.runnerAt],
+        macs: around.runnerIn === undefined ? [] : [around.runnerIn.mac],
+        upMs: clock.now() - around.bootedAt,
+      }),
+    route: (to) => Promise.resolve(routeTo(to, network)),
     ...(around.realOwners
       ? {}
       : {

@@ -1,11 +1,11 @@
 /** Probes without sockets: returns the result that a runner's probe would get in the lab's world, on virtual time. */
-import { isPublic } from '../../../lib/util/address.ts';
 import type { Clock } from '../../../lib/util/clock.ts';
 import type { ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import type { ProbeSpec } from '../../../lib/model/inventory/probe.ts';
 import type { LabControl } from '../../../lib/lab/types.ts';
 import { NO_ROUTE_MS } from '../../../lib/lab/cluster/power.ts';
 import { formatDuration } from '../../../lib/util/units.ts';
+import { resolve, type Topology } from './routes.ts';
 
 /**
  * The answer that a step sets for an address: it answers well, refuses, or is silent. `other`: a service answers, but not as
@@ -14,15 +14,13 @@ import { formatDuration } from '../../../lib/util/units.ts';
 export type Answer = 'ok' | 'refused' | 'nothing' | 'other';
 
 /** The network as the runner sees it, apart from the lab. */
-export interface Network {
+export interface Network extends Topology {
   /** The runner's own link is down, so nothing answers. */
   runnerCut: boolean;
   /** Addresses outside of the cluster that answer: `host:port`. */
   readonly outside: Set<string>;
   /** Answers that a step has set for `host:port`, whatever the lab says. */
   readonly forced: Map<string, Answer>;
-  /** The guest that is the only way to the internet. */
-  readonly router?: string | undefined;
   /** The names of UPSes without mains power. */
   readonly onBattery?: Set<string>;
   /** The nodes' own addresses, which answer a ping. */
@@ -104,8 +102,9 @@ export async function probeLab(
 
 function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, from: string | null): Answer {
   if (network.runnerCut || isCut(labs, from)) return 'nothing';
-  const [host, port] = addressOf(spec);
-  if (!leadsOut(host, labs, network)) return 'nothing';
+  const [name, port] = addressOf(spec);
+  const host = resolve(name, labs, network);
+  if (host === null) return 'nothing';
   const address = `${host}:${port}`;
   const forced = network.forced.get(address);
   if (forced !== undefined && forced !== 'other') return forced;
@@ -125,26 +124,6 @@ function meet(spec: ProbeSpec, labs: readonly LabControl[], network: Network, fr
   if (copy === undefined) return 'nothing';
   if (spec.kind === 'ping') return 'ok';
   return copy.services.some((service) => service.port === port && service.up) ? (forced ?? 'ok') : 'refused';
-}
-
-/**
- * Whether an address can be reached from inside the house: false for one on the internet while the guest that is the router
- * doesn't work.
- */
-export function leadsOut(
-  host: string,
-  labs: readonly LabControl[],
-  { router }: Pick<Network, 'router'>,
-): boolean {
-  if (router === undefined || !isPublic(host)) return true;
-  return labs.some((lab) =>
-    lab
-      .running()
-      .some(
-        ({ hostname, node, services }) =>
-          hostname === router && isUp(lab, node) && services.every(({ up }) => up),
-      ),
-  );
 }
 
 /**

@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { macOf } from '../../../lib/lab/build.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { State } from '../../../lib/model/state/state.ts';
 import { watchFiles } from './files.ts';
@@ -13,6 +14,7 @@ import { runtimeOf, type Surroundings } from './machine.ts';
 import { personAt } from './people.ts';
 import { here, type Program } from './programs.ts';
 import type { Network } from './prober.ts';
+import { topologyOf } from './routes.ts';
 import { Rules } from './rules.ts';
 import type { Runner } from './runner.ts';
 import { ON_CLUSTER, RunnerMachines } from './runner-machines.ts';
@@ -50,6 +52,7 @@ export class Stage implements Surroundings {
   certificatesEnd: number | null = null;
   readonly hex: (bytes: number) => string;
   readonly runnerAt: string;
+  readonly runnerIn: Surroundings['runnerIn'];
   bootedAt = 0;
   readonly realOwners: boolean;
   /** Runs the next commands. */
@@ -80,6 +83,8 @@ export class Stage implements Surroundings {
     this.realOwners = options.realOwners ?? false;
     this.jobs = world.jobs;
     this.runnerAt = world.runnerAt;
+    const host = [...world.containers, ...world.vms].find(({ name }) => name === world.runnerIn);
+    this.runnerIn = host === undefined ? undefined : { name: host.name, mac: macOf(host.vmid) };
     this.folder = scratchFolder('scenario');
     this.#scenario = options.scenario ?? null;
     mkdirSync(join(this.folder, 'inventory'));
@@ -93,7 +98,7 @@ export class Stage implements Surroundings {
       forced: new Map(),
       nodes,
       onBattery: new Set(),
-      router: world.router,
+      ...topologyOf(world),
     };
     this.labs = new Labs(world, { clock: this.clock, network: this.network, hex: countingHex });
     for (const lab of this.labs.all) for (const [ip, name] of lab.addresses) nodes.set(ip, name);
@@ -142,6 +147,9 @@ export class Stage implements Surroundings {
   /** Runs check-and-failover at the next full minute, as cron would. */
   async cron(flags: readonly string[]): Promise<void> {
     await this.#nextMinute();
+    const { runnerIn } = this;
+    if (runnerIn !== undefined && !this.labs.running().some(({ hostname }) => hostname === runnerIn.name))
+      return this.note('then', `no poll: ${runnerIn.name} is down`);
     await this.command(['check-and-failover', ...flags]);
     if (this.exit !== null) this.rules.outdatedBoots.polled(this.#lastCron, this.labs, this.network);
   }
@@ -169,6 +177,19 @@ export class Stage implements Surroundings {
     this.log.blank();
     this.log.mark();
     await this.run(this.#launch(argv, ''));
+  }
+
+  /** Runs a command with `--json`, and returns its output instead of logging it. */
+  async json(argv: readonly string[]): Promise<unknown> {
+    const { program } = this;
+    let output = '';
+    this.program = (call) => program({ ...call, io: { ...call.io, out: (text) => void (output += text) } });
+    try {
+      await this.command([...argv, '--json']);
+    } finally {
+      this.program = program;
+    }
+    return JSON.parse(output);
   }
 
   /** Runs a command line at the same time as the next steps. */

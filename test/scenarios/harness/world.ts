@@ -105,6 +105,8 @@ const Storage = z.strictObject({
   shared: z.boolean().default(false),
   nodes: z.array(z.string()).optional(),
   export: z.string().optional(),
+  /** The address of its server. If a guest or a node has it, the storage fails with that. */
+  server: z.string().optional(),
   sizeMiB: z.number().default(102_400),
   sparse: z.boolean().optional(),
 });
@@ -149,8 +151,8 @@ const Cluster = z.strictObject({
   drills: z.boolean().default(false),
   throughputMiB: z.number().default(50),
   startSeconds: z.number().optional(),
-  /** A third vote that is no node, and corosync's `two_node: 1`. */
-  qdevice: z.boolean().default(false),
+  /** A QDevice, or its address, and corosync's `two_node: 1`. */
+  qdevice: z.union([z.boolean(), z.ipv4()]).default(false),
   twoNode: z.boolean().default(false),
   tagAccess: z
     .strictObject({
@@ -168,6 +170,11 @@ export type ClusterFile = z.infer<typeof Cluster>;
 export const WorldFile = Cluster.extend({
   /** The guest that is the only way to the internet: a firewall such as OPNsense. */
   router: z.string().optional(),
+  /** The address of the runner's name server, and the names that it resolves. */
+  nameServer: z.string().optional(),
+  names: z.record(z.string(), z.string()).default({}),
+  /** The guest in which ProxWarden runs. */
+  runnerIn: z.string().optional(),
   /** Addresses outside of the cluster that answer: canaries. */
   outside: z.array(z.string()).default(['10.0.0.1:53', '10.0.0.9:8007']),
   /** A runner with the name of a node runs on that node, and has its state in /etc/pve/proxwarden. */
@@ -194,9 +201,10 @@ export function ipOfNode(index: number, net = 0): string {
 /** `net`: 0 is the first cluster, the others count from 1. */
 export function worldOf(file: ClusterFile, net = 0): WorldSpec {
   const storages: StorageSpec[] = file.storages.map(
-    ({ nodes, maxProtected, encryptionKey, export: name, ...one }) => ({
+    ({ nodes, maxProtected, encryptionKey, export: name, server, ...one }) => ({
       ...one,
       ...(name === undefined ? {} : { export: name }),
+      ...(server === undefined ? {} : { server }),
       path: one.shared ? `/mnt/pve/${one.id}` : `/var/lib/${one.id}`,
       ...(nodes === undefined ? {} : { nodes }),
       ...(maxProtected === undefined ? {} : { maxProtected }),
@@ -247,7 +255,9 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
     ],
     throughputMiB: file.throughputMiB,
     ...(file.startSeconds === undefined ? {} : { startSeconds: file.startSeconds }),
-    ...(file.qdevice ? { qdevice: { host: '10.0.0.9' } } : {}),
+    ...(file.qdevice === false
+      ? {}
+      : { qdevice: { host: file.qdevice === true ? '10.0.0.9' : file.qdevice } }),
     ...(file.twoNode ? { twoNode: true } : {}),
     tagAccess: file.tagAccess,
     ...(file.zone === undefined ? {} : { zone: file.zone }),

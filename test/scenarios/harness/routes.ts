@@ -1,0 +1,57 @@
+/** The runner's route to a host, and whether the guests on that route work: name server, router, and the host itself. */
+import { isIP } from 'node:net';
+import { macOf } from '../../../lib/lab/build.ts';
+import type { LabControl } from '../../../lib/lab/types.ts';
+import type { HostRoute } from '../../../lib/model/runtime.ts';
+import { isPublic } from '../../../lib/util/address.ts';
+import type { WorldFile } from './world.ts';
+
+export interface Topology {
+  /** The guest that is the only way to the internet. */
+  readonly router?: string | undefined;
+  /** The address of the runner's name server. */
+  readonly nameServer?: string | undefined;
+  /** The addresses of the names that the name server knows. */
+  readonly names?: Readonly<Record<string, string>>;
+  /** The guests that serve something, by address. */
+  readonly guestsAt?: ReadonlyMap<string, { readonly name: string; readonly mac: string }>;
+}
+
+export function topologyOf({ router, nameServer, names, containers, vms }: WorldFile): Topology {
+  const guestsAt = new Map(
+    [...containers, ...vms].flatMap(({ name, vmid, serves }) =>
+      serves.map(({ host }) => [host, { name, mac: macOf(vmid) }] as const),
+    ),
+  );
+  return { router, nameServer, names, guestsAt };
+}
+
+/** What the runner's machine knows about its route to a host. */
+export function routeTo(host: string, { router, nameServer, names, guestsAt }: Topology): HostRoute {
+  const isName = isIP(host) === 0;
+  const address = isName ? (names?.[host] ?? null) : host;
+  const routerAddress = [...(guestsAt ?? [])].find(([, { name }]) => name === router)?.[0] ?? null;
+  return {
+    address,
+    mac: guestsAt?.get(address ?? '')?.mac ?? null,
+    nameServers: isName && nameServer !== undefined ? [nameServer] : [],
+    gateway: address !== null && isPublic(address) ? routerAddress : null,
+  };
+}
+
+/** The address of a host; null: its name server or the router in front of it is a guest that doesn't work. */
+export function resolve(host: string, labs: readonly LabControl[], topology: Topology): string | null {
+  const { address, nameServers, gateway } = routeTo(host, topology);
+  const needed = [...nameServers, ...(gateway === null ? [] : [gateway])];
+  return needed.every((each) => responds(each, labs, topology)) ? (address ?? host) : null;
+}
+
+/** Whether a request gets to a host. Machines that are not guests always respond. */
+export function responds(host: string, labs: readonly LabControl[], topology: Topology): boolean {
+  const address = resolve(host, labs, topology);
+  if (address === null) return false;
+  if (topology.guestsAt?.has(address) !== true) return true;
+  return labs.some((lab) =>
+    lab.running().some(({ services }) => services.some((service) => service.host === address && service.up)),
+  );
+}
