@@ -74,6 +74,8 @@ export const ArchivedConfig = z.object({
   /** Detached disks (`unused0`, …): in no backup, and deleted with the container. */
   unused: z.array(Mount).optional(),
   nets: z.array(Net),
+  /** Keys that are unknown, or whose needs the API does not show (config-keys.ts); absent: none. */
+  unchecked: z.array(z.string()).optional(),
   /** Absent: the guest is a container. */
   vm: VmConfig.optional(),
 });

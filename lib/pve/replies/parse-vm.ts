@@ -1,11 +1,13 @@
 /** Reads the parts of a virtual machine's config that can make a restore fail. */
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
+import { keyPrefixes, keyRule } from '../../model/cluster/config-keys.ts';
 import { RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
 import type { GuestConfig } from './parse.ts';
 import { isOn } from './scalars.ts';
 
-const DISKS = ['scsi', 'virtio', 'sata', 'ide', 'efidisk', 'tpmstate'];
+const DISKS = keyPrefixes('qemu', ({ part }) => part === 'disk');
+const DEVICES = keyPrefixes('qemu', ({ part }) => part === 'device');
 /** The names by which qemu-server recognises its cloud-init drive. */
 const CLOUD_INIT = /[:/](?:vm-\d+-)?cloudinit(?:\.(?:raw|qcow2|vmdk))?$/;
 
@@ -30,17 +32,9 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
     features: [],
     hookscript: values['hookscript'] ?? null,
     // A folder of the node that the guest shares counts as a device, too.
-    devices: [
-      ...['usb', 'hostpci', 'parallel', 'serial', 'virtiofs']
-        .flatMap((kind) => numberedEntries(values, kind))
-        // A socket, and a port for a viewer, are no devices of the node.
-        .filter(([, value]) => !/^(?:socket|(?:host=)?spice)\b/.test(value))
-        .map(([key, path]) => ({ key, path })),
-      // The other sources of random numbers are there on every node.
-      ...numberedEntries(values, 'rng')
-        .filter(([, value]) => value.split(/[=,]/).includes(RANDOM_DEVICE))
-        .map(([key]) => ({ key, path: RANDOM_DEVICE })),
-    ],
+    devices: DEVICES.flatMap((prefix) => numberedEntries(values, prefix))
+      .filter(([key, value]) => keyRule('qemu', key)?.portable?.test(value) !== true)
+      .map(([key, value]) => ({ key, path: key.startsWith('rng') ? RANDOM_DEVICE : value })),
     raw: [],
     mounts: drives.filter(({ media }) => media !== 'cdrom').map(({ key, value }) => diskOf(key, value)),
     ...(unused.length === 0 ? {} : { unused }),

@@ -1,6 +1,7 @@
 /** Reads a guest's config, from the API or from the file inside an archive. */
 import type * as z from 'zod';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import { isUnchecked } from '../../model/cluster/config-keys.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { memoryBytes, netOf, numberedEntries, parsePropertyString, sizeBytes } from './config-lines.ts';
 import { isOn } from './scalars.ts';
@@ -102,7 +103,10 @@ function decodeText(text: string): string {
 
 export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): ConfigFacts {
   const { values } = guest;
-  const config = type === 'lxc' ? restoreFacts(guest) : vmFacts(guest);
+  const config = {
+    ...(type === 'lxc' ? restoreFacts(guest) : vmFacts(guest)),
+    ...uncheckedKeys(guest, type),
+  };
   const nets = numberedEntries(values, 'net').map(([, value]) => parsePropertyString(value));
   // A virtual machine's addresses are only known from its cloud-init drive, and the MAC's key is the network card's model.
   const addressed =
@@ -126,6 +130,12 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     storages: [...new Set(config.mounts.flatMap(({ source }) => /^([^:/]+):/.exec(source)?.[1] ?? []))],
     config,
   };
+}
+
+function uncheckedKeys({ values, raw }: GuestConfig, type: GuestKind): Pick<ArchivedConfig, 'unchecked'> {
+  const lines = [...Object.entries(values).map(([key, value]) => ({ key, value })), ...raw];
+  const keys = lines.filter(({ key, value }) => isUnchecked(type, key, value)).map(({ key }) => key);
+  return keys.length === 0 ? {} : { unchecked: [...new Set(keys)].toSorted() };
 }
 
 /** The guest's `netN` lines as they are written. */

@@ -11,6 +11,7 @@ import { readInventoryVersion } from '../../../inventory/git-version.ts';
 import { auditChanges, auditChangesMarkdown, auditChangesText } from '../tell/audit/changes.ts';
 import { auditOf, bootRisks, staysDown, rpoAdvice } from '../tell/audit/model.ts';
 import { auditMarkdown, auditText } from '../tell/audit/text.ts';
+import { notVerifiedMarkdown, notVerifiedText } from '../tell/not-verified.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 
 interface AuditArgs extends CommonArgs {
@@ -50,12 +51,12 @@ export async function runAudit(args: AuditArgs, invocation: Invocation): Promise
   }
   const steps = rpoAdvice(diagnosis.findings);
   const risks = bootRisks(diagnosis.findings);
-  io.out(
-    args.json
-      ? toJson({ at: facts.at, nodes, toLoseLess: steps, risks })
-      : args.markdown
-        ? auditMarkdown(nodes, steps, risks)
-        : auditText(nodes, io.tty ? io.columns : Infinity, steps, risks),
-  );
+  const { notVerified } = diagnosis;
+  const columns = io.tty ? io.columns : Infinity;
+  if (args.json) io.out(toJson({ at: facts.at, nodes, toLoseLess: steps, risks, notVerified }));
+  else if (args.markdown)
+    io.out([auditMarkdown(nodes, steps, risks), ...notVerifiedMarkdown(notVerified)].join('\n\n'));
+  else
+    io.out([auditText(nodes, columns, steps, risks), ...notVerifiedText(notVerified, columns)].join('\n\n'));
   return staysDown(nodes).length === 0 ? EXIT.ok : EXIT.unhealthy;
 }

@@ -26,6 +26,7 @@ import { checkPrivileges } from './privileges.ts';
 import { checkNetworkGuests } from './network-guests.ts';
 import { canariesSummary, checkCanaries, checkHost } from './host.ts';
 import { checkSharedDirectories } from './shared-directory.ts';
+import { unverifiedSettings, type NotVerified } from './not-verified.ts';
 import { checkShells } from './shells.ts';
 import { checkVotes } from './votes.ts';
 
@@ -41,6 +42,8 @@ export interface Diagnosis {
   readonly lines: readonly SubjectLine[];
   readonly findings: readonly DoctorFinding[];
   readonly consequences: readonly Consequence[];
+  /** What the consequences rely on and could not be checked. */
+  readonly notVerified: readonly NotVerified[];
   /** No cluster could be seen. */
   readonly blind: boolean;
 }
@@ -84,6 +87,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     }),
     findings,
     consequences: predictConsequences(inventory, facts, only),
+    notVerified: unverifiedSettings(context),
     blind: context.clusters.every((c) => c.view === null),
   };
 }

@@ -25,7 +25,7 @@ export function checkRestores(context: DoctorContext): DoctorFinding[] {
 }
 
 /** The config in the backup that would be used, and the present one, which the next backup will have. */
-function configsOf({ choice, backups, detail }: GuestContext): ArchivedConfig[] {
+export function configsOf({ choice, backups, detail }: GuestContext): ArchivedConfig[] {
   const backup = (choice?.chosen ?? backups[0])?.archived?.config;
   return [...(backup === undefined ? [] : [backup]), ...(detail === null ? [] : [detail.config])];
 }

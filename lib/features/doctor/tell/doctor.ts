@@ -1,4 +1,5 @@
 /** Writes the output of `doctor`: findings first, then a line for every checked subject, then the predictions. Pure. */
+import { notVerifiedText } from './not-verified.ts';
 import type { Diagnosis, SubjectLine } from '../decide/diagnose.ts';
 import type { DoctorFinding, FindingLevel, Subject, SubjectKind } from '../decide/facts.ts';
 import { predictionRows, predictionTable, unmeasured } from './consequences.ts';
@@ -41,7 +42,7 @@ export function doctorReport(diagnosis: Diagnosis, columns: number, now: number)
     const unknown = unmeasured(those);
     if (unknown !== null) blocks.push(wrapText(unknown, columns, '').join('\n'));
   }
-  blocks.push(summaryLine(diagnosis));
+  blocks.push(...notVerifiedText(diagnosis.notVerified, columns), summaryLine(diagnosis));
   return blocks.join('\n\n');
 }
 
@@ -188,6 +189,7 @@ export function doctorJson(diagnosis: Diagnosis, now: number): unknown {
       ]),
     ),
     findings: diagnosis.findings,
+    notVerified: diagnosis.notVerified,
     subjects: diagnosis.lines.map(({ cluster, kind, name, level, summary }) => ({
       cluster,
       kind,

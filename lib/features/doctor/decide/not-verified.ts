@@ -1,0 +1,26 @@
+/** Lists what a prediction relies on and could not be checked. These entries never change an exit code. Pure. */
+import { unverifiedKeys } from '../../../decide/target/unverified-keys.ts';
+import type { DoctorContext } from './context.ts';
+import { configsOf } from './restores.ts';
+
+export interface NotVerified {
+  readonly cluster: string;
+  /** The guest's name in the inventory. */
+  readonly container: string;
+  /** The config key, or another short name for what was not checked. */
+  readonly key: string;
+  readonly text: string;
+}
+
+export function unverifiedSettings({ clusters }: DoctorContext): NotVerified[] {
+  return clusters.flatMap(({ name: cluster, containers }) =>
+    containers
+      .filter(({ isProtected }) => isProtected)
+      .flatMap((context) => {
+        const { name: container, failover } = context.guest;
+        const found = configsOf(context).flatMap((config) => unverifiedKeys(failover, config));
+        const unique = new Map(found.map((entry) => [entry.text, entry]));
+        return [...unique.values()].map((entry) => ({ cluster, container, ...entry }));
+      }),
+  );
+}
