@@ -9,20 +9,20 @@ export const ack = defineCommand({
       .option('fenced', {
         type: 'string',
         requiresArg: true,
-        describe: 'instead: you have seen that this node is off, as `fence confirm NODE`',
+        describe: 'confirm that this node is powered off; the same as `fence confirm NODE`',
       })
       .option('despite-power', {
         type: 'boolean',
         default: false,
-        describe: 'with --fenced: you have seen it, although its plug or BMC says on',
+        describe: 'with --fenced: accept the confirmation although the plug or BMC reports on',
       })
       .option('forget-copy', {
         type: 'boolean',
         default: false,
-        describe: 'you have deleted the copy that ProxWarden remembers; the guest lives elsewhere',
+        describe: 'forget the recorded copy, after you have deleted it and the guest runs elsewhere',
       })
-      .example('$0 ack dns', 'after you have mended what `status` shows')
-      .example('$0 ack --fenced pve1', 'you have looked: pve1 is off, and stays off')
-      .epilogue('Failures and failovers are counted from zero, and after an error there is no cooldown.'),
+      .example('$0 ack dns', 'after you have fixed the problem that `status` shows')
+      .example('$0 ack --fenced pve1', 'confirm that pve1 is off and will stay off')
+      .epilogue('The counts of failures and failovers are reset. After an error, no cooldown applies.'),
   run: (args, invocation) => runAck(args, invocation),
 });

@@ -8,19 +8,19 @@ export const audit = defineCommand({
       .option('markdown', {
         type: 'boolean',
         default: false,
-        describe: 'in Markdown, for a wiki or the summary of a job',
+        describe: 'print Markdown, for a wiki or a job summary',
       })
       .option('with', {
         type: 'string',
         requiresArg: true,
         describe:
-          'another version of the inventory, a folder or a git ref: say what it would change; nothing of it is run',
+          'show the effect of another version of the inventory (a directory or git ref), without running its programs',
       })
-      .example('$0 audit', 'every node: what comes back where, how soon, and what would stay down')
-      .example('$0 audit --json', 'every guest, for a program')
-      .example('$0 audit --with origin/new-nas', 'what a change would do to all that, before it is merged')
+      .example('$0 audit', 'for each node, show which guests would recover, where and how soon')
+      .example('$0 audit --json', 'print the prediction for each guest as JSON')
+      .example('$0 audit --with origin/new-nas', 'check a change before you merge it')
       .epilogue(
-        'exit code: 0 every protected guest comes back, 3 one would stay down (--with: because of the change), 1 no cluster could be reached',
+        'Exit codes: 0 if all protected guests would recover, 3 if one would stay down (with --with: because of the change), 1 if no cluster could be reached.',
       ),
   run: (args, invocation) => runAudit(args, invocation),
 });

@@ -9,29 +9,36 @@ export const checkAndFailover = defineCommand({
       .option('detach', {
         type: 'boolean',
         default: false,
-        describe:
-          'hand operations to processes that outlive this one (CI; in a systemd unit with KillMode=process)',
+        describe: 'run operations in background processes (for CI, or a systemd unit with KillMode=process)',
       })
       .option('for', {
         type: 'string',
         requiresArg: true,
-        describe: 'go on looking for this long, for example 55s when cron calls it every minute',
+        describe: 'keep polling for this long, for example 55s when cron runs it every minute',
       })
       .option('every', {
         type: 'string',
         requiresArg: true,
-        describe: 'with --for: how often. Default: the shortest `interval` of the inventory',
+        describe: 'with --for: the time between polls [the shortest `interval` in the inventory]',
+      })
+      .option('quiet', {
+        type: 'boolean',
+        default: false,
+        describe: 'print nothing if the run is healthy and changes nothing; --json is still printed',
       })
       .option('explain', {
         type: 'boolean',
         default: false,
-        describe: 'show every gate of what is not healthy, and what proves that its other copies are off',
+        describe: 'for unhealthy guests, show each precondition and the proof that other copies are off',
       })
-      .example('$0 check-and-failover', 'one run; a failover that is due is carried out before it returns')
-      .example('* * * * * proxwarden check-and-failover', 'in a crontab')
+      .example('$0 check-and-failover', 'run once, and wait for any failover that is due')
       .example(
-        '* * * * * proxwarden check-and-failover --for 55s',
-        'as often as the inventory wants it: with `interval: 10s` six looks a minute',
+        '* * * * * proxwarden check-and-failover --quiet',
+        'in a crontab; cron sends no mail while all is well',
+      )
+      .example(
+        '* * * * * proxwarden check-and-failover --quiet --for 55s',
+        'poll six times a minute, with `interval: 10s` in the inventory',
       ),
   run: (args, invocation) => runCheckAndFailover(args, invocation, RUN_FEATURES),
 });

@@ -8,9 +8,9 @@ export const check = defineCommand({
       .option('count', {
         type: 'boolean',
         default: false,
-        describe: 'count failures, as the timer’s runs do',
+        describe: 'add failures to the stored counts, as scheduled runs do',
       })
-      .example('$0 check', 'look at everything, and count nothing')
-      .example('$0 check dns --json', 'one guest, for a program'),
+      .example('$0 check', 'check all guests without counting failures')
+      .example('$0 check dns --json', 'check one guest, and print JSON'),
   run: (args, invocation) => runCheck(args, invocation),
 });

@@ -9,17 +9,17 @@ export const cleanup = defineCommand({
       .option('vmid', {
         type: 'number',
         array: true,
-        describe: 'delete only these',
+        describe: 'delete only the copies with these vmids',
       })
       .option('yes', {
         type: 'string',
         requiresArg: true,
-        describe: 'the name once more, instead of typing it when asked',
+        describe: "repeat the guest's name to skip the confirmation prompt",
       })
-      .example('$0 cleanup dns --dry-run', 'what would be deleted, and how to look into it first')
-      .example('$0 cleanup dns --yes dns', 'delete the older copies, the original among them')
+      .example('$0 cleanup dns --dry-run', 'show what would be deleted, and how to inspect it first')
+      .example('$0 cleanup dns --yes dns', 'delete the old copies, including the original')
       .epilogue(
-        'Only with a usable backup of the current copy, which must have been current for seven days and answer now. Never the current copy, never a backup, nothing that runs, is locked, protected or under HA, and no disk that another copy uses.',
+        'The current copy must be seven days old, pass its checks and have a usable backup. This command never deletes the current copy, a backup, a disk that another copy uses, or a copy that is running, locked, protected or managed by HA.',
       ),
   run: (args, invocation) => runCleanup(args, invocation),
 });

@@ -8,7 +8,7 @@ export const completion = defineCommand({
       .positional('shell', {
         choices: ['bash', 'zsh', 'fish'] as const,
         demandOption: true,
-        describe: 'whose script',
+        describe: 'your shell',
       })
       .example('source <($0 completion bash)', 'in ~/.bashrc; the same for zsh')
       .example('$0 completion fish | source', 'in ~/.config/fish/config.fish'),

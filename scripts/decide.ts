@@ -9,9 +9,9 @@ export const decideCommand = defineCommand({
         type: 'boolean',
         default: false,
         describe:
-          'show every gate with its evidence, what would open it, and what proves that other copies are off',
+          'show each precondition with its evidence and remedy, and the proof that other copies are off',
       })
-      .example('$0 check && $0 decide --explain', 'decide on what was just seen')
+      .example('$0 check --count; $0 decide --explain', 'check, count failures, and decide on the result')
       .example('$0 failover dns --plan 0123456789ab', 'execute exactly the plan that was printed'),
   run: (args, invocation) => runDecide(args, invocation),
 });

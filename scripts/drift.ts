@@ -8,11 +8,11 @@ export const drift = defineCommand({
       .option('write', {
         type: 'boolean',
         default: false,
-        describe: 'write `home: NODE` into the inventory files, and change nothing else in them',
+        describe: 'record the current node as `home: NODE` in the inventory files',
       })
-      .example('$0 check && $0 drift', 'who is away from home; exit 3 when there is any')
+      .example('$0 check; $0 drift', 'list the guests that have moved; exit with 3 if there are any')
       .epilogue(
-        'After a failover the old node is still the home of a guest, and `failback` takes it there. --write makes the new node its home.',
+        "After a failover, the old node remains the guest's home, and `failback` returns the guest there. --write makes the new node its home.",
       ),
   run: (args, invocation) => runDrift(args, invocation),
 });

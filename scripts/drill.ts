@@ -9,29 +9,29 @@ export const drill = defineCommand({
       .option('all', {
         type: 'boolean',
         default: false,
-        describe: 'every protected guest, the one whose test is oldest first',
+        describe: 'test all protected guests, least recently tested first',
       })
       .option('for', {
         type: 'string',
         requiresArg: true,
-        describe: 'begin no test after this time, such as 2h',
+        describe: 'start no new test after this long, for example 2h',
       })
       .option('on', {
         type: 'string',
         requiresArg: true,
-        describe: 'the node, or CLUSTER/NODE; else where a failover would go',
+        describe: 'restore on this NODE or CLUSTER/NODE [the failover target]',
       })
       .option('backup', {
         type: 'string',
         requiresArg: true,
-        describe: 'this volid; else the one that a failover would use',
+        describe: 'the volid of the backup [the one that a failover would use]',
       })
       .option('keep', {
         type: 'string',
         requiresArg: true,
-        describe: 'leave the copy there for so long, such as 1h, to look into it',
+        describe: 'keep the copy for inspection for this long, for example 1h',
       })
-      .example('$0 drill dns', 'restore its backup without a network, start it, and delete it again')
-      .example('$0 drill --all --for 2h', 'for the night: as many as there is time for'),
+      .example('$0 drill dns', 'restore, start and delete a disconnected copy of dns')
+      .example('$0 drill --all --for 2h', 'test as many guests as fit into two hours'),
   run: (args, invocation) => runDrill(args, invocation),
 });

@@ -9,13 +9,13 @@ export const failback = defineCommand({
         type: 'string',
         array: true,
         demandOption: true,
-        describe: 'the guest, or several',
+        describe: 'one or more guests',
       })
-      .example('$0 failback dns --dry-run', 'which node is its home, and every gate; does nothing')
+      .example('$0 failback dns --dry-run', 'show the home node and each precondition')
       .example('$0 failback dns', 'like `failover dns --planned --to HOME`')
-      .example('$0 failback dns web', 'one plan for both; by priority, and as many at a time as `limits` say')
+      .example('$0 failback dns web', 'move both in order of priority, in parallel as `limits` allows')
       .epilogue(
-        'Home is the node that `home:` names in the inventory, else that of its original. The copy that it leaves is kept down as any other; if anything fails before the new one is started, it is started again.',
+        'The home node is set by `home:` in the inventory, and defaults to the node of the original. The previous copy is kept stopped. If the failback fails before the new copy starts, the previous copy is started again.',
       ),
   run: (args, invocation) => runFailback(args, invocation),
 });

@@ -9,23 +9,23 @@ export const failover = defineCommand({
         type: 'string',
         array: true,
         default: [] as string[],
-        describe: 'the guest, or several',
+        describe: 'one or more guests',
       })
       .option('node', {
         type: 'string',
         requiresArg: true,
-        describe: 'all that is down on this node',
+        describe: 'fail over all guests that are down on this node',
       })
       .option('to', {
         type: 'string',
         requiresArg: true,
-        describe: 'the node to move to, or CLUSTER/NODE',
+        describe: 'the target NODE or CLUSTER/NODE',
       })
       // No default: it would count as given, and conflict with other flags.
       .option('planned', {
         type: 'boolean',
         describe:
-          'it is alive: stop it, back it up, and restore that backup (one that was stopped stays stopped)',
+          'move a working guest: stop it, back it up and restore that backup (a stopped guest stays stopped)',
       })
       .option('plan', {
         type: 'string',
@@ -36,7 +36,7 @@ export const failover = defineCommand({
       .option('resume', {
         type: 'string',
         requiresArg: true,
-        describe: 'go on with an interrupted operation',
+        describe: 'resume an interrupted operation',
       })
       .option('backup', {
         type: 'string',
@@ -46,12 +46,12 @@ export const failover = defineCommand({
       .option('accept-data-loss', {
         type: 'string',
         requiresArg: true,
-        describe: 'how old that backup may be, for example 26h',
+        describe: 'the maximum age of that backup, for example 26h',
       })
       .option('despite-pause', {
         type: 'boolean',
         default: false,
-        describe: 'do it although ProxWarden is paused',
+        describe: 'proceed although ProxWarden is paused',
       })
       .option('confirm-off', {
         type: 'string',
@@ -67,9 +67,9 @@ export const failover = defineCommand({
       .conflicts('plan', ['to', 'resume', 'backup'])
       .conflicts('resume', ['to', 'planned', 'backup'])
       .conflicts('node', ['planned', 'plan', ...FOR_ONE])
-      .example('$0 failover dns --dry-run', 'show every gate, do nothing; prints the id of a plan')
-      .example('$0 failover dns --planned --to pve2', 'move it while its node is alive; nothing is lost')
-      .example('$0 failover db web', 'one plan for both; by priority, and as many at a time as `limits` say')
+      .example('$0 failover dns --dry-run', 'show each precondition and the id of the plan')
+      .example('$0 failover dns --planned --to pve2', 'move dns from an online node, without data loss')
+      .example('$0 failover db web', 'move both in order of priority, in parallel as `limits` allows')
       .example(
         '$0 failover --node pve1',
         'all guests of a failed node; asks whether it is powered off, if nothing proves that',

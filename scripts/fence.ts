@@ -34,7 +34,7 @@ export const fence = defineCommand({
       })
       .example('$0 fence status', 'what every configured driver reads')
       .example('$0 fence test pve1', 'would its fences work? Switches nothing')
-      .example('$0 fence confirm pve1', 'you have looked: pve1 is off, and stays off')
+      .example('$0 fence confirm pve1', 'confirm that pve1 is off and will stay off')
       .example('$0 fence off pve1 --dry-run', 'what would go down, and which drivers would be tried')
       .example('$0 fence off pve1 --yes pve1', 'power it off, whatever runs on it'),
   run: (args, invocation) => runFence(args, invocation),

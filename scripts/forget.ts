@@ -6,9 +6,9 @@ export const forgetCommand = defineCommand({
   flags: (y) =>
     dryRunFlag(commonFlags(y))
       .positional('name', { type: 'string', demandOption: true, describe: 'the guest' })
-      .example('$0 forget dns --dry-run', 'which copies there are, and what would still keep them down')
+      .example('$0 forget dns --dry-run', 'list the copies, and what would keep them stopped')
       .epilogue(
-        'Changes nothing in the cluster. Until then the copies that it was moved away from are kept down, as if it were still in the inventory.',
+        'This changes nothing in the cluster. Until you run it, ProxWarden keeps the old copies of a removed guest stopped.',
       ),
   run: (args, invocation) => runForget(args, invocation),
 });

@@ -14,7 +14,7 @@ export const history = defineCommand({
         type: 'number',
         requiresArg: true,
         default: SHOWN,
-        describe: 'show only so many, the newest',
+        describe: 'show at most this many of the newest operations',
       })
       .example('$0 history web', 'the last operations of a guest')
       .example('$0 history --operation op-20261122T201647-a1b2c3', 'each step with its time and its result'),

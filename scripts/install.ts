@@ -10,20 +10,20 @@ export const install = defineCommand({
       .option('user', {
         type: 'string',
         requiresArg: true,
-        describe: `who runs it [whom the state belongs to; else ${SERVICE_USER}, who is made]`,
+        describe: `the user of the service [the owner of the state, else a new user ${SERVICE_USER}]`,
       })
       .option('every', {
         type: 'string',
         requiresArg: true,
         describe:
-          'how often it looks: 10s, or 1m. Default: as now, or as often as the shortest `interval` of the inventory',
+          'the time between polls, for example 10s or 1m [the installed value, or the shortest `interval` in the inventory]',
       })
       .option('print', {
         type: 'boolean',
         default: false,
         describe: 'print what would be written, and write nothing',
       })
-      .example('$0 install', 'from now on it looks by itself')
-      .example('$0 install --cron --print', 'what would go into /etc/cron.d'),
+      .example('$0 install', 'install and start the timer')
+      .example('$0 install --cron --print', 'show the file for /etc/cron.d'),
   run: (args, invocation) => runInstall(args, invocation),
 });

@@ -8,37 +8,34 @@ export const maintenance = defineCommand({
       .positional('action', {
         type: 'string',
         default: '',
-        describe: 'begin (may be left out), list, or end',
+        describe: 'begin (the default), list or end',
       })
       .positional('names', { type: 'string', array: true, default: [] as string[], describe: 'guests' })
       .option('node', { type: 'string', requiresArg: true, describe: 'a node, or CLUSTER/NODE' })
       .option('for', {
         type: 'string',
         requiresArg: true,
-        describe: 'how long, for example 2h; then it ends by itself',
+        describe: 'end automatically after this long, for example 2h',
       })
       .option('until', {
         type: 'string',
         requiresArg: true,
-        describe: 'until when: 06:00, or 2026-12-01T06:00',
+        describe: 'end at this time, for example 06:00 or 2026-12-01T06:00',
       })
       .option('reason', {
         type: 'string',
         requiresArg: true,
         default: '',
-        describe: 'why, for others to read',
+        describe: 'a reason, shown to other operators',
       })
-      .example(
-        '$0 maintenance db --for 2h --reason "new disk"',
-        'db may be down: it is watched, and left alone',
-      )
-      .example('$0 maintenance --node pve1 --until 06:00', 'pve1 is rebooted, opened, updated')
-      .example('$0 maintenance end db', 'db is failed over again; its failures are counted from zero')
+      .example('$0 maintenance db --for 2h --reason "new disk"', 'check db, but take no action if it is down')
+      .example('$0 maintenance --node pve1 --until 06:00', 'before you update or reboot pve1')
+      .example('$0 maintenance end db', 'protect db again, and reset its failure count')
       .epilogue(
         [
-          "A guest in maintenance is checked and shown, but its failures don't count, and ProxWarden leaves it alone. The same goes for all guests on a node in maintenance. Nothing is restored to such a node, and ProxWarden neither powers it off nor reboots it.",
-          "Proxmox VE's own maintenance mode of a node (ha-manager crm-command node-maintenance enable NODE) counts as well, without an end.",
-          'What you ask for by name (failover NAME --planned) is still done, and old originals are still kept down.',
+          'A guest in maintenance is checked, but its failures are not counted and cause no action. The same applies to all guests of a node in maintenance. ProxWarden does not restore to such a node, power it off or reboot it.',
+          'The maintenance mode of Proxmox VE (ha-manager crm-command node-maintenance enable NODE) has the same effect, with no end time.',
+          'Explicit commands such as `failover NAME --planned` still work, and old originals are still kept stopped.',
         ].join('\n\n'),
       ),
   run: (args, invocation) => runMaintenance(args, invocation),

@@ -8,7 +8,7 @@ export const notify = defineCommand({
       .positional('action', {
         choices: ['test', 'status'] as const,
         demandOption: true,
-        describe: 'test: one message to each target; status: what could not be sent yet, and why',
+        describe: 'test sends a message to each target; status lists undelivered messages and their errors',
       })
       .positional('names', {
         type: 'string',
@@ -16,7 +16,7 @@ export const notify = defineCommand({
         default: [],
         describe: 'only these targets of `notify.to`',
       })
-      .example('$0 notify test', 'to all')
-      .example('$0 notify test phone', 'only to the target of that name'),
+      .example('$0 notify test', 'send a test message to all targets')
+      .example('$0 notify test phone', 'send it only to the target named phone'),
   run: (args, invocation) => runNotify(args, invocation),
 });

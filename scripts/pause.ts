@@ -8,13 +8,13 @@ export const pause = defineCommand({
       .option('for', {
         type: 'string',
         requiresArg: true,
-        describe: 'how long, for example 2h; then it ends by itself',
+        describe: 'end automatically after this long, for example 2h',
       })
       .option('reason', {
         type: 'string',
         requiresArg: true,
         default: '',
-        describe: 'why, for others to read in every run and in status',
+        describe: 'a reason, shown in every run and in `status`',
       })
       .option('wait', {
         type: 'boolean',
@@ -22,12 +22,12 @@ export const pause = defineCommand({
         describe: 'wait until no operation is running',
       })
       .example('$0 pause --for 2h --reason "new switch"', 'before work that looks like an outage')
-      .example('$0 pause --wait && reboot', 'not in the middle of a failover')
+      .example('$0 pause --wait && reboot', 'reboot this host once no failover is running')
       .epilogue(
         [
-          'Nothing is failed over, started, restarted or cleaned up by itself, and `failover NAME` needs --despite-pause. Only an old original that returns is still stopped, so that there are never two.',
-          'An operation that is running ends early if it has not stopped, powered off or restored anything yet. Otherwise it is finished.',
-          'After a pause all failures are counted anew. A second `pause` never shortens the first.',
+          'During a pause, nothing is failed over, started, restarted or cleaned up automatically, and `failover NAME` needs --despite-pause. To prevent split-brain, an old original that starts again is still stopped.',
+          'A running operation is cancelled if it has not yet stopped, powered off or restored anything. Otherwise it runs to its end.',
+          'The failure counts are reset when the pause ends. A second `pause` never shortens the first.',
         ].join('\n\n'),
       ),
   run: (args, invocation) => runPause(args, invocation),

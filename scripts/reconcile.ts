@@ -9,8 +9,8 @@ export const reconcileCommand = defineCommand({
       .option('disks', {
         type: 'boolean',
         default: false,
-        describe: 'list the disks that originals and earlier copies have left (nothing deletes them)',
+        describe: 'list the disks left by originals and earlier copies; they are never deleted automatically',
       })
-      .example('$0 reconcile --dry-run', 'say what is out of place'),
+      .example('$0 reconcile --dry-run', 'show what would be corrected'),
   run: (args, invocation) => runReconcile(args, invocation, cleanUpInterruptedDrills),
 });

@@ -11,6 +11,6 @@ export const rehearseCommand = defineCommand({
         describe: 'the node, or CLUSTER/NODE',
       })
       .example('$0 rehearse pve1 --dry-run', 'what would be shut down, and what would happen')
-      .example('$0 rehearse pve1', 'in the evening, with somebody near the machine'),
+      .example('$0 rehearse pve1', 'run the test; be near the machine in case it does not boot'),
   run: (args, invocation) => runRehearse(args, invocation),
 });

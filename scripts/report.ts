@@ -13,25 +13,25 @@ export const report = defineCommand({
       .option('out', {
         type: 'string',
         requiresArg: true,
-        describe: 'write it to this file instead of printing it',
+        describe: 'write the report to this file',
       })
       .option('offline', {
         type: 'boolean',
         default: false,
-        describe:
-          'from the state alone: no API call, no probe; then it says nothing of backups and of what would happen',
+        describe: 'use only the stored state, without API calls or checks; omits backups and predictions',
       })
       .option('drills', {
         type: 'boolean',
         default: false,
-        describe:
-          'only the test restores, for an auditor: of each guest when, how far and how fast it came back',
+        describe: 'report only the test restores, with the date, result and duration of each',
       })
-      .example('$0 report --format html --out /var/www/html/proxwarden.html', 'a page for people')
+      .example('$0 report --format html --out /var/www/html/proxwarden.html', 'write the status page')
       .example(
         '$0 report --format prometheus --out /var/lib/prometheus/node-exporter/proxwarden.prom',
         'for the textfile collector of node_exporter',
       )
-      .epilogue('exit code: 0 written, 5 written, but no cluster could be reached'),
+      .epilogue(
+        'Exit codes: 0 if the report was written, 5 if it was written but no cluster could be reached.',
+      ),
   run: (args, invocation) => runReport(args, invocation),
 });

@@ -9,12 +9,12 @@ export const restore = defineCommand({
       .option('to', {
         type: 'string',
         requiresArg: true,
-        describe: 'the node, or CLUSTER/NODE; else the first of its list that can take it',
+        describe: "the target NODE or CLUSTER/NODE [the first suitable node in the guest's list]",
       })
       .option('vmid', {
         type: 'number',
         requiresArg: true,
-        describe: 'as this vmid (needed without --start)',
+        describe: 'the vmid of the copy (required without --start)',
       })
       .option('backup', {
         type: 'string',
@@ -26,6 +26,6 @@ export const restore = defineCommand({
         default: false,
         describe: 'start it as the new current copy, if no other copy can be running',
       })
-      .example('$0 restore dns --to pve2 --vmid 901', 'a stopped copy to look into; nothing else changes'),
+      .example('$0 restore dns --to pve2 --vmid 901', 'restore a stopped copy for inspection'),
   run: (args, invocation) => runRestore(args, invocation),
 });

@@ -8,10 +8,10 @@ export const standby = defineCommand({
       .positional('action', {
         type: 'string',
         default: 'list',
-        describe: 'list (may be left out), refresh, or drop',
+        describe: 'list (the default), refresh or drop',
       })
       .positional('names', { type: 'string', array: true, default: [] as string[], describe: 'guests' })
-      .example('$0 standby', 'the copies that wait, and how old the backup is that each of them holds')
+      .example('$0 standby', 'list the standbys and the age of their data')
       .example('$0 standby refresh dns', 'restore its newest backup as its standby, then delete the old one')
       .example('$0 standby drop dns', 'delete its standby'),
   run: (args, invocation) => runStandby(args, invocation),

@@ -8,9 +8,9 @@ export const status = defineCommand({
       .option('watch', {
         type: 'boolean',
         default: false,
-        describe: 'keep showing it, live; what is wrong comes first',
+        describe: 'update the display continuously, with problems first',
       })
-      .example('$0 status', 'from the state only: no API call, no probe')
-      .example('$0 status --watch', 'the whole fleet on one screen; q leaves it'),
+      .example('$0 status', 'show the stored state, without API calls or checks')
+      .example('$0 status --watch', 'show all guests on one screen; press q to quit'),
   run: (args, invocation) => runStatus(args, invocation),
 });

@@ -4,6 +4,6 @@ import { runUnpause } from '../lib/cli/commands/unpause.ts';
 
 export const unpause = defineCommand({
   flags: (y) =>
-    commonFlags(y).example('$0 unpause', 'the next runs count from zero, so nothing happens at once'),
+    commonFlags(y).example('$0 unpause', 'resume automatic actions; failure counts restart at zero'),
   run: (args, invocation) => runUnpause(args, invocation),
 });

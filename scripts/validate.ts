@@ -8,23 +8,20 @@ export const validate = defineCommand({
       .option('schema', {
         type: 'boolean',
         default: false,
-        describe: 'print the JSON Schema that makes editors complete and check',
+        describe: 'print the JSON Schema, for completion and validation in editors',
       })
       .option('against', {
         type: 'string',
         requiresArg: true,
         describe:
-          'another version of the inventory, a folder or a git ref: say which guests gain, lose or change protection',
+          'compare with another version of the inventory (a directory or git ref), and list the changes in protection',
       })
       .option('markdown', {
         type: 'boolean',
         default: false,
         describe: 'with --against: in Markdown, for a comment on a pull request',
       })
-      .example('$0 validate --against origin/main', 'what a pull request would change, in words')
-      .example(
-        '$0 validate --inventory inventory/example',
-        'every problem at once, with file, line and column',
-      ),
+      .example('$0 validate --against origin/main', 'summarize what a pull request would change')
+      .example('$0 validate --inventory inventory/example', 'list all problems with file, line and column'),
   run: (args, invocation) => runValidate(args, invocation),
 });

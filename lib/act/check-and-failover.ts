@@ -190,10 +190,7 @@ async function pollAndAct(
   const finalState = options.dryRun
     ? updatedState
     : await protectPreOutageBackups(context, observation, busy, assess);
-  const all = decide(
-    { inventory, observation, state: finalState, now, busy, pendingCopies: pendingCopies },
-    assess,
-  );
+  const all = decide({ inventory, observation, state: finalState, now, busy, pendingCopies }, assess);
   const decisions = all.filter((d) => options.only?.has(d.container) ?? true);
   await reportDecisions(context, decisions, options);
   if (!options.dryRun) {

@@ -44,7 +44,7 @@ export async function main(
   const invocation = { ...outer, io };
   const [verb, ...restArgs] = argv;
   const words = (verb === 'help' ? [...restArgs, '--help'] : argv).map(
-    (word) => SHORT_FLAGS.get(word) ?? word,
+    (word, index) => (index === 0 ? COMMAND_ALIASES.get(word) : undefined) ?? SHORT_FLAGS.get(word) ?? word,
   );
   const commandName = words.find((word) => Object.hasOwn(commands, word));
   try {
@@ -97,6 +97,12 @@ async function inventoryOf(invocation: Invocation): Promise<Inventory> {
   const { openInventory } = await import('./session.ts');
   return openInventory({ json: false, logLevel: 'info' }, invocation);
 }
+
+/** They apply only to the first word, since a guest may have such a name. */
+const COMMAND_ALIASES: ReadonlyMap<string, string> = new Map([
+  ['resume', 'unpause'],
+  ['version', '--version'],
+]);
 
 /** These are no aliases of yargs, which would indent all other flags for them. */
 const SHORT_FLAGS: ReadonlyMap<string, string> = new Map([

@@ -127,12 +127,12 @@ export interface Session extends ActContext {
 /**
  * Opens everything, for commands that talk to clusters. Throws InputError for a bad inventory or an unreadable token.
  * `lenient`: opens the session without any token, too, and then every cluster refuses. `despiteBroken`: while the inventory's
- * files are broken, uses the last valid ones.
+ * files are broken, uses the last valid ones. `quiet`: omits the inventory's warnings, which are the same in every run.
  */
 export async function openSession(
   args: CommonArgs,
   invocation: Invocation,
-  options: { steps?: boolean; lenient?: boolean; despiteBroken?: boolean } = {},
+  options: { steps?: boolean; lenient?: boolean; despiteBroken?: boolean; quiet?: boolean } = {},
 ): Promise<Session> {
   const { runtime, io, signal } = invocation;
   const { inventory, saveCache, broken, opened } =
@@ -200,7 +200,7 @@ export async function openSession(
   };
   const apis = await connectClusters(inventory, invocation, { lenient: options.lenient ?? false });
   const silences = createTimeoutCache(runtime.clock, signal);
-  for (const text of inventory.warnings)
+  for (const text of options.quiet === true ? [] : inventory.warnings)
     reporter.report({ kind: 'note', level: 'warn', container: null, text });
   return {
     args,

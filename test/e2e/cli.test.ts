@@ -43,7 +43,7 @@ describe('the command line', { concurrency: 3 }, () => {
   });
 
   test('--version and --help of the whole, also as -v, -h and help', async () => {
-    for (const word of ['--version', '-v'])
+    for (const word of ['--version', '-v', 'version'])
       assert.match((await proxwarden([word])).stdout, /^\d+\.\d+\.\d+\n$/);
     const help = await proxwarden(['--help']);
     assert.equal(help.code, 0);
@@ -54,7 +54,8 @@ describe('the command line', { concurrency: 3 }, () => {
       ['help', 'check'],
     ])
       assert.equal((await proxwarden(words)).stdout, check.stdout);
-    assert.match(help.stdout, /\n {2}init {2,}set it up on a cluster/);
+    assert.match(help.stdout, /\n {2}init {2,}set up the API user/);
+    for (const name of ['audit', 'fence']) assert.match(help.stdout, new RegExp(`\\n {2}${name} `));
     assert.match(help.stdout, /help --all/);
     const all = (await proxwarden(['help', '--all'])).stdout;
     for (const name of Object.keys(COMMANDS)) assert.match(all, new RegExp(`\\n {2}${name} `));
@@ -114,7 +115,7 @@ describe('the command line', { concurrency: 3 }, () => {
     child.stdout.setEncoding('utf8').on('data', (text: string) => (seen += text));
     await once(child, 'close');
     const lines = seen.replaceAll('\r', '').split('\n');
-    assert.ok(lines.includes('  --accept-data-loss  how old that backup may be, for'), seen);
+    assert.ok(lines.includes('  --accept-data-loss  the maximum age of that backup, for'), seen);
     assert.match(seen, /proxwarden: there is no command nonsense/);
     // oxlint-disable-next-line no-control-regex
     assert.doesNotMatch(seen, /\u001b\[\d*m/);

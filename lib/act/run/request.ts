@@ -152,7 +152,7 @@ async function decideOn(
     ...seen,
     now: runtime.clock.now(),
     busy: new Map(),
-    pendingCopies: pendingCopies,
+    pendingCopies,
     request: prepared.request,
   });
   if (decision === undefined) throw new InputError(`${request.container} is mode: off`);
@@ -186,7 +186,7 @@ async function decideAll(
     prepared.set(guest.name, await withOwnVmid(context, guest, request, observation));
   const { busy, pendingCopies } = busyGuests(context);
   return decideBatch(
-    { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies: pendingCopies },
+    { inventory, observation, state, now: runtime.clock.now(), busy, pendingCopies },
     new Map([...prepared].map(([name, { request }]) => [name, request])),
   ).map((decision) =>
     withVmidAndSettings(context, decision, prepared.get(decision.container)?.gate ?? null, {

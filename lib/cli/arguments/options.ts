@@ -12,13 +12,13 @@ export function commonFlags<T>(yargs: Argv<T>) {
       type: 'string',
       requiresArg: true,
       describe:
-        'folder of the inventory [$PROXWARDEN_INVENTORY, else ./inventory, else /etc/proxwarden/inventory]',
+        'inventory directory [$PROXWARDEN_INVENTORY, else ./inventory, else /etc/proxwarden/inventory]',
     })
     .option('state', {
       type: 'string',
       requiresArg: true,
       describe:
-        "folder of the state [$PROXWARDEN_STATE, else ./state, with /etc's inventory /var/lib/proxwarden/state; the lab's: .lab/state in its inventory]",
+        "state directory [$PROXWARDEN_STATE, else ./state; /var/lib/proxwarden/state for the inventory in /etc; .lab/state in a lab's inventory]",
     })
     .option('json', {
       type: 'boolean',
@@ -28,7 +28,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
     .option('log-level', {
       choices: LOG_LEVELS,
       default: 'info' as const,
-      describe: 'how much is told on stderr',
+      describe: 'the level of detail on stderr',
     })
     .group(['inventory', 'state', 'json', 'log-level', 'help', 'version'], COMMON_FLAGS);
 }
@@ -49,7 +49,7 @@ export function dryRunFlag<T>(yargs: Argv<T>) {
   return yargs.option('dry-run', {
     type: 'boolean',
     default: false,
-    describe: 'say what would be done, and do nothing',
+    describe: 'show what would be done, and change nothing',
   });
 }
 
@@ -58,6 +58,6 @@ export function yesFlag<T>(yargs: Argv<T>) {
   return yargs.option('yes', {
     type: 'boolean',
     default: false,
-    describe: 'do not ask before stopping what runs, or moving several',
+    describe: 'do not ask before stopping a running guest or moving several',
   });
 }

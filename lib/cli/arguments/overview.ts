@@ -7,23 +7,34 @@ export type CommandGroup = 'watch' | 'act' | 'brakes' | 'setup';
 const GROUPS = {
   watch: 'Watch',
   act: 'Act',
-  brakes: 'Hold it back, or let it go on',
-  setup: 'Set up, and try out',
+  brakes: 'Pause and resume',
+  setup: 'Set up and try out',
 } satisfies Record<CommandGroup, string>;
 
 /** The commands in the order in which people need them. */
-const MAIN_COMMANDS = ['demo', 'init', 'doctor', 'install', 'status', 'failover', 'failback', 'pause'];
+const MAIN_COMMANDS = [
+  'demo',
+  'init',
+  'doctor',
+  'audit',
+  'install',
+  'status',
+  'fence',
+  'failover',
+  'failback',
+  'pause',
+];
 
 const HELP_FOOTER = `Flags
   -h, --help     help of a command: proxwarden help failover
   -v, --version  print the version
 
 Exit codes (treat others as failure)
-  0   fine, nothing to do, or done
+  0   success, or nothing to do
   1   failed
   2   wrong usage, or an invalid inventory
   3   unhealthy guests, or changes planned
-  4   blocked, or a stale plan: a person is needed
+  4   blocked, or a stale plan: action required
   5   inconclusive
   75  another run holds the lock or the operation
 
@@ -38,7 +49,7 @@ const TITLE =
 export function shortHelp(commands: CommandSummaries, columns: number): string {
   const width = Math.max(...MAIN_COMMANDS.map((name) => name.length));
   const lines = MAIN_COMMANDS.map((name) => `  ${name.padEnd(width)}  ${commands[name]?.describe ?? ''}`);
-  const more = `  proxwarden help COMMAND  its flags\n  proxwarden help --all    the other ${Object.keys(commands).length - MAIN_COMMANDS.length} commands, and the exit codes`;
+  const more = `  proxwarden help COMMAND  the flags of a command\n  proxwarden help --all    the other ${Object.keys(commands).length - MAIN_COMMANDS.length} commands, and the exit codes`;
   return formatHelp([TITLE, lines.join('\n'), more].join('\n\n'), columns);
 }
 

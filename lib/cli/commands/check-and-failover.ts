@@ -59,6 +59,7 @@ interface RunArgs extends CommonArgs {
   readonly for: string | undefined;
   readonly every: string | undefined;
   readonly explain: boolean;
+  readonly quiet: boolean;
 }
 
 export async function runCheckAndFailover(
@@ -91,13 +92,17 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
   const look = async (): Promise<IterationResult> => {
     const still = await glances?.pollIfHealthy();
     if (still != null) return still;
-    const session = await openSession(args, invocation, { steps: true, despiteBroken: true });
+    const session = await openSession(args, invocation, {
+      steps: true,
+      despiteBroken: true,
+      quiet: args.quiet,
+    });
     try {
       last.broken = session.broken;
       if (heartbeat.begun === undefined) {
         const listener = args.dryRun ? null : session.inventory.heartbeat;
         heartbeat.begun = createHeartbeat({ listener, folder: session.state.local, runtime, signal });
-        if (pace !== null) printWarnings(io, tooOften(session, pace));
+        if (pace !== null && !args.quiet) printWarnings(io, tooOften(session, pace));
       }
       const run = oneRun(session, args, features, { pace, glances });
       if (session.broken === null) return await run;
@@ -203,14 +208,18 @@ async function oneRun(
   const rare = Object.values(session.inventory.guests)
     .filter((c) => c.mode === 'protect' && c.failover.auto)
     .flatMap((c) => rarePollingProblem(c, result.state.recentRuns) ?? []);
-  printWarnings(invocation.io, [
-    ...(session.broken === null
-      ? []
-      : [['the inventory is broken', ...protectionSummary(session.inventory)].join('. ')]),
-    ...pauseLines(result.state, now),
-    ...rare.slice(0, 1),
-    ...result.problems.map(problemText),
-  ]);
+  const code = exitCodeOf(result);
+  const hasActed = result.outcomes.length > 0 || handed.length > 0;
+  const isSilent = args.quiet && code === EXIT.ok && !hasActed && session.broken === null;
+  if (!isSilent)
+    printWarnings(invocation.io, [
+      ...(session.broken === null
+        ? []
+        : [['the inventory is broken', ...protectionSummary(session.inventory)].join('. ')]),
+      ...pauseLines(result.state, now),
+      ...rare.slice(0, 1),
+      ...result.problems.map(problemText),
+    ]);
   if (args.json)
     invocation.io.out(
       toJson(
@@ -227,7 +236,7 @@ async function oneRun(
         args.every === undefined ? 2 : 0,
       ),
     );
-  else {
+  else if (!isSilent) {
     if (args.explain) {
       const { inventory } = session;
       const { observation, state } = result;
@@ -253,7 +262,7 @@ async function oneRun(
     ]);
   }
   const run = {
-    code: exitCodeOf(result),
+    code,
     last: handed.length > 0,
     soonMs: nextUsefulPollMs(session.inventory, result, now),
   };

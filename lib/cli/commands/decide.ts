@@ -8,6 +8,7 @@ import { stateDir, type CommonArgs } from '../directories.ts';
 import { selectGuests, openInventory } from '../session.ts';
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { decide } from '../../decide/decide.ts';
+import { stoppingGate } from '../../decide/gate.ts';
 import { makePlan, planHasActions } from '../../decide/plan.ts';
 import { EXIT, InconclusiveError, type ExitCode } from '../../util/errors.ts';
 import { freshObservation, RUN_CHECK_HINT } from '../../state/observation.ts';
@@ -17,6 +18,8 @@ import { openState } from '../../state/store.ts';
 import { pauseLines } from '../../tell/views/brakes.ts';
 import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
+
+const UNCOUNTED = 'no failure has been counted yet. Run `proxwarden check --count` to count failures';
 
 interface DecideArgs extends CommonArgs {
   readonly names: readonly string[];
@@ -48,7 +51,7 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
     state: state.read(),
     now: observation.at,
     busy,
-    pendingCopies: pendingCopies,
+    pendingCopies,
   }).filter((d) => only?.has(d.container) ?? true);
   const plan = makePlan(inventory, decisions, now);
   const acts = planHasActions(plan);
@@ -67,7 +70,14 @@ export async function runDecide(args: DecideArgs, invocation: Invocation): Promi
     if (acts) printOut(io, planLine(plan, 'NAME'));
   }
   const unseen = viewProblems({ inventory, observation, state: state.read() });
-  printWarnings(io, [...pauseLines(state.read(), now), ...unseen]);
+  const isUncounted = decisions.some(
+    (d) =>
+      d.verdict.kind === 'unhealthy' &&
+      (state.read().containers[d.container]?.failures ?? 0) === 0 &&
+      d.kind === 'wait' &&
+      stoppingGate(d) === undefined,
+  );
+  printWarnings(io, [...pauseLines(state.read(), now), ...unseen, ...(isUncounted ? [UNCOUNTED] : [])]);
   if (decisions.some((d) => d.kind === 'blocked')) return EXIT.blocked;
   if (acts) return EXIT.unhealthy;
   const unsure = unseen.length > 0 || decisions.some((d) => d.verdict.kind === 'inconclusive');

@@ -91,5 +91,5 @@ async function decideNow(session: Session): Promise<Decision[]> {
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });
   const { busy, pendingCopies } = busyGuests(session);
   const now = runtime.clock.now();
-  return decide({ inventory, observation, state: state.read(), now, busy, pendingCopies: pendingCopies });
+  return decide({ inventory, observation, state: state.read(), now, busy, pendingCopies });
 }
