@@ -11,7 +11,7 @@ import { cluster, TOKEN } from './init-cluster.ts';
 import { person, setting } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
-test('a second stand-alone node and the first one may take each other’s containers from then on', async (t) => {
+test('a second stand-alone node and the first one may take each other’s guests from then on', async (t) => {
   const dir = tempFolder(t);
   const alone = async (name: string) => {
     const { endpoint, pins } = await cluster(t, (world) => ({
@@ -19,25 +19,29 @@ test('a second stand-alone node and the first one may take each other’s contai
       cluster: null,
       nodes: world.nodes.filter((node) => node.name === name),
       containers: world.containers.filter(({ node }) => node === name),
+      vms: [
+        { vmid: 201, node: name, hostname: `vm-${name}`, running: true, memoryMiB: 1, diskMiB: 1, storage: 'local' },
+      ],
     }));
     return { endpoint: [endpoint(name)], fingerprint: pins[name] };
   };
   const first = await init(setting(dir, await alone('pve1')));
   const second = setting(dir, await alone('pve2'), person(''));
   await init(second);
-  assert.match(second.told, /^No other node could take web of pve1 so far\. pve2\/pve2 can, once /m);
+  assert.match(second.told, /^No other node could take web and vm-pve1 of pve1 so far\. pve2\/pve2 can, once /m);
   const { guests } = loadInventory(dir, { env: {} });
   const places = (name: string) => guests[name]?.nodes.map(({ cluster: place, node }) => `${place}/${node}`);
   assert.deepEqual([guests['web']?.mode, places('web')], ['protect', ['pve2/pve2', 'pve1/pve1']]);
   assert.deepEqual([guests['db']?.mode, places('db')], ['protect', ['pve1/pve1', 'pve2/pve2']]);
+  assert.deepEqual([places('vm-pve1'), places('vm-pve2')], [places('web'), places('db')]);
   assert.equal(guests['web']?.failover.autostart, 'proxwarden');
   assert.equal(
     readFileSync(first.file, 'utf8'),
-    first.text.replace('mode: observe', 'nodes: [ pve2/pve2, pve1 ]'),
+    first.text.replaceAll('mode: observe', 'nodes: [ pve2/pve2, pve1 ]'),
   );
 });
 
-test('alone on its node, a virtual machine needs a cluster, and a container another node', async (t) => {
+test('alone on its node, a guest of either kind needs another node', async (t) => {
   const { endpoint, pins } = await cluster(t, (world) => ({
     ...world,
     cluster: null,
@@ -59,11 +63,7 @@ test('alone on its node, a virtual machine needs a cluster, and a container anot
   const cwd = tempFolder(t);
   const ran = await inProcess(['init', ...at, '--yes', '--skip-ports'], { cwd, env: { TOKEN } });
   assert.equal(ran.code, 0, told(ran));
-  assert.match(ran.stdout, /^ {2}web: no other node can take it; is there another stand-alone one\?/m);
-  assert.match(
-    ran.stdout,
-    /^ {2}home: no other node can take it: a virtual machine moves within its cluster/m,
-  );
+  assert.match(ran.stdout, /^ {2}web and home: no other node can take it; is there another stand-alone one\?/m);
 });
 
 for (const [directory, expected] of [

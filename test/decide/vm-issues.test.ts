@@ -88,20 +88,15 @@ test('what only containers can have is refused with its way out', () => {
 });
 
 test('what an inventory may say of containers only is said with the way out', () => {
-  const nodes = [
-    { cluster: 'home', node: 'pve2' },
-    { cluster: 'cellar', node: 'pve9' },
-  ];
   const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
   assert.deepEqual(
-    vmLimitations({ ...guest, name: 'haos', cluster: 'home', nodes }).map(
+    vmLimitations(guest.failover).map(
       ({ what, fix }) => `${what} → ${fix}`,
     ),
     [
       'failover.identity: same-vmid is for containers only → set failover.identity: new-vmid for it',
       'failover.restoreVia: shell is for containers only → set failover.restoreVia: api for it',
-      'a virtual machine moves within its cluster only, not to cellar/pve9 → name nodes of home under nodes of haos',
     ],
   );
-  assert.deepEqual(vmLimitations(containerOf({})), []);
+  assert.deepEqual(vmLimitations(containerOf({}).failover), []);
 });

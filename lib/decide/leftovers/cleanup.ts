@@ -2,6 +2,7 @@
  * Decides which superseded copies a person may delete, and says why the others stay (rule 2). Pure. Nothing is
  * deleted unless the current copy has lived for seven days, answers, and has a usable backup of its own.
  */
+import { storageOf } from '../../model/cluster/volid.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -185,8 +186,14 @@ const VOLUME_OWNER = /(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/;
 function sharedDiskProblem({ copies, observation }: LeftoverInput, old: Copy): string | null {
   for (const other of allCopies(copies)) {
     if (isSameLocation(other, old)) continue;
+    // In another cluster the same vmid names other volumes, unless both clusters may use the storage.
+    const isOutOfReach = (volid: string): boolean =>
+      other.cluster !== old.cluster &&
+      observation.clusters[other.cluster]?.storages.find(
+        ({ node, storage }) => node === other.node && storage === storageOf(volid),
+      )?.shared === false;
     const used = (detailOfCopy(observation, other)?.config.mounts ?? []).find(
-      (m) => VOLUME_OWNER.exec(m.source)?.[1] === String(old.vmid),
+      (m) => VOLUME_OWNER.exec(m.source)?.[1] === String(old.vmid) && !isOutOfReach(m.source),
     );
     if (used !== undefined) return `${copyName(other)} uses its disk ${used.source} (${used.key})`;
   }

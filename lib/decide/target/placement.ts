@@ -14,7 +14,6 @@ import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.t
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
 import { targetIssues } from './node-issues.ts';
 import { requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
-import { sameClusterLimitation } from './vm-issues.ts';
 import type { HomeTarget } from './home-target.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 
@@ -209,8 +208,6 @@ function nodeBlocker(
       what: 'failover.identity: same-vmid moves it within its cluster only',
       fix: `set failover.identity: new-vmid for ${guest.name}: elsewhere its copy has the same vmid where that is free`,
     };
-  if (target.cluster !== current.cluster && current.type === 'qemu')
-    return sameClusterLimitation(guest, current.cluster);
   if (target.cluster === current.cluster && target.node === current.node)
     return blocker('it is there already', 'current-node');
   const view = observation.clusters[target.cluster];

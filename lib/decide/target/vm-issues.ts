@@ -5,8 +5,6 @@
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { mappingPath, RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
-import { listed } from '../../util/text.ts';
-import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
@@ -20,7 +18,7 @@ interface VmLimitation {
 }
 
 /** The settings of an inventory entry that work only for containers. */
-function lxcOnlySettings({ identity, restoreVia }: Partial<ProtectedGuest['failover']>): VmLimitation[] {
+export function vmLimitations({ identity, restoreVia }: Partial<ProtectedGuest['failover']>): VmLimitation[] {
   return [
     ...(identity === 'same-vmid'
       ? [
@@ -41,40 +39,12 @@ function lxcOnlySettings({ identity, restoreVia }: Partial<ProtectedGuest['failo
   ];
 }
 
-/** The reason why a copy can't be made in another cluster than `cluster`. */
-export function sameClusterLimitation({ name }: Pick<ProtectedGuest, 'name'>, cluster: string): VmLimitation {
-  return {
-    what: 'a virtual machine moves within its cluster only',
-    fix: `name nodes of ${cluster} under nodes of ${name}`,
-  };
-}
-
-/** The settings of a virtual machine's entry that would prevent its failover, or send it to a place where it can't go. */
-export function vmLimitations(
-  guest: Pick<ProtectedGuest, 'name' | 'cluster' | 'nodes' | 'failover'>,
-): VmLimitation[] {
-  const { cluster, nodes, failover } = guest;
-  const remoteTargets = nodes.filter((target) => target.cluster !== cluster);
-  const { what, fix } = sameClusterLimitation(guest, cluster);
-  return [
-    ...lxcOnlySettings(failover),
-    ...(remoteTargets.length === 0
-      ? []
-      : [
-          {
-            what: `${what}, not to ${listed(remoteTargets.map((target) => targetLabel(target, cluster)))}`,
-            fix,
-          },
-        ]),
-  ];
-}
-
 export function vmIssues({ vmid, failover }: RestoredGuest, config: ArchivedConfig): RestoreIssue[] {
   const { mounts, devices, hookscript, vm } = config;
   const accepts = (key: string): boolean => failover.acceptLoss.includes(key);
   const orAccept = (key: string): string => `failover.acceptLoss: [${key}] accepts a copy without it`;
   return [
-    ...lxcOnlySettings(failover).map(({ what, fix }) => blockingIssue(what, fix)),
+    ...vmLimitations(failover).map(({ what, fix }) => blockingIssue(what, fix)),
     ...(config.template
       ? [
           blockingIssue(

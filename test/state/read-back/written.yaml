@@ -131,3 +131,4 @@
 'reconcile: keep its vmid': failback-own-vmid-node-dies
 'failover: leave test pool': standby-leaves-pool
 'warning of leave test pool': standby-stays-in-pool
+'notes: superseded by VM * on cellar/pve* (*); it must not be started.': standalone-vm-dies

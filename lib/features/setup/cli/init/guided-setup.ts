@@ -3,7 +3,7 @@ import { auditOf, type AuditedGuest } from '../../../doctor/tell/audit/model.ts'
 import { FINDINGS } from '../../../doctor/decide/facts.ts';
 import { EXIT, type ExitCode } from '../../../../util/errors.ts';
 import { loadInventory } from '../../../../inventory/load.ts';
-import type { ProtectedGuest, Inventory } from '../../../../model/inventory/inventory.ts';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
 import { groupBy } from '../../../../util/lists.ts';
@@ -144,18 +144,12 @@ function readinessLines(
   const all = Object.values(inventory.guests);
   const others = all.filter(({ name }) => (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down');
   const how = auto ? 'by itself' : 'by hand until you say so';
-  const isVm = ({ cluster, vmid }: ProtectedGuest): boolean =>
-    facts.observation.clusters[cluster]?.guests.find((guest) => guest.vmid === vmid)?.type === 'qemu';
-  const standaloneReason = (guest: ProtectedGuest): string =>
-    isVm(guest)
-      ? 'no other node can take it: a virtual machine moves within its cluster, so join the nodes to one'
-      : 'no other node can take it; is there another stand-alone one? `proxwarden init`, typed again, adds it';
   const reasons = groupBy(others, (guest) =>
     guest.mode === 'off'
       ? 'the inventory says `mode: off`'
       : guest.mode === 'observe'
         ? standalone
-          ? standaloneReason(guest)
+          ? 'no other node can take it; is there another stand-alone one? `proxwarden init`, typed again, adds it'
           : 'no other node can take it'
         : (audited.get(guest.name)?.why ?? 'it was not found'),
   );

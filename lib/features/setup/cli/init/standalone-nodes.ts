@@ -1,4 +1,4 @@
-/** Lets stand-alone nodes take each other's containers. No cluster says that they belong together, so `init` does, from the second one on. */
+/** Lets stand-alone nodes take each other's guests. No cluster says that they belong together, so `init` does, from the second one on. */
 import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
 import { withTargetNodes } from '../../inventory/edit-nodes.ts';
@@ -13,8 +13,6 @@ import type { InitContext } from './types.ts';
 export interface StandaloneNode {
   readonly cluster: Cluster;
   readonly node: string;
-  /** The vmids of its virtual machines, which move within their cluster only. */
-  readonly vmVmids: readonly number[];
 }
 
 /** The stand-alone nodes of the inventory. One that does not answer is passed over, and that is told. */
@@ -33,9 +31,7 @@ export async function findStandaloneNodes(
         const names = await api.survey.names({ signal: invocation.signal });
         const [only] = names.nodes;
         if (names.cluster !== null || only === undefined) continue;
-        const { guests } = await api.resources({ signal: invocation.signal });
-        const vmVmids = guests.flatMap(({ type, vmid }) => (type === 'qemu' ? [vmid] : []));
-        found.push({ cluster, node: only.name, vmVmids });
+        found.push({ cluster, node: only.name });
       } finally {
         await api.close();
       }
@@ -48,18 +44,18 @@ export async function findStandaloneNodes(
   return found;
 }
 
-/** Offers to let the new node take the containers that have been only observed, since no other node was there. */
+/** Offers to let the new node take the guests that have been only observed, since no other node was there. */
 export async function offerNewNode(
   others: readonly StandaloneNode[],
   place: string,
   { guests }: Inventory,
   { asker, flags, log }: InitContext,
 ): Promise<void> {
-  for (const { cluster, node, vmVmids } of others) {
+  for (const { cluster, node } of others) {
     const texts = new Map<string, string>();
     const names: string[] = [];
-    for (const { name, file, vmid, cluster: home } of Object.values(guests)) {
-      if (home !== cluster.name || vmVmids.includes(vmid)) continue;
+    for (const { name, file, cluster: home } of Object.values(guests)) {
+      if (home !== cluster.name) continue;
       const changed = withTargetNodes(texts.get(file) ?? readRegularFile(file).bytes.toString('utf8'), name, [
         place,
         node,

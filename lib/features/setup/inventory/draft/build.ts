@@ -34,7 +34,7 @@ export interface DraftOptions extends Pick<
 > {
   /** Names that guests have in other files of the inventory. */
   readonly taken: readonly string[];
-  /** Nodes outside of the cluster that may take its containers: `pve1/pve1`. */
+  /** Nodes outside of the cluster that may take its guests: `pve1/pve1`. */
   readonly others?: readonly string[] | undefined;
 }
 
@@ -99,8 +99,7 @@ function draftGuest(
     others: readonly string[];
   },
 ): DraftGuest {
-  const isVm = guest.type === 'qemu';
-  const targets = [...options.nodes.filter((node) => node !== guest.node), ...(isVm ? [] : options.others)];
+  const targets = [...options.nodes.filter((node) => node !== guest.node), ...options.others];
   const checks = checksOf(guest);
   const mode = !guest.running || checks.length === 0 ? 'off' : targets.length === 0 ? 'observe' : null;
   return {
@@ -174,9 +173,7 @@ function remarksOf(
     remarks.push('REVIEW: no address of it is known; add checks and remove `mode: off`');
   if (mode === 'observe')
     remarks.push(
-      guest.type === 'qemu'
-        ? 'It is only observed, since a virtual machine moves within its cluster, and there is no other node.'
-        : 'It is only observed while no other node may take it. `proxwarden init`, typed again, adds another stand-alone node.',
+      'It is only observed while no other node may take it. `proxwarden init`, typed again, adds another stand-alone node.',
     );
   if (!guest.onboot && targets.length > 0) remarks.push('It does not start with its node (onboot=0).');
   for (const obstacle of guest.obstacles.slice(0, 5)) remarks.push(`REVIEW: ${obstacle}`);

@@ -1,0 +1,32 @@
+- cron
+- run doctor
+- run audit
+- run drill web
+- expect exit 0
+- expect copies web 1
+- wait 20s
+- kill pve1
+- cron 3
+- expect exit 4
+- expect nothing runs of web
+- run fence confirm attic/pve1
+- cron
+- expect running web on pve2
+- expect answers web
+- expect vmid 10000201 on pve2
+- expect running db on pve2
+- cron
+- revive pve1
+- wait 40s
+- cron 2
+- expect onboot 201@pve1 off
+- expect running web on pve2
+- run failback web
+- expect exit 0
+- expect running web on pve1
+- expect answers web
+- expect vmid 2000201 on pve1
+- expect vmid 201 on pve1
+- expect running db on pve2
+- cron
+- expect exit 0

@@ -1,0 +1,18 @@
+- cron 2
+- run standby
+- expect vmid 999100201 on pve2
+- run drill web
+- expect exit 0
+- run drill db
+- expect exit 0
+- run audit
+- wait 20s
+- kill pve1
+- cron 3
+- run fence confirm attic/pve1
+- cron
+- expect running web on pve2
+- expect answers web
+- expect recorded web as 999100201 on pve2
+- expect running db on pve2
+- expect 2 calls of /POST .nodes.pve..qemu vmid/
