@@ -20,7 +20,15 @@ test('a second stand-alone node and the first one may take each other’s guests
       nodes: world.nodes.filter((node) => node.name === name),
       containers: world.containers.filter(({ node }) => node === name),
       vms: [
-        { vmid: 201, node: name, hostname: `vm-${name}`, running: true, memoryMiB: 1, diskMiB: 1, storage: 'local' },
+        {
+          vmid: 201,
+          node: name,
+          hostname: `vm-${name}`,
+          running: true,
+          memoryMiB: 1,
+          diskMiB: 1,
+          storage: 'local',
+        },
       ],
     }));
     return { endpoint: [endpoint(name)], fingerprint: pins[name] };
@@ -28,7 +36,10 @@ test('a second stand-alone node and the first one may take each other’s guests
   const first = await init(setting(dir, await alone('pve1')));
   const second = setting(dir, await alone('pve2'), person(''));
   await init(second);
-  assert.match(second.told, /^No other node could take web and vm-pve1 of pve1 so far\. pve2\/pve2 can, once /m);
+  assert.match(
+    second.told,
+    /^No other node could take web and vm-pve1 of pve1 so far\. pve2\/pve2 can, once /m,
+  );
   const { guests } = loadInventory(dir, { env: {} });
   const places = (name: string) => guests[name]?.nodes.map(({ cluster: place, node }) => `${place}/${node}`);
   assert.deepEqual([guests['web']?.mode, places('web')], ['protect', ['pve2/pve2', 'pve1/pve1']]);
@@ -63,7 +74,10 @@ test('alone on its node, a guest of either kind needs another node', async (t) =
   const cwd = tempFolder(t);
   const ran = await inProcess(['init', ...at, '--yes', '--skip-ports'], { cwd, env: { TOKEN } });
   assert.equal(ran.code, 0, told(ran));
-  assert.match(ran.stdout, /^ {2}web and home: no other node can take it; is there another stand-alone one\?/m);
+  assert.match(
+    ran.stdout,
+    /^ {2}web and home: no other node can take it; is there another stand-alone one\?/m,
+  );
 });
 
 for (const [directory, expected] of [

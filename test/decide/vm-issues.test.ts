@@ -90,9 +90,7 @@ test('what only containers can have is refused with its way out', () => {
 test('what an inventory may say of containers only is said with the way out', () => {
   const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
   assert.deepEqual(
-    vmLimitations(guest.failover).map(
-      ({ what, fix }) => `${what} → ${fix}`,
-    ),
+    vmLimitations(guest.failover).map(({ what, fix }) => `${what} → ${fix}`),
     [
       'failover.identity: same-vmid is for containers only → set failover.identity: new-vmid for it',
       'failover.restoreVia: shell is for containers only → set failover.restoreVia: api for it',

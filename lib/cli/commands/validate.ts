@@ -90,7 +90,9 @@ function ofVms(guests: readonly ProtectedGuest[], state: string): string[] {
     .filter(({ name, checks }) => known.includes(name) || checks.some(({ kind }) => kind === 'agent'))
     .filter(({ mode }) => mode === 'protect')
     .flatMap((guest) =>
-      vmLimitations(guest.failover).map(({ what, fix }) => `${guest.name} is a virtual machine: ${what} → ${fix}`),
+      vmLimitations(guest.failover).map(
+        ({ what, fix }) => `${guest.name} is a virtual machine: ${what} → ${fix}`,
+      ),
     );
 }
 
