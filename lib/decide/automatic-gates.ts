@@ -2,7 +2,6 @@
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
-import { unexpectedResponse } from './health/responses.ts';
 import { graceLeftMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
 import { freshOffReading } from './proof/evidence.ts';
@@ -10,7 +9,7 @@ import { inventoryGate, maintenanceGate, pauseGate, type SuspensionInput } from 
 import { automaticGates, safetyGates } from './gates.ts';
 import { fail, waitGate, pass } from './gate.ts';
 import type { Gate } from '../model/decision.ts';
-import { externalFailure } from './external-failure.ts';
+import { whyMoveIsFutile } from './health/futile-move.ts';
 import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
 import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
 import { knownOffline } from './health/verdict.ts';
@@ -99,21 +98,29 @@ export function respondingGuestGate(guestCase: GuestCase): Gate | null {
   const { guest, observation } = guestCase;
   const { current } = guestCase.copies;
   if (current === null || knownOffline(observation, current.cluster, current.node)) return null;
+  const futile = whyMoveIsFutile(guest, current, guestCase);
+  if (futile === null) return null;
   const { name } = guest;
-  const probes = observation.probes[name] ?? [];
-  const other = unexpectedResponse(probes);
-  if (other !== null)
-    return fail(
-      'answers',
-      `${name} answers, but not as its check wants (${other.probe}: ${other.reason}), and it would answer the same on another node`,
-      `correct the check or the service, or move it all the same: \`proxwarden failover ${name}\``,
-    );
-  const external = externalFailure(guest, probes, guestCase);
-  return external === null
-    ? null
-    : fail(
+  const failure = `${futile.probe.probe}: ${futile.probe.reason}`;
+  const override = `or move it all the same: \`proxwarden failover ${name}\``;
+  switch (futile.cause) {
+    case 'response':
+      return fail(
         'answers',
-        `${name} itself answers, and what fails is a check of something else (${external.probe}: ${external.reason}), which would fail on another node, too`,
-        `see to that, or move it all the same: \`proxwarden failover ${name}\``,
+        `${name} answers, but not as its check wants (${failure}), and it would answer the same on another node`,
+        `correct the check or the service, ${override}`,
       );
+    case 'external':
+      return fail(
+        'answers',
+        `${name} itself answers, and what fails is a check of something else (${failure}), which would fail on another node, too`,
+        `see to that, ${override}`,
+      );
+    case 'address':
+      return fail(
+        'answers',
+        `${name} is checked at ${futile.checked}, but its address is ${futile.actual.join(', ')}, and a copy on another node would have the same address`,
+        `correct the check or give ${name} a fixed address, ${override}`,
+      );
+  }
 }

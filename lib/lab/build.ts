@@ -200,5 +200,8 @@ function foreignConfig(
     .replace(/^net0: .*\n/m, '');
   return kind === 'lxc'
     ? `${renamed}net0: name=eth0,bridge=vmbr0,hwaddr=${mac.toUpperCase()},type=veth\n`
-    : `${renamed}net0: virtio=${mac.toUpperCase()},bridge=vmbr0\n`;
+    : renamed.replace(
+        /^smbios1: .*$/m,
+        `smbios1: uuid=${uuidOf(Number.parseInt(mac.replaceAll(':', ''), 16), 3)}`,
+      ) + (/^net0: /m.test(text) ? `net0: virtio=${mac.toUpperCase()},bridge=vmbr0\n` : '');
 }

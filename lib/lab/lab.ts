@@ -240,6 +240,18 @@ export class Lab implements LabControl {
     this.#world.guests.hang(this.#ownerOf(vmid), vmid);
   }
 
+  /** The system in a running VM gets another address, which it keeps after a restart and in its later backups. */
+  changeAddress(vmid: number, host: string): void {
+    const disk = this.#world.guests.copy(this.#ownerOf(vmid), vmid)?.disk;
+    if (disk == null) throw new Error(`VM ${vmid} does not run`);
+    const { services, system } = disk.content;
+    disk.content = {
+      ...disk.content,
+      services: services.map((service) => ({ ...service, host })),
+      system: { ...system, address: `${host}/24` },
+    };
+  }
+
   /** Writes services to the disk of a running copy. Its later backups contain them. */
   install(node: string, vmid: number, services: readonly ServiceSpec[]): void {
     const disk = this.#world.guests.copy(node, vmid)?.disk;

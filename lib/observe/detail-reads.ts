@@ -16,6 +16,7 @@ import { mayBeBackupLock } from '../model/cluster/backup-lock.ts';
 import { addBackupLocks } from './backup-locks.ts';
 import { addZfsReservations } from './zfs-reservations.ts';
 import { addRunningBackups } from './running-backups.ts';
+import { addReportedAddresses } from './reported-addresses.ts';
 import { addFences } from './fences.ts';
 import {
   addBootTimes,
@@ -174,7 +175,10 @@ export async function readDetails(
   observation: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
 ): Promise<void> {
-  const { due, targets, details, troubled, failing, moving } = planDetailReads(input, observation);
+  const { assessments, due, targets, details, troubled, failing, moving } = planDetailReads(
+    input,
+    observation,
+  );
   await Promise.all(
     [...deps].map(async ([name, d]) => {
       const view = observation.clusters[name];
@@ -203,6 +207,11 @@ export async function readDetails(
   );
   // Containers that turn out to be stopped by hand, or inconclusive, need no backups, but reading them does no harm.
   if (input.backups === false) return;
+  await addReportedAddresses(
+    observation,
+    assessments.filter(({ guest }) => due.includes(guest)),
+    deps,
+  );
   await addOfflineConfigs(input, observation, due, deps);
   observation.backups = await readDueBackups(input, observation, due);
   await Promise.all(

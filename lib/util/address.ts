@@ -43,3 +43,13 @@ export function isLoopback(host: string): boolean {
   if (version === 6) return loopbackRanges.check(address, 'ipv6');
   return address === 'localhost' || address.endsWith('.localhost');
 }
+
+/** Whether two addresses are in the same /24 (IPv6: /64), the usual size of a LAN. Loopback addresses are in none. */
+export function isSameSubnet(a: string, b: string): boolean {
+  const version = isIP(a);
+  if (version === 0 || version !== isIP(b) || isLoopback(a)) return false;
+  const family = version === 4 ? 'ipv4' : 'ipv6';
+  const subnet = new BlockList();
+  subnet.addSubnet(a, version === 4 ? 24 : 64, family);
+  return subnet.check(b, family);
+}

@@ -5,7 +5,7 @@ import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guest
 import { endExpiredSuspensions, maintenanceGate, type EndedSuspension } from '../../decide/suspensions.ts';
 import { updateOnBatteryTimes } from '../../decide/health/battery.ts';
 import { internetCanaryNames } from '../../decide/canaries.ts';
-import { externalFailure } from '../../decide/external-failure.ts';
+import { externalFailure } from '../../decide/health/external-failure.ts';
 import { updateCounts, isStopReminderDue } from '../../decide/health/counts.ts';
 import { failureKind } from '../../decide/health/grace.ts';
 import { updateOutages } from '../../decide/health/outages.ts';

@@ -40,6 +40,8 @@ export const GuestDetail = z.object({
   macs: z.array(z.string()),
   /** Static addresses of its interfaces, without prefix length. */
   ips: z.array(z.string()),
+  /** The addresses that the running guest reports. Read only while no check reaches it; absent: not read. */
+  reportedIps: z.array(z.string()).optional(),
   description: z.string(),
   /** Proxmox's checksum of the config; absent: not reported. */
   digest: z.string().optional(),

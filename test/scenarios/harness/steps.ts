@@ -107,6 +107,11 @@ const sentences: readonly Sentence[] = [
   { pattern: /^migrate (\d+) to (\S+)( &)?$/, act: migrate },
   { pattern: /^migration of (\S+) to (\S+)$/, act: migrationOf },
   { pattern: /^crash of (\S+)$/, act: crashOf },
+  {
+    pattern: /^VM (\d+) gets the address (\S+)$/,
+    act: (s, vmid, address) => s.lab.changeAddress(Number(vmid), address),
+    shown: true,
+  },
   { pattern: /^hang VM (\d+)$/, act: (s, vmid) => s.lab.hangVm(Number(vmid)) },
   {
     pattern: /^kill the (\w+) of (\d+)$/,

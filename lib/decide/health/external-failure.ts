@@ -1,17 +1,18 @@
 /** Recognises a service whose own page answers while its check of something else fails: its trouble is elsewhere. Pure. */
 import { isIP } from 'node:net';
-import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
-import type { ProbeSpec } from '../model/inventory/probe.ts';
-import type { ProbeResult } from '../model/cluster/observation.ts';
-import type { State } from '../model/state/state.ts';
-import { hostIn } from '../util/url.ts';
+import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
+import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import type { ProbeResult } from '../../model/cluster/observation.ts';
+import type { State } from '../../model/state/state.ts';
+import { hostIn } from '../../util/url.ts';
 
 type InventoryPart = Pick<Inventory, 'clusters' | 'guests'>;
 
 /**
- * The failing check, if the service's own page answers, and every failing check uses a program or asks another
- * machine or another page of the same server (which may need a database). Null: the trouble is the container's own,
- * as when another of its services is dead.
+ * The failing check, if the guest itself responds and every failing check depends on something else. While its own page
+ * responds, that is a program, another machine, or another page of the same server (which may need a database). A DNS query
+ * for an internet name depends on the upstream servers. Null: the failure is the guest's own, as when another of its
+ * services is down.
  */
 export function externalFailure(
   { name, checks }: Pick<ProtectedGuest, 'name' | 'checks'>,
@@ -19,7 +20,7 @@ export function externalFailure(
   { inventory, state }: { readonly inventory: InventoryPart; readonly state: Pick<State, 'containers'> },
 ): ProbeResult | null {
   const bad = probes.filter(({ ok }) => !ok);
-  if (bad.length === 0 || bad.length === probes.length) return null;
+  if (bad.length === 0) return null;
   const own = state.containers[name]?.identity?.ips ?? [];
   const others = hostsOfOthers(name, inventory, state);
   const isElsewhere = (host: string): boolean =>
@@ -33,8 +34,31 @@ export function externalFailure(
     if (host === null || isElsewhere(host)) return true;
     return check.kind === 'http' && pages.some(({ origin }) => origin === new URL(check.url).origin);
   };
-  const failed = checks.filter(({ label }) => bad.some(({ probe }) => probe === label));
-  return pages.length > 0 && failed.every(isOther) ? (bad[0] ?? null) : null;
+  const isUpstream = (check: ProbeSpec, { answered, said }: ProbeResult): boolean => {
+    if (check.kind !== 'dns' || !isInternetName(check.name)) return false;
+    // SERVFAIL comes from the server itself. A refused connection shows that the server is not running.
+    if (answered) return said !== undefined;
+    return (
+      checks.some((other) => other.kind !== 'ping' && isOk(other) && hostOf(other) === check.server) ||
+      pages.length > 0
+    );
+  };
+  const isExternal = (probe: ProbeResult): boolean =>
+    checks.some(
+      (check) =>
+        check.label === probe.probe && (isUpstream(check, probe) || (pages.length > 0 && isOther(check))),
+    );
+  return bad.every(isExternal) ? (bad[0] ?? null) : null;
+}
+
+/** Whether a DNS server has to ask others for this name. Names without a dot, and these domains, are in private use. */
+function isInternetName(name: string): boolean {
+  return (
+    /\.[a-z]/i.test(name) &&
+    !/\.(?:arpa|box|corp|hole|home|internal|intranet|lan|local|localdomain|localhost|private|test)\.?$/i.test(
+      name,
+    )
+  );
 }
 
 /** The host that a check asks; null: only its program knows. */

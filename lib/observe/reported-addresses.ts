@@ -1,0 +1,31 @@
+/** Reads the addresses of running guests that no check reaches: they may only have a new address. */
+import type { Assessment } from '../decide/decision-input.ts';
+import { unreachedAddresses } from '../decide/health/futile-move.ts';
+import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import { rethrowUnlessRequestFailed } from '../util/errors.ts';
+import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
+
+export async function addReportedAddresses(
+  observation: Observation,
+  assessments: readonly Assessment[],
+  deps: ReadonlyMap<string, ViewDeps>,
+): Promise<void> {
+  await Promise.all(
+    assessments.map(async ({ guest, copies: { current } }) => {
+      const detail = current === null ? undefined : detailOfCopy(observation, current);
+      const { api, signal } = deps.get(current?.cluster ?? '') ?? {};
+      if (api === undefined || detail?.status !== 'running' || detail.standstill !== undefined) return;
+      const { node, vmid, type = 'lxc', macs, ips, config } = detail;
+      const unreached = unreachedAddresses(guest, observation.probes[guest.name] ?? []);
+      if (unreached.every(({ address }) => ips.includes(address)) || config.vm?.agent === false) return;
+      try {
+        const options = { signal, timeoutMs: NODE_DEADLINE_MS };
+        detail.reportedIps = await api.survey.addresses(node, { vmid, type, macs }, options);
+      } catch (error) {
+        // Without a guest agent that responds, or the privilege to ask it, the addresses stay unknown.
+        rethrowUnlessRequestFailed(error, signal);
+      }
+    }),
+  );
+}

@@ -1,0 +1,10 @@
+- cron
+- at 10.0.0.53:53 nothing
+- cron 8
+- expect running dns on pve1
+- expect copies dns 1
+- expect 1 calls of /POST .*status.start/
+- expect alert for dns
+- at 10.0.0.53:53 lab
+- cron
+- expect verdict of dns healthy
