@@ -6,9 +6,11 @@ import { sourceLocation } from './problem-collector.ts';
 import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../model/inventory/references.ts';
 import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../model/inventory/notify.ts';
 
-/** Resolves who is told. It reports two entries of one name, and two files that differ in `repeat`. */
+/** Resolves who is told. It reports two entries of one name, and two files that differ in a shared setting. */
 export function resolveNotify(parts: readonly ParsedFile[], context: ResolveContext): NotifyConfig {
   const to: NotifyTarget[] = [];
+  const statusPage = sharedSetting('statusPage', parts, context);
+  const link = statusPage === undefined ? {} : { statusPage };
   const names = new Map<string, string>();
   for (const part of parts)
     for (const [index, target] of (part.input.notify?.to ?? []).entries()) {
@@ -22,17 +24,21 @@ export function resolveNotify(parts: readonly ParsedFile[], context: ResolveCont
           `is called ${target.name}, as the one in ${first} is`,
           'give one of them another name:',
         );
-      to.push({ ...target, via: resolveVia(target.via, part, path, context) });
+      to.push({ ...target, ...link, via: resolveVia(target.via, part, path, context) });
     }
-  return { to, repeatMs: resolveRepeat(parts, context) };
+  return { to, repeatMs: sharedSetting('repeat', parts, context) ?? null };
 }
 
-function resolveRepeat(parts: readonly ParsedFile[], { report }: ResolveContext): number | null {
-  const definingFiles = parts.filter((part) => part.input.notify?.repeat !== undefined);
+function sharedSetting<Key extends 'repeat' | 'statusPage'>(
+  key: Key,
+  parts: readonly ParsedFile[],
+  { report }: ResolveContext,
+): NonNullable<ParsedFile['input']['notify']>[Key] | undefined {
+  const definingFiles = parts.filter((part) => part.input.notify?.[key] !== undefined);
   const [first] = definingFiles;
   for (const part of definingFiles.slice(1)) {
-    if (first === undefined || part.input.notify?.repeat === first.input.notify?.repeat) continue;
-    const path = ['notify', 'repeat'];
+    if (first === undefined || part.input.notify?.[key] === first.input.notify?.[key]) continue;
+    const path = ['notify', key];
     report.add(
       part,
       path,
@@ -40,7 +46,7 @@ function resolveRepeat(parts: readonly ParsedFile[], { report }: ResolveContext)
       'it holds for all clusters: keep one',
     );
   }
-  return first?.input.notify?.repeat ?? null;
+  return first?.input.notify?.[key];
 }
 
 function resolveVia(

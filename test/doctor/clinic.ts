@@ -141,7 +141,10 @@ function allTried({ clusters }: Inventory): State['takesDown'] {
 
 export function healthy(now: number): Patient {
   return {
-    files: { 'home.yaml': healthyInventory() },
+    files: {
+      'home.yaml': healthyInventory(),
+      'notify.yaml': 'notify: { to: [{ name: phone, ntfy: http://10.0.0.7/alerts }] }\n',
+    },
     world: healthyWorld(),
     others: [],
     network: {

@@ -16,6 +16,7 @@ export const FAULTS: readonly Fault[] = [
     (p) =>
       void (p.state.paused = { since: Date.UTC(2026, 9, 22), until: null, by: 'anna', reason: 'new switch' }),
   ],
+  ['notify-none', (p) => void delete p.files['notify.yaml']],
   ['runner-on-node', (p) => void (p.runner = { ...p.runner, addresses: ['10.0.0.15'] })],
   ['runner-in-container', (p) => void (p.runner = { ...p.runner, macs: ['BC:24:11:00:00:69'] })],
   ['canary-silent', (p) => void p.network.outside.delete('10.0.0.9:8007')],

@@ -27,7 +27,7 @@ test('doctor on the example, and with what goes wrong on a runner', async (t) =>
       // The place of temporary files depends on the machine.
       .filter((f) => f.level !== 'note' && f.id !== 'state-volatile')
       .map((f) => `${f.id} ${f.name}`),
-    [],
+    ['notify-none this machine'],
     told(ran),
   );
   const dies = report.consequences.filter((c) => c.event === 'node-dies');

@@ -51,7 +51,8 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       assert.equal((await ok('check')).match(/ healthy /g)?.length, guests);
       const { stdout, code } = await run('doctor');
       const found = [...stdout.matchAll(/^(?:WARN|FAIL) +([\w-]+):/gm)].map(([, id]) => id);
-      assert.deepEqual(found, warnings, stdout);
+      assert.deepEqual(found, [...warnings, 'notify-none'], stdout);
+      // The missing alert target alone does not change the exit code.
       assert.equal(code, warnings.length === 0 ? 0 : 3);
       if (!shape.standalone) return;
       // Does what the file advises.

@@ -103,6 +103,8 @@ describe('init', { concurrency: 3 }, () => {
         [/refuses the token[^]*or a token/, stage.secret],
         [/That is the secret of a token\. Whose\?/, 'lab@pve!proxwarden'],
         [/File for the token, mode 600 .*home\.token\]/, file],
+        [/Where should alerts go\? \[none\] /, ''],
+        [/Add smart plugs now\? \[no\] /, ''],
         [/Mend it now\? \[yes\]/, 'no'],
         [/Show the command that installs it\? \[yes\] /, ''],
         [/Shall it act by itself from now on\? \[no\]/, 'yes'],

@@ -56,6 +56,8 @@ test('yes to "Install it?" ends with a service that runs, as a user of its own',
       [/Is it the same there\? \[yes\/no\] /, 'yes'],
       [/Password of root@pam.*: /, root],
       [/Make it\? \[yes\] /, ''],
+      [/Where should alerts go\? \[none\] /, ''],
+      [/Add smart plugs now\? \[no\] /, ''],
       [/Try it now\? \[yes\] /, ''],
       [/Show the command that installs it\? \[yes\] /, 'no'],
       [/Install it\? \[yes\] /, ''],
@@ -69,7 +71,10 @@ test('yes to "Install it?" ends with a service that runs, as a user of its own',
     },
   );
   assert.equal(code, 0, screen);
-  assert.match(screen, /\nready: 4 of 4, by hand until you say so\n(?!Nothing watches them)/);
+  assert.match(
+    screen,
+    /\nready: 4 of 4, by hand until you say so\nNo alert target is set.*\n(?!Nothing watches them)/,
+  );
   for (const name of ['proxwarden.service', 'proxwarden.timer'])
     assert.ok(existsSync(at('etc', 'systemd', 'system', name)), screen);
   assert.equal(readFileSync(at('mnt', 'asked'), 'utf8'), 'daemon-reload\nenable --now proxwarden.timer\n');

@@ -37,8 +37,9 @@ for (const pve of [8, 9] as const)
       [/Storage for the copies' disks \(slow, local\) \[slow\] /, ''],
       [/Make it\? \[yes\] /, ''],
       [/proxwarden \(new, [^]*Create the job\? \[yes\] /, ''],
+      [/Where should alerts go\? \[none\] /, ''],
+      [/Add smart plugs now\? \[no\] /, ''],
       [/there is no backup of[^]*Mend it now\? \[yes\] /, ''],
-      [/Try it now\? \[yes\] /, ''],
       [/Show the command that installs it\? \[yes\] /, 'no'],
       [/Shall it act by itself from now on\? \[no\] /, ''],
     ];
@@ -50,7 +51,7 @@ for (const pve of [8, 9] as const)
     assert.match(screen, /done: would start again in/);
     assert.match(
       screen,
-      /\nready: 4 of 4, by hand until you say so\nNothing watches them yet: this looks like a lab/,
+      /\nready: 4 of 4, by hand until you say so\nNo alert target is set.*\nNothing watches them yet: this looks like a lab/,
       screen,
     );
     const { clusters, guests } = loadInventory(at('new'), { env: {} });

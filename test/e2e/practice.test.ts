@@ -34,6 +34,8 @@ test('init in the lab goes to the end, and nothing of it gets among the files of
       [new RegExp(`${half}[^]*Is it the same there\\? `), 'yes'],
       [/Password of root@pam.*: /, shown(/password of root +(\S+)/)],
       [/a user {4}proxwarden@pve[^]*Make it\? /, ''],
+      [/Where should alerts go\? \[none\] /, ''],
+      [/Add smart plugs now\? \[no\] /, ''],
       [/Would \w+ come back\?[^]*Try it now\? /, ''],
       [/Show the command that installs it\? \[yes\] /, 'no'],
       [/Shall it act by itself from now on\? /, ''],

@@ -9,6 +9,7 @@ import { openOutbox } from '../../tell/notify/outbox.ts';
 import { openState } from '../../state/store.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { deliver } from '../../tell/notify/deliver.ts';
+import { testMessage } from '../../tell/notify/message.ts';
 import { table } from '../../tell/formats/tables.ts';
 import { formatAgo } from '../../util/units.ts';
 
@@ -24,14 +25,7 @@ export async function runNotify(args: NotifyArgs, invocation: Invocation): Promi
 
   async function test() {
     const { runtime, io, signal } = invocation;
-    const message = {
-      title: 'Test: ProxWarden can reach you',
-      text: 'Nothing has happened. This is what `proxwarden notify test` sends.',
-      topic: 'test',
-      urgency: 'info',
-      containers: [],
-      at: runtime.clock.now(),
-    } as const;
+    const message = testMessage(runtime.clock.now());
     const results = await Promise.all(
       targets.map(async (target) => {
         try {

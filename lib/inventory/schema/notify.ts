@@ -107,7 +107,7 @@ const webhook = z.union([
         .max(65_536)
         .optional()
         .describe(
-          'What is sent, with {{title}}, {{text}}, {{topic}}, {{urgency}}, {{containers}}, {{at}} filled in. Default: all of it as JSON.',
+          'What is sent, with {{title}}, {{text}}, {{topic}}, {{urgency}}, {{containers}}, {{at}}, {{url}} filled in. Default: all of it as JSON.',
         ),
       tls: serverTls,
     })
@@ -241,6 +241,13 @@ export const notify = f.strict({
     .max(20)
     .optional()
     .describe('Who is told, and how: each entry is one way, and says optionally when.'),
+  statusPage: f.httpUrl
+    .refine((url) => url.length <= 500, {
+      error: f.issueMessage('is too long', 'use at most 500 characters'),
+    })
+    .optional()
+    .describe('The URL that alerts link to, such as your published `proxwarden report`. Default: no link.')
+    .meta({ written: ['https://status.example.org/'] }),
   repeat: f
     .duration({ minMs: 60_000 })
     .optional()

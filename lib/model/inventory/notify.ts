@@ -50,6 +50,8 @@ export interface NotifyTarget {
   readonly name: string;
   readonly topics: readonly Topic[];
   readonly via: NotifyChannel;
+  /** The URL that its messages link to. */
+  readonly statusPage?: string;
 }
 
 export interface NotifyConfig {

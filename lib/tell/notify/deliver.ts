@@ -25,11 +25,12 @@ export type DeliverRuntime = Pick<
 
 /** Sends the message, or rejects with FailedError or InputError: one sentence with the target and its answer. */
 export async function deliver(
-  { name, via }: NotifyTarget,
-  message: Message,
+  { name, via, statusPage }: NotifyTarget,
+  content: Message,
   runtime: DeliverRuntime,
   signal?: AbortSignal,
 ): Promise<void> {
+  const message = statusPage === undefined ? content : { ...content, url: statusPage };
   const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
   const failed: Failed = (why, cause) =>
     new FailedError(`${name} (${via.kind}) was not told: ${plainText(redact(why), 200)}`, { cause });

@@ -39,6 +39,7 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
           message: shortenBytes(text === '' ? title : text, NTFY_BYTES),
           priority: NTFY_PRIORITY[urgency],
           tags: [NTFY_TAG[urgency]],
+          click: message.url,
         },
         authorization,
       );
@@ -63,10 +64,11 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
         link_preview_options: { is_disabled: true },
       });
     case 'gotify': {
-      const { title, text, urgency } = message;
+      const { title, text, urgency, url } = message;
+      const extras = url === undefined ? undefined : { 'client::notification': { click: { url } } };
       return post(
         `${via.url.replace(/\/$/, '')}/message`,
-        { title, message: text === '' ? title : text, priority: GOTIFY_PRIORITY[urgency] },
+        { title, message: text === '' ? title : text, priority: GOTIFY_PRIORITY[urgency], extras },
         { 'x-gotify-key': read(via.token) },
       );
     }

@@ -14,14 +14,14 @@ type Email = Extract<NotifyChannel, { readonly kind: 'email' }>;
 
 /** The mail for a message. Pure; `password`: already read, null without a login. */
 export function mailOf(via: Email, message: Message, password: string | null): MailRequest {
-  const { title, text, urgency, at } = message;
+  const { title, text, urgency, at, url } = message;
   return {
     server: { ...via.server, certificate: via.tls },
     login: via.user === undefined || password === null ? null : { user: via.user, password },
     from: via.from,
     to: via.to,
     subject: `[ProxWarden] ${title}`,
-    text: `${text === '' ? title : text}\n\n${formatStamp(at)}\n`,
+    text: `${text === '' ? title : text}\n\n${url === undefined ? '' : `${url}\n`}${formatStamp(at)}\n`,
     urgent: urgency === 'urgent',
   };
 }

@@ -13,6 +13,19 @@ export interface Message {
   readonly containers: readonly string[];
   /** Epoch ms of the newest notice. */
   readonly at: number;
+  /** The status page that the message links to. */
+  readonly url?: string | undefined;
+}
+
+export function testMessage(at: number): Message {
+  return {
+    title: 'Test: ProxWarden can reach you',
+    text: 'Nothing has happened. This is what `proxwarden notify test` sends.',
+    topic: 'test',
+    urgency: 'info',
+    containers: [],
+    at,
+  };
 }
 
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
@@ -72,10 +85,11 @@ function titleOf(groups: readonly MessageGroup<Notice>[], urgent: Notice): strin
     : `${groupHeadline(first)} (and ${groups.length - 1} more)`;
 }
 
-/** Title and text as one plain text of at most `most` characters. */
-export function messageText({ title, text }: Message, most: number): string {
+/** Title, text and link as one plain text of at most `most` characters. */
+export function messageText({ title, text, url }: Message, most: number): string {
   const whole = text === '' ? title : `${title}\n${text}`;
-  return shorten(whole, most);
+  const link = url === undefined ? '' : `\n${url}`;
+  return `${shorten(whole, most - link.length)}${link}`;
 }
 
 /** Cuts text at a character, and adds a mark that it goes on. */
@@ -98,7 +112,7 @@ export function shortenBytes(text: string, most: number): string {
 }
 
 /**
- * Fills in a template with `{{title}}`, `{{text}}`, `{{topic}}`, `{{urgency}}`, `{{containers}}` and `{{at}}`. If the template
+ * Fills in a template with `{{title}}`, `{{text}}`, `{{topic}}`, `{{urgency}}`, `{{containers}}`, `{{at}}` and `{{url}}`. If the template
  * is JSON, the values are escaped as within a string, so that no text of a node can break out of it.
  */
 export function fillTemplate(template: string, message: Message): string {
@@ -110,6 +124,7 @@ export function fillTemplate(template: string, message: Message): string {
     urgency: message.urgency,
     containers: message.containers.join(', '),
     at: new Date(message.at).toISOString(),
+    url: message.url ?? '',
   };
   return template.replaceAll(/\{\{(\w+)\}\}/g, (written, name: string) => {
     const value = getOwn(values, name);

@@ -16,7 +16,8 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
     const { output } = await proxwarden.run(['init', '--token-file', proxwarden.tokenFile], {
       answers: [
         // Nothing may be installed on this machine. For the same reason, no pattern matches every question.
-        [/Install it|Show the command|act by itself/, 'no'],
+        [/Install it|Show the command|act by itself|Add smart plugs/, 'no'],
+        [/Where should alerts go/, 'none'],
         [/Address of one node/, site.nodes[0]?.address ?? ''],
         [/Is it the same there/, 'yes'],
         [/Password of root/, password],

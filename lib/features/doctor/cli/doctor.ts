@@ -32,5 +32,8 @@ export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promi
       : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at),
   );
   if (diagnosis.blind) return EXIT.failed;
-  return diagnosis.findings.some((f) => f.level !== 'note') ? EXIT.unhealthy : EXIT.ok;
+  // A set-up may alert through cron mail, CI or this very exit code, so a missing target must not fail it.
+  return diagnosis.findings.some((f) => f.level !== 'note' && f.id !== 'notify-none')
+    ? EXIT.unhealthy
+    : EXIT.ok;
 }

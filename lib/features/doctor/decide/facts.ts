@@ -170,6 +170,7 @@ export const FINDINGS = {
   ],
   'cron-never': ['note', 'check-and-failover has never run'],
   paused: ['warn', 'everything is paused: nothing is failed over'],
+  'notify-none': ['warn', 'no alert target is set'],
   'runner-on-node': ['warn', 'the runner is a node that it would have to survive'],
   'runner-in-container': ['fail', 'the runner is in a guest that it protects'],
   'canaries-none': ['warn', 'there is no canary'],

@@ -35,6 +35,7 @@ export function checkHost(context: DoctorContext): DoctorFinding[] {
     ...checkStateFilesystem(context, about),
     ...checkSchedule(context, about),
     ...checkPause(context, about),
+    ...checkAlertTarget(context, about),
     ...checkHostLocation(context, about),
   );
   return found;
@@ -113,6 +114,18 @@ function checkSchedule({ facts, inventory }: DoctorContext, about: Subject): Doc
           `${INSTALL_COMMAND} --every 10s`,
         ]),
       ];
+}
+
+function checkAlertTarget({ inventory }: DoctorContext, about: Subject): DoctorFinding[] {
+  if (inventory.notify.to.length > 0) return [];
+  return [
+    finding(
+      'notify-none',
+      about,
+      'no alert target is set, so ProxWarden cannot notify you of an outage',
+      'add a target to the inventory, such as `notify: { to: [ ntfy: https://ntfy.sh/SECRET-TOPIC ] }`, then run `proxwarden notify test`',
+    ),
+  ];
 }
 
 function checkPause({ facts: { state, at } }: DoctorContext, about: Subject): DoctorFinding[] {

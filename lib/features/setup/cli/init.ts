@@ -85,17 +85,18 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     args.endpoint.length > 0 &&
     (args.token ?? args.passwordFile) !== undefined &&
     (args.systemRoots || (args.fingerprint ?? args.ca) !== undefined);
-  const goesOn = result.isNew && !args.json && !args.dryRun && (args.yes || (asker !== null && !isScript));
+  const hasWork = result.isNew || result.draft.containers.some(({ mode }) => mode !== 'off');
+  const goesOn = hasWork && !args.json && !args.dryRun && (args.yes || (asker !== null && !isScript));
   if (args.json) io.out(initJson(result, args.dryRun));
   else if (args.dryRun) io.out(result.text.trimEnd());
   else printOut(io, initSummary(result, file, where, !goesOn));
   if (!goesOn) return EXIT.ok;
-  const { runGuidedSetup } = await import('./init/guided-setup.ts');
+  const { runGuidedSetup, protectAddedGuests } = await import('./init/guided-setup.ts');
   // `install` finds the owner of a state by itself if no folder was named.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
   const practises = isLab(result.draft.endpoints);
-  const lines = await runGuidedSetup({
+  const lines = await (result.isNew ? runGuidedSetup : protectAddedGuests)({
     context: {
       ...context,
       asker: prompterFor(

@@ -8,9 +8,11 @@ import { findingBlock, groupedFindings } from '../../../doctor/tell/doctor.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
-import { rewriteFile } from '../../../../util/write-file.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
+import { offerAlertTarget } from './alerts.ts';
+import { editInventoryFile } from './inventory-file.ts';
+import { offerPlugs } from './plugs.ts';
 import { offerBootHold } from './boot-hold.ts';
 import type { InitResult } from './init.ts';
 import type { InitContext } from './types.ts';
@@ -28,38 +30,73 @@ type SetupDiagnosis = Awaited<ReturnType<typeof runDiagnosis>> & { readonly inve
 
 /** Commands that are harmless and quick, and stop no guest. */
 const SAFE_FIX_COMMANDS = /^proxwarden (?:backup [\w-]+|init --rights(?: --cluster [\w-]+)?|unpause)$/;
-/** All other questions may be ten, and more than a dozen would tire people; `doctor` has the rest. */
-const MAX_FIX_QUESTIONS = 2;
 
 /** Asks before each part; `--yes` takes the usual answer. Returns the final state, in lines. */
 export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
-  const { context, run, notInstallable } = setup;
-  const { log } = context;
-  log('\nWould they come back? It looks at rights, backups, nodes and storages …');
-  let diagnosed = await diagnoseSetup(context);
-  if (await offerFixes(diagnosed, setup)) diagnosed = await diagnoseSetup(context);
-  const smallest = smallestBackup(diagnosed);
-  if (smallest === null) log('\nNo restore can be tried yet: there is no usable backup, or no other node.');
-  else {
-    log(`\nWould ${smallest} come back? Its backup is restored beside it, without a network, and deleted.`);
-    if (await askOrDefault(context, 'Try it now?', true)) {
-      if ((await runAsOwner(context.stateDir, () => run(['drill', smallest]))) !== EXIT.ok)
-        log(`\`proxwarden drill ${smallest}\` tries it again.`);
-      diagnosed = await diagnoseSetup(context);
-    }
+  const { context, result, notInstallable } = setup;
+  const { asker, dir, flags, invocation } = context;
+  if (asker !== null && !flags.yes) {
+    if (loadInventory(dir, { env: invocation.runtime.env }).notify.to.length === 0)
+      await offerAlertTarget(result, asker, context);
+    await offerPlugs(result, asker, context);
   }
+  const diagnosed = await fixAndTest(setup, undefined);
   await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
   const isInstalled = await offerInstall(setup);
   const auto = await askForAuto(setup);
   return [
     ...readinessLines(diagnosed, { auto, standalone: setup.result.draft.standalone }),
+    ...(diagnosed.inventory.notify.to.length > 0
+      ? []
+      : ['No alert target is set. `proxwarden doctor` shows how to add one.']),
     ...(isInstalled ? [] : [`Nothing watches them yet: ${notInstallable ?? 'type'} \`proxwarden install\`.`]),
   ];
 }
 
-async function diagnoseSetup({ dir, invocation, stateDir }: InitContext): Promise<SetupDiagnosis> {
+/** Gives the guests that were added to a known cluster their first backup and test restore. Returns their state, in lines. */
+export async function protectAddedGuests(setup: GuidedSetup): Promise<string[]> {
+  const { containers: guests, standalone } = setup.result.draft;
+  const added = new Set(guests.map(({ name }) => name));
+  const { inventory, ...diagnosed } = await fixAndTest(setup, added);
+  const entries = Object.entries(inventory.guests).filter(([name]) => added.has(name));
+  return readinessLines(
+    { ...diagnosed, inventory: { ...inventory, guests: Object.fromEntries(entries) } },
+    { auto: entries.every(([, { failover }]) => failover.auto), standalone },
+  );
+}
+
+/** Fixes what is safe to fix, then tests restores: of each guest in `added`, or else of the smallest one. */
+async function fixAndTest(
+  setup: GuidedSetup,
+  added: ReadonlySet<string> | undefined,
+): Promise<SetupDiagnosis> {
+  const { context, run } = setup;
+  const { log } = context;
+  log('\nWould they come back? It looks at rights, backups, nodes and storages …');
+  let diagnosed = await diagnoseSetup(context, added);
+  const isAgreed = await offerFixes(diagnosed, setup);
+  if (isAgreed) diagnosed = await diagnoseSetup(context, added);
+  const names = testableGuests(diagnosed).slice(0, added?.size ?? 1);
+  if (names.length === 0) {
+    log('\nNo restore can be tried yet: there is no usable backup, or no other node.');
+    return diagnosed;
+  }
+  log(
+    `\nWould ${listed(names)} come back? A test restores the backup without a network, and deletes the copy.`,
+  );
+  if (!isAgreed && !(await askOrDefault(context, 'Try it now?', true))) return diagnosed;
+  for (const name of names)
+    if ((await runAsOwner(context.stateDir, () => run(['drill', name]))) !== EXIT.ok)
+      log(`\`proxwarden drill ${name}\` tries it again.`);
+  return diagnoseSetup(context, added);
+}
+
+async function diagnoseSetup(
+  { dir, invocation, stateDir }: InitContext,
+  only: ReadonlySet<string> | undefined,
+): Promise<SetupDiagnosis> {
   const inventory = loadInventory(dir, { env: invocation.runtime.env });
-  const input = { inventory, stateDir, cluster: undefined, only: undefined };
+  const input = { inventory, stateDir, cluster: undefined, only };
   const found = await runAsOwner(stateDir, () => runDiagnosis(input, invocation));
   return { ...found, inventory };
 }
@@ -68,40 +105,37 @@ function askOrDefault({ asker, flags }: InitContext, question: string, fallback:
   return asker === null || flags.yes ? Promise.resolve(fallback) : askYesNo(asker, question, fallback);
 }
 
-/** Solves problems. Returns whether anything was done. */
+/** Offers all safe fixes and the test restore in one question, which keeps the setup short. Returns whether they were accepted. */
 async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: GuidedSetup): Promise<boolean> {
   const { invocation, log } = context;
   const unfixed: string[] = [];
-  let asked = 0;
-  let done = false;
-  for (const group of groupedFindings(diagnosis.findings.filter(({ level }) => level !== 'note'))) {
-    const commands = [...new Set(group.flatMap((finding) => finding.commands))];
+  const fixes = new Set<string>();
+  // The closing lines report a missing alert target.
+  const problems = diagnosis.findings.filter(({ id, level }) => level !== 'note' && id !== 'notify-none');
+  for (const group of groupedFindings(problems)) {
+    const commands = group.flatMap((finding) => finding.commands);
     const [first] = group;
     if (first === undefined) continue;
-    if (
-      asked === MAX_FIX_QUESTIONS ||
-      commands.length === 0 ||
-      !commands.every((command) => SAFE_FIX_COMMANDS.test(command))
-    ) {
+    if (commands.length === 0 || !commands.every((command) => SAFE_FIX_COMMANDS.test(command))) {
       unfixed.push(`  ${FINDINGS[first.id][1]}: ${listed([...new Set(group.map(({ name }) => name))])}`);
       continue;
     }
-    asked += 1;
     log(`\n${findingBlock(group, invocation.io.columns)}`);
-    if (!(await askOrDefault(context, 'Mend it now?', true))) continue;
-    for (const command of commands)
-      await runAsOwner(context.stateDir, () => run(command.split(' ').slice(1)));
-    done = true;
+    for (const command of commands) fixes.add(command);
   }
+  if (fixes.size > 0) log('A test restore follows.');
+  const isAgreed = fixes.size > 0 && (await askOrDefault(context, 'Mend it now?', true));
+  if (isAgreed)
+    for (const command of fixes) await runAsOwner(context.stateDir, () => run(command.split(' ').slice(1)));
   if (unfixed.length > 0) {
     log('\nThis needs you; `proxwarden doctor` says how:');
     for (const line of unfixed) log(line);
   }
-  return done;
+  return isAgreed;
 }
 
-/** The container whose restore takes the least time. */
-function smallestBackup({ diagnosis, facts, inventory }: SetupDiagnosis): string | null {
+/** The guests with a usable backup, the quickest restore first. */
+function testableGuests({ diagnosis, facts, inventory }: SetupDiagnosis): string[] {
   const sizes = diagnosis.consequences.flatMap(({ event, container, action }) => {
     const vmid = inventory.guests[container]?.vmid;
     // Of two nodes without a third vote none could take it, so there is no action; a test restore works all the same.
@@ -113,7 +147,7 @@ function smallestBackup({ diagnosis, facts, inventory }: SetupDiagnosis): string
     );
     return event === 'node-dies' && backup !== undefined ? [{ container, size: backup.size }] : [];
   });
-  return sizes.toSorted((a, b) => a.size - b.size)[0]?.container ?? null;
+  return sizes.toSorted((a, b) => a.size - b.size).map(({ container }) => container);
 }
 
 async function offerInstall({ context, run, notInstallable }: GuidedSetup): Promise<boolean> {
@@ -129,7 +163,7 @@ async function askForAuto({ context, result }: GuidedSetup): Promise<boolean> {
   );
   const wanted =
     context.flags.auto || (await askOrDefault(context, 'Shall it act by itself from now on?', false));
-  if (wanted) rewriteFile(result.file, result.text.replace(/\bauto: false\b.*/, 'auto: true'));
+  if (wanted) editInventoryFile(result.file, (text) => text.replace(/\bauto: false\b.*/, 'auto: true'));
   return wanted;
 }
 

@@ -1,4 +1,4 @@
-/** Chooses the place of the new file. Existing files are never touched. */
+/** Chooses the place of the new file. Files from before this `init` are never touched. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
@@ -7,7 +7,8 @@ import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { errnoOf } from '../../../../state/durable.ts';
 import type { InitContext } from './types.ts';
 import { createDirectory } from '../../../../util/directory.ts';
-import { createFile } from '../../../../util/write-file.ts';
+import { readRegularFile } from '../../../../util/read-file.ts';
+import { createFile, rewriteFile } from '../../../../util/write-file.ts';
 
 /** The folder's present inventory; null when there is none. Throws InputError for one with problems. */
 export function existingInventory({ dir, invocation }: InitContext): Inventory | null {
@@ -74,4 +75,9 @@ export function writeInventoryFile(file: string, dir: string, text: string): voi
     if (errnoOf(error) === 'EEXIST') throw fileExistsError(file);
     throw new FailedError(`cannot write ${file}: ${messageOf(error)}; nothing was written`, { cause: error });
   }
+}
+
+/** Changes the file that this `init` has written. */
+export function editInventoryFile(file: string, edit: (text: string) => string): void {
+  rewriteFile(file, edit(readRegularFile(file).bytes.toString('utf8')));
 }

@@ -1,0 +1,58 @@
+/**
+ * An inventory entry for something that `init` tests before it writes it: an alert target or a plug. Its secrets stay in memory
+ * for the test, and then go into files of their own.
+ */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type * as z from 'zod';
+import type { Runtime } from '../../../../model/runtime.ts';
+import { InputError } from '../../../../util/errors.ts';
+import { registerSecret } from '../../../../util/redact.ts';
+import type { InitResult } from './init.ts';
+import { defaultTokenPath, writeTokenFile } from './token-file.ts';
+import type { InitContext } from './types.ts';
+
+export interface DeviceEntry {
+  /** Empty: it has none. */
+  readonly secret: string;
+  /** The entry as the inventory has it, with this reference in place of the secret. */
+  readonly withReference: (reference: string) => object;
+}
+
+const TRIAL_VARIABLE = 'PROXWARDEN_TRIAL_SECRET';
+
+/** The parsed entry, and a runtime in which its secret can be read. Throws InputError when the schema refuses the entry. */
+export function trialOf<T>(
+  { secret, withReference }: DeviceEntry,
+  parse: (entry: object) => z.ZodSafeParseResult<T>,
+  runtime: Runtime,
+): { readonly config: T; readonly runtime: Runtime } {
+  const entry = withReference(`env:${TRIAL_VARIABLE}`);
+  if (secret !== '') registerSecret(secret);
+  else if (JSON.stringify(entry).includes(TRIAL_VARIABLE)) throw new InputError('the answer was empty');
+  const parsed = parse(entry);
+  if (!parsed.success) {
+    const [issue] = parsed.error.issues;
+    const key = issue?.path.findLast((part) => typeof part === 'string') ?? 'the answer';
+    throw new InputError(`${key} ${issue?.message.replace('\n', '; ') ?? 'is not valid'}`);
+  }
+  return { config: parsed.data, runtime: { ...runtime, env: { ...runtime.env, [TRIAL_VARIABLE]: secret } } };
+}
+
+/** Writes the secret beside the API token, with mode 0600. Returns the entry for the inventory. */
+export function storeSecret(
+  { secret, withReference }: DeviceEntry,
+  name: string,
+  { draft, tokenFile }: Pick<InitResult, 'draft' | 'tokenFile'>,
+  { dir, log }: InitContext,
+): object {
+  if (secret === '') return withReference('');
+  const directory = dirname(tokenFile ?? defaultTokenPath(draft.cluster, dir));
+  for (let n = 1; ; n += 1) {
+    const path = join(directory, `${draft.cluster}-${name}${n === 1 ? '' : `-${n}`}.secret`);
+    if (existsSync(path)) continue;
+    writeTokenFile({ path, value: secret });
+    log(`wrote ${path}: the secret, mode 600`);
+    return withReference(`file:${path}`);
+  }
+}

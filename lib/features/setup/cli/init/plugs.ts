@@ -1,0 +1,89 @@
+/** Offers to add each node's smart plug as its fence. It only reads the plugs, and never switches one. */
+import { askYesNo, type Prompter } from '../../../../cli/terminal/prompt.ts';
+import { fenceDrivers, readAllPower } from '../../../../fence/driver.ts';
+import { shelly, tasmota } from '../../../../inventory/schema/fence-plugs.ts';
+import { InputError } from '../../../../util/errors.ts';
+import { withFence } from '../../inventory/edit-setup.ts';
+import { storeSecret, trialOf, type DeviceEntry } from './device-entry.ts';
+import type { InitResult } from './init.ts';
+import { editInventoryFile } from './inventory-file.ts';
+import type { InitContext } from './types.ts';
+
+interface PlugAddress {
+  readonly host: string;
+  /** From 1, as printed on the device; undefined: it has one relay. */
+  readonly outlet: number | undefined;
+}
+
+/** Digest authentication comes first, since the others send the password itself. Later Shellys have the API of generation 2. */
+const MODELS = [
+  { kind: 'shelly', schema: shelly, firstRelay: 0, options: { gen: 2 } },
+  { kind: 'shelly', schema: shelly, firstRelay: 0, options: { gen: 1 } },
+  { kind: 'tasmota', schema: tasmota, firstRelay: 1, options: {} },
+] as const;
+
+export async function offerPlugs(
+  result: Pick<InitResult, 'draft' | 'tokenFile' | 'file'>,
+  asker: Prompter,
+  context: InitContext,
+): Promise<void> {
+  const { log } = context;
+  log('\nWith a smart plug (Shelly, Tasmota), ProxWarden can fence a failed node automatically.');
+  if (!(await askYesNo(asker, 'Add smart plugs now?', false))) return;
+  log('Enter HOST, or HOST/2 for the second outlet of a device. No plug is switched.');
+  const owners = new Map<string, string>();
+  for (const node of result.draft.nodes)
+    for (;;) {
+      const answer = await asker.ask(`Address of the plug of ${node} (Enter for none):`);
+      if (answer === '') break;
+      const address = parseAddress(answer);
+      const outlet = `${address.host}/${address.outlet ?? 1}`;
+      try {
+        const owner = owners.get(outlet);
+        if (owner !== undefined) throw new InputError(`it is the plug of ${owner}`);
+        const secret = await asker.secret('Password of the plug (not shown; Enter for none):');
+        const plug = await identifyPlug(address, secret, context);
+        const entry = storeSecret(plug, `${node}-plug`, result, context);
+        editInventoryFile(result.file, (text) => withFence(text, node, entry));
+        owners.set(outlet, node);
+        log(
+          `The plug of ${node} reports power on. \`proxwarden doctor\` shows how to verify that it cuts ${node}.`,
+        );
+        break;
+      } catch (error) {
+        if (!(error instanceof InputError)) throw error;
+        log(`The plug was not added: ${error.message}`);
+      }
+    }
+}
+
+function parseAddress(answer: string): PlugAddress {
+  const [, host = '', outlet] = /^(?:http:\/\/)?(.*?)(?:\/(\d+)?)?$/.exec(answer.toLowerCase()) ?? [];
+  return { host, outlet: outlet === undefined ? undefined : Number(outlet) };
+}
+
+/** The entry whose driver reads the plug. Throws InputError unless it reports power on. */
+async function identifyPlug(
+  { host, outlet }: PlugAddress,
+  secret: string,
+  { invocation }: InitContext,
+): Promise<DeviceEntry> {
+  const reasons = new Set<string>();
+  for (const { kind, schema, firstRelay, options } of MODELS) {
+    const settings = (password: string): object => ({
+      host,
+      ...options,
+      ...(outlet === undefined ? {} : { relay: outlet - 1 + firstRelay }),
+      ...(secret === '' ? {} : { password }),
+    });
+    const trial = { secret, withReference: settings };
+    const { config, runtime } = trialOf(trial, (plug) => schema.safeParse(plug), invocation.runtime);
+    const [read] = await readAllPower(fenceDrivers([config], runtime), runtime, invocation.signal);
+    if (read?.power === 'on')
+      return { secret, withReference: (password) => ({ [kind]: settings(password) }) };
+    if (read?.power === 'off')
+      throw new InputError('it reports power off, so it cannot be the plug of a running node');
+    reasons.add(read?.detail ?? '');
+  }
+  throw new InputError(`no Shelly or Tasmota plug could be read there (${[...reasons].join('; ')})`);
+}
