@@ -34,7 +34,7 @@ for (const pve of [8, 9] as const)
       [/Is it the same there\? \[yes\/no\] /, 'yes'],
       [/Password of root@pam.*: /, root],
       [/Storage of the backups \(nas, old-nas\) \[nas\] /, ''],
-      [/Storage for the copies' disks \(slow, local\) \[slow\] /, ''],
+      [/Storage for the copies' disks \(local, slow\) \[local\] /, ''],
       [/Make it\? \[yes\] /, ''],
       [/proxwarden \(new, [^]*Create the job\? \[yes\] /, ''],
       [/Where should alerts go\? \[none\] /, ''],

@@ -1,5 +1,6 @@
 /** Looks at a cluster that is not in an inventory yet: its nodes, storages, guests, and what answers on them. */
 import { haSid, storedKind, guestNoun } from '../../../model/cluster/guest-kind.ts';
+import { storageOf } from '../../../model/cluster/volid.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { isIP } from 'node:net';
 import pLimit from 'p-limit';
@@ -60,6 +61,7 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
     nodes: names.nodes,
     lacksThirdVote: device === null,
     storages,
+    jobs: await optional(() => api.inspect.backupJobs({ signal }), problems, signal),
     guests: await withChecks(read, deps),
     vmids: guests.map(({ vmid }) => vmid),
     canaries,
@@ -135,6 +137,7 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
       lock: base.lock ?? (facts.lock === null ? null : plainText(facts.lock)),
       problem: null,
       onboot: facts.onboot,
+      storage: mainStorageOf(facts.config),
       ...reported,
       addresses: [...new Set([...fixed, ...reported.addresses])],
       dynamic,
@@ -151,6 +154,14 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
     rethrowUnlessRequestFailed(error, deps.signal);
     return { ...base, problem: plainText(messageOf(error), 200) };
   }
+}
+
+function mainStorageOf({ mounts }: ConfigFacts['config']): string | undefined {
+  const volumes = mounts.filter(({ kind, backup }) => kind === 'volume' && backup);
+  const main =
+    volumes.find(({ key }) => key === 'rootfs') ??
+    volumes.toSorted((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0))[0];
+  return main === undefined ? undefined : storageOf(main.source);
 }
 
 /** The addresses that a guest got from the network; empty if the node doesn't say. */

@@ -1,7 +1,8 @@
 /** Writes new containers of a cluster that the inventory has already into a file of their own, and offers what its guests lack. */
 import { existsSync } from 'node:fs';
 import { InputError } from '../../../../util/errors.ts';
-import { buildDraft, chooseStorage } from '../../inventory/draft/build.ts';
+import { buildDraft } from '../../inventory/draft/build.ts';
+import { chooseStorage } from '../../inventory/draft/storages.ts';
 import { additionalFileText, countReviewMarks } from '../../inventory/draft/text.ts';
 import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
 import type { State } from '../../../../model/state/state.ts';
@@ -62,8 +63,9 @@ export async function addNewGuests(
       token: '',
       tls: cluster.tls,
       pinned: new Map(),
-      backupStorage: chooseStorage(surveyed, 'backup', undefined),
-      restoreStorage: chooseStorage(surveyed, 'rootdir', undefined),
+      // New guests inherit the storages of the first file, on which the token has its privileges.
+      backupStorage: { storage: chooseStorage(surveyed, 'backup', undefined).storage, review: null },
+      restoreStorage: { storage: chooseStorage(surveyed, 'rootdir', undefined).storage, review: null },
       taken: Object.keys(guests),
     });
     const state = await readExistingState(context);

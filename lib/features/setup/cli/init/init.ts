@@ -4,7 +4,8 @@
  */
 import { InputError, FailedError, PveError, InterruptedError } from '../../../../util/errors.ts';
 import { parseEndpoint } from '../../../../inventory/addresses.ts';
-import { buildDraft, clusterNameOf, NO_STORAGE } from '../../inventory/draft/build.ts';
+import { buildDraft, clusterNameOf } from '../../inventory/draft/build.ts';
+import { storagesOfChoice } from '../../inventory/draft/storages.ts';
 import { draftText, countReviewMarks } from '../../inventory/draft/text.ts';
 import type { Draft } from '../../inventory/draft/draft.ts';
 import { isValidName } from '../../inventory/draft/names.ts';
@@ -278,9 +279,7 @@ async function surveyAndDraft(
     const backupStorage = await selectStorage('backup', surveyed, flags.backupStorage, context);
     const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
     for (const problem of surveyed.problems) log(`not read: ${problem}`);
-    const storages = [backupStorage.storage, restoreStorage.storage].filter(
-      (candidate) => candidate !== NO_STORAGE,
-    );
+    const storages = [backupStorage, restoreStorage].flatMap(storagesOfChoice);
     const madeFile =
       login.token === null ? await createDedicatedToken(api, { cluster, storages }, context) : null;
     const tokenStorage =

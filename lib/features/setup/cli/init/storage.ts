@@ -1,5 +1,5 @@
 /** Which storages a new inventory names. */
-import { chooseStorage, NO_STORAGE, storageCandidates } from '../../inventory/draft/build.ts';
+import { chooseStorage, NO_STORAGE, storageCandidates } from '../../inventory/draft/storages.ts';
 import type { Draft, SurveyedCluster } from '../../inventory/draft/draft.ts';
 import type { InitContext } from './types.ts';
 
@@ -19,6 +19,7 @@ export async function selectStorage(
   const what = content === 'backup' ? 'Storage of the backups' : "Storage for the copies' disks";
   for (;;) {
     const answer = await asker.ask(`${what} (${candidates.join(', ')})`, proposed.storage);
+    if (answer === proposed.storage) return proposed;
     if (candidates.includes(answer)) return chooseStorage(surveyed, content, answer);
     log(`There is no such storage: ${candidates.join(', ')}.`);
   }

@@ -1,19 +1,11 @@
 /** Turns a surveyed cluster into an inventory file: which guests, which targets, which storages. Pure. */
-import { guestLabel, diskContent, storedKind, guestNoun } from '../../../../model/cluster/guest-kind.ts';
+import { guestLabel, storedKind } from '../../../../model/cluster/guest-kind.ts';
 import { isIP } from 'node:net';
-import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { STATUS_ONLY_TEXT } from '../../../../model/inventory/status-only-check.ts';
 import { roleOf } from '../../../../model/copies/guest-role.ts';
 import { plainText } from '../../../../util/text.ts';
 import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
-import type {
-  Draft,
-  DraftGuest,
-  ProposedCheck,
-  StorageChoice,
-  SurveyedCluster,
-  SurveyedGuest,
-} from './draft.ts';
+import type { Draft, DraftGuest, ProposedCheck, SurveyedCluster, SurveyedGuest } from './draft.ts';
 
 /** Why a guest does not belong into the file, or null. */
 export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
@@ -178,88 +170,4 @@ function remarksOf(
   if (!guest.onboot && targets.length > 0) remarks.push('It does not start with its node (onboot=0).');
   for (const obstacle of guest.obstacles.slice(0, 5)) remarks.push(`REVIEW: ${obstacle}`);
   return remarks;
-}
-
-export interface StorageCandidate {
-  readonly storage: string;
-  readonly shared: boolean;
-  /** Nodes that have the storage. */
-  readonly nodes: readonly string[];
-  /** Free bytes, on the node with the least. */
-  readonly free: number;
-  /** Content types that the storage would also have to allow: `images` for the disks of virtual machines. */
-  readonly lacks: readonly string[];
-}
-
-/**
- * Storages for backups, or for the disks of all existing kinds of guests (`rootdir`), the best first: shared ones for backups,
- * those that all nodes have, those with much space.
- */
-export function storageCandidates(
-  surveyed: SurveyedCluster,
-  content: 'backup' | 'rootdir',
-): StorageCandidate[] {
-  const guests = surveyed.guests.filter((guest) => exclusionReason(guest) === null);
-  const needed =
-    content === 'backup' || guests.length === 0 ? [content] : [...new Set(guests.map(diskContent))];
-  const matching = surveyed.storages.filter(
-    (s) => needed.some((candidate) => s.content.includes(candidate)) && isValidName('storage', s.storage),
-  );
-  return [...new Set(matching.map(({ storage }) => storage))]
-    .map((storage) => ({ storage, entries: matching.filter((entry) => entry.storage === storage) }))
-    .map(({ storage, entries }) => ({
-      storage,
-      shared: entries.some((entry) => entry.shared),
-      nodes: entries.map(({ node }) => node),
-      free: Math.min(...entries.map(freeBytes)),
-      lacks: needed.filter((candidate) => !entries.some((entry) => entry.content.includes(candidate))),
-    }))
-    .toSorted(
-      (a, b) =>
-        a.lacks.length - b.lacks.length ||
-        (content === 'backup' ? Number(b.shared) - Number(a.shared) : 0) ||
-        b.nodes.length - a.nodes.length ||
-        b.free - a.free ||
-        (a.storage < b.storage ? -1 : 1),
-    );
-}
-
-function freeBytes({ total, used }: StorageView): number {
-  return total === null ? 0 : Math.max(0, total - (used ?? 0));
-}
-
-/** The file's placeholder when there is no storage to choose. */
-export const NO_STORAGE = 'CHANGE-ME';
-
-/** Chooses the storage for backups or copies, and says what speaks against it. `wanted`: a person's choice. */
-export function chooseStorage(
-  surveyed: SurveyedCluster,
-  content: 'backup' | 'rootdir',
-  wanted: string | undefined,
-): StorageChoice {
-  const candidates = storageCandidates(surveyed, content);
-  const chosen = wanted === undefined ? candidates[0] : candidates.find((each) => each.storage === wanted);
-  const purpose = content === 'backup' ? 'backups' : `${guestNoun(surveyed.guests)}s' disks`;
-  if (chosen === undefined)
-    return wanted === undefined
-      ? {
-          storage: NO_STORAGE,
-          review: `the token sees no storage for ${purpose}: name one, and give the token Datastore.Audit on it`,
-        }
-      : { storage: wanted, review: `the token sees no storage of that name for ${purpose}` };
-  const without = surveyed.nodes.map(({ name }) => name).filter((name) => !chosen.nodes.includes(name));
-  const concerns = [
-    ...(content === 'backup' && !chosen.shared
-      ? [
-          'it is not shared, so the backups of a dead node are out of reach: use a NAS or a Proxmox Backup Server',
-        ]
-      : []),
-    ...chosen.lacks.map(
-      (candidate) => `it takes no ${candidate}, which some of the guests need: \`pvesm set\` allows it`,
-    ),
-    ...(without.length > 0
-      ? [`${without.join(', ')} ${without.length === 1 ? 'has' : 'have'} none of that name`]
-      : []),
-  ];
-  return { storage: chosen.storage, review: concerns.length === 0 ? null : concerns.join('; ') };
 }

@@ -1,7 +1,7 @@
 /** The draft of an inventory file: the findings of `init`, before they become text. Plain data. */
 import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
 import type { Lineage } from '../../../../model/copies/lineage.ts';
-import type { StorageView } from '../../../../model/cluster/storage.ts';
+import type { BackupJob, StorageView } from '../../../../model/cluster/storage.ts';
 import type { Tls } from '../../../../model/inventory/inventory.ts';
 
 /** A check as it is written in the file. */
@@ -75,8 +75,15 @@ export interface Draft {
   readonly leftOut: readonly string[];
 }
 
-export interface StorageChoice {
+export interface NodeStorages {
   readonly storage: string;
+  /** The substitute on each node that lacks it. */
+  readonly onNodes?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface StorageChoice extends NodeStorages {
+  /** The guests that need other storages than the defaults, by vmid. */
+  readonly byGuest?: ReadonlyMap<number, NodeStorages> | undefined;
   /** A reason to look at the storage, or null. */
   readonly review: string | null;
 }
@@ -97,6 +104,8 @@ export interface SurveyedGuest {
   /** Why the guest's configuration could not be read; null: it was. */
   readonly problem: string | null;
   readonly onboot: boolean;
+  /** The storage of its root disk, or of a VM's largest disk. */
+  readonly storage?: string | undefined;
   readonly addresses: readonly string[];
   /** An address of the guest comes from DHCP or the like. */
   readonly dynamic: boolean;
@@ -116,6 +125,8 @@ export interface SurveyedCluster {
   /** The cluster has two nodes, and no QDevice. */
   readonly lacksThirdVote?: boolean | undefined;
   readonly storages: readonly StorageView[];
+  /** The scheduled backups; undefined: not read. */
+  readonly jobs?: readonly BackupJob[] | undefined;
   readonly guests: readonly SurveyedGuest[];
   /** All vmids of the cluster. */
   readonly vmids: readonly number[];

@@ -2,7 +2,7 @@
 import { Document, isMap, isNode, isScalar, isSeq } from 'yaml';
 import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import { plainText } from '../../../../util/text.ts';
-import type { Draft, DraftGuest, ProposedCheck } from './draft.ts';
+import type { Draft, DraftGuest, NodeStorages, ProposedCheck } from './draft.ts';
 
 /** The whole file. It loads without a problem. */
 export function draftText(draft: Draft): string {
@@ -141,7 +141,7 @@ function defaults({ backupStorage, restoreStorage, containers: guests, standalon
       failover: {
         auto: false,
         proof: 'stopped',
-        restoreStorage: restoreStorage.storage,
+        ...restoreStorageKeys(restoreStorage),
         ...(standalone ? { autostart: 'proxwarden' } : {}),
       },
     },
@@ -174,6 +174,7 @@ function defaults({ backupStorage, restoreStorage, containers: guests, standalon
       ['defaults', 'failover', 'restoreStorage'],
       reviewOr("where the copies' disks go", restoreStorage.review),
     );
+    at.flow('defaults', 'failover', 'restoreStorageOn');
     if (standalone)
       at.inline(
         ['defaults', 'failover', 'autostart'],
@@ -183,7 +184,7 @@ function defaults({ backupStorage, restoreStorage, containers: guests, standalon
 }
 
 function guests(draft: Draft): string {
-  const value = Object.fromEntries(draft.containers.map((each) => [each.name, guestEntry(each)]));
+  const value = Object.fromEntries(draft.containers.map((each) => [each.name, guestEntry(each, draft)]));
   const about =
     draft.containers.length === 0
       ? ['REVIEW: the token sees no guest that could be protected: does it have VM.Audit on /vms?']
@@ -195,6 +196,7 @@ function guests(draft: Draft): string {
     for (const [index, { name, remarks, checks }] of draft.containers.entries()) {
       at.before(['containers', name], remarks, index > 0);
       at.flow('containers', name, 'nodes');
+      at.flow('containers', name, 'backup');
       at.flow('containers', name, 'failover');
       for (const [number, { check, note, review }] of checks.entries()) {
         const [kind = ''] = Object.keys(check);
@@ -206,13 +208,24 @@ function guests(draft: Draft): string {
   });
 }
 
-function guestEntry(guest: DraftGuest): Record<string, unknown> {
+function restoreStorageKeys({ storage, onNodes }: NodeStorages): Record<string, unknown> {
+  return { restoreStorage: storage, ...(onNodes === undefined ? {} : { restoreStorageOn: onNodes }) };
+}
+
+function guestEntry(guest: DraftGuest, { backupStorage, restoreStorage }: Draft): Record<string, unknown> {
+  const backups = backupStorage.byGuest?.get(guest.vmid);
+  const disks = restoreStorage.byGuest?.get(guest.vmid);
+  const failover = {
+    ...(guest.vmids.length === 0 ? {} : { vmids: guest.vmids }),
+    ...(disks === undefined ? {} : restoreStorageKeys(disks)),
+  };
   return {
     vmid: guest.vmid,
     ...(guest.mode === null ? {} : { mode: guest.mode }),
     ...(guest.nodes.length === 0 ? {} : { nodes: guest.nodes }),
     ...(guest.checks.length === 0 ? {} : { checks: guest.checks.map((check: ProposedCheck) => check.check) }),
-    ...(guest.vmids.length === 0 ? {} : { failover: { vmids: guest.vmids } }),
+    ...(backups === undefined ? {} : { backup: { storage: backups.storage } }),
+    ...(Object.keys(failover).length === 0 ? {} : { failover }),
   };
 }
 
