@@ -105,7 +105,7 @@ export interface BackupJobSpec {
   readonly exclude?: readonly number[];
   readonly enabled?: boolean;
   /** Only guests on this node. */
-  readonly node?: string;
+  readonly node?: string | undefined;
   /** `{ 'keep-last': 3 }` */
   readonly prune?: Readonly<Record<string, number>>;
 }

@@ -89,6 +89,7 @@ const Backup = z.strictObject({
 });
 
 const Job = z.strictObject({
+  node: z.string().optional(),
   id: z.string(),
   storage: z.string().default('nas'),
   schedule: z.string().default('21:00'),

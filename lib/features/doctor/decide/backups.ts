@@ -253,6 +253,16 @@ function retainedCount(rules: Retention): number | null {
 }
 
 function checkJobSelection(jobs: readonly BackupJob[], about: Subject): DoctorFinding[] {
+  const limited = jobs.find((job) => job.node !== undefined);
+  if (limited !== undefined && jobs.every((job) => job.byVmid || job.node !== undefined))
+    return [
+      finding(
+        'backup-job-not-copies',
+        about,
+        `its job (${limited.id}) runs on ${limited.node ?? ''} only, so it will not back up a copy on another node`,
+        'use a job for all guests on all nodes, or run the command that ProxWarden reports after the failover',
+      ),
+    ];
   return jobs.every((job) => job.byVmid)
     ? [
         finding(

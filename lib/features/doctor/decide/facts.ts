@@ -289,6 +289,6 @@ export const FINDINGS = {
   'backup-job-rare': ['warn', 'the job that backs it up runs less often than backup.maxAge demands'],
   'backup-more-often': ['note', 'a backup job could run more often at little cost, so that less is lost'],
   'backup-job-prunes': ['warn', 'retention leaves one backup, so a bad one can replace the last good one'],
-  'backup-job-not-copies': ['note', 'the job names vmids, so a copy would not be backed up'],
+  'backup-job-not-copies': ['note', 'the job names vmids or a node, so a copy would not be backed up'],
 } as const satisfies Record<string, readonly [FindingLevel, string]>;
 export type FindingId = keyof typeof FINDINGS;

@@ -1,0 +1,10 @@
+- run doctor
+- expect said /runs on pve1 only/
+- cron
+- wait 20s
+- kill pve1
+- cron 5
+- expect running web on pve2
+- run status
+- expect said /pvesh create .cluster.backup --id proxwarden-1000101\s+--vmid\s+1000101/
+- expect not said /pvesh set .cluster.backup.nightly/
