@@ -139,7 +139,10 @@ function ownDiskStorages(
   defaults: NodeStorages,
 ): NodeStorages | null {
   const { storage } = guest;
-  if (!surveyed.storages.some((entry) => entry.storage === storage) || storage === undefined) return null;
+  const isUsable = surveyed.storages.some(
+    (entry) => entry.storage === storage && entry.content.includes(diskContent(guest)),
+  );
+  if (storage === undefined || !isUsable) return null;
   const own = storagesByNode(surveyed, storage, [guest]);
   const differs = surveyed.nodes.some(
     ({ name }) => (own.onNodes?.[name] ?? own.storage) !== (defaults.onNodes?.[name] ?? defaults.storage),
