@@ -132,9 +132,12 @@ test('the page: nothing is fetched, all can be read, and everything is reached',
     deviceScaleFactor: 1,
     mobile: true,
   });
+  const heightOfThree = `[...document.querySelectorAll('table.containers > tbody > tr')]
+    .slice(-3).reduce((sum, row) => sum + row.getBoundingClientRect().height, 0)`;
+  assert.ok(Number(await browser.evaluate(heightOfThree)) <= 640, 'a small phone shows three healthy guests');
   const all = await spoken(browser);
   const has = (role: string, name: RegExp): boolean => all.some(([r, n]) => r === role && name.test(n));
-  assert.ok(has('table', /^What is in trouble/), JSON.stringify(all.filter(([r]) => r === 'table')));
+  assert.ok(has('table', /^Problems come first/), JSON.stringify(all.filter(([r]) => r === 'table')));
   assert.ok(has('rowheader', /^web$/) && has('columnheader', /^Last backup$/) && has('cell', /too old/));
   assert.ok(has('heading', /^ProxWarden: 6 of 7/) && has('navigation', /./) && has('main', /^$/));
   assert.ok(
@@ -143,7 +146,7 @@ test('the page: nothing is fetched, all can be read, and everything is reached',
       has('image', /^web: latency, hour by hour, up to \d+ ms$/),
   );
   await press(browser, 'Tab');
-  assert.equal(await browser.evaluate('document.activeElement.textContent'), 'To the containers');
+  assert.equal(await browser.evaluate('document.activeElement.textContent'), 'Skip to the containers');
   assert.ok(
     await browser.evaluate('document.activeElement.getBoundingClientRect().left >= 0'),
     'seen when it has the focus',

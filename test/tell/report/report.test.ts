@@ -8,6 +8,7 @@ import { emptyState } from '../../../lib/model/state/state.ts';
 import { html } from '../../../lib/features/report/tell/html.ts';
 import { buildReport, type Report } from '../../../lib/features/report/tell/model.ts';
 import { reportMarkdown } from '../../../lib/features/report/tell/markdown.ts';
+import { headline } from '../../../lib/features/report/tell/summary.ts';
 import { reportPage } from '../../../lib/features/report/tell/page.ts';
 import { reportMetrics } from '../../../lib/features/report/tell/prometheus.ts';
 import { stateOf } from '../../../lib/features/report/tell/summary.ts';
@@ -59,9 +60,19 @@ test('what is in trouble comes first, with its state, place, latency, availabili
   assert.ok((of('web').averages.week.p95Ms ?? 0) > (of('web').averages.week.p50Ms ?? 0));
   assert.deepEqual(
     new Set(report.findings.map((f) => f.id)),
-    new Set(['fence-missing', 'check-fails', 'backup-old']),
+    new Set(['fence-missing', 'check-fails', 'backup-old', 'notify-none']),
   );
   assert.equal(report.operations[0]?.status, 'running');
+});
+
+test('the headline names an offline node', () => {
+  const withOffline = (count: number) => ({
+    ...report,
+    nodes: report.nodes.map((node, i) => (i < count ? { ...node, state: 'offline' as const } : node)),
+  });
+  assert.doesNotMatch(headline(report), /offline/);
+  assert.match(headline(withOffline(1)), /^pve1 offline, /);
+  assert.match(headline(withOffline(4)), /^4 nodes offline, /);
 });
 
 test('what a reader has to know first: a pause, runs that have ceased, what could not be read', async () => {
@@ -85,7 +96,7 @@ test('what a reader has to know first: a pause, runs that have ceased, what coul
   assert.ok(said.containers.every((c) => c.backup.kind === 'unknown' && c.nodeDies === null));
   for (const text of [reportPage(said), reportMarkdown(said), reportMetrics(said)])
     assert.doesNotMatch(text, /undefined|NaN/);
-  assert.match(reportPage(said), /nothing was looked at/);
+  assert.match(reportPage(said), /without polling/);
   assert.doesNotMatch(reportMetrics(said), /backup_usable|failover_outcome|findings/);
   const never = buildReport({
     ...input,

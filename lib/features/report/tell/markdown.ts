@@ -24,7 +24,7 @@ export function reportMarkdown(report: Report): string {
   const name = capitalize(guestNoun(containers));
   return [
     `# ProxWarden: ${escapeMarkdown(headline(report))}`,
-    `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the state alone: nothing was looked at'}.`,
+    `As of ${formatStamp(at)} ${zoneOf(at)}${looked ? '' : ', from the stored state, without polling'}.`,
     list(
       tiles(report).map(
         ({ what, figure, note }) =>
@@ -46,8 +46,8 @@ export function reportMarkdown(report: Report): string {
         'Latency 50 / 95 %',
         'Available 7 / 30 d',
         'Last backup',
-        'Node dies',
-        'Service dies',
+        'If its node failed',
+        'If its service failed',
       ],
       containers.map((guest) => guestRow(guest, at)),
     ),
@@ -64,7 +64,7 @@ export function reportMarkdown(report: Report): string {
             escapeMarkdown(done.join('; ') || 'nothing'),
           ]),
         ),
-    ...(lost.length + off.length === 0 ? [] : ['## If a node dies now']),
+    ...(lost.length + off.length === 0 ? [] : ['## What if a node failed (hypothetical)']),
     ...(lost.length === 0
       ? []
       : [
@@ -101,9 +101,9 @@ export function reportMarkdown(report: Report): string {
       ),
     ]),
     ...(looked
-      ? ['## To mend', findings.length === 0 ? 'Nothing.' : list(groupedFindings(findings).map(finding))]
+      ? ['## To fix', findings.length === 0 ? 'Nothing.' : list(groupedFindings(findings).map(finding))]
       : []),
-    '## What was done',
+    '## Operations',
     operations.length === 0
       ? 'Nothing yet.'
       : table(
@@ -143,9 +143,9 @@ function guestRow(guest: ReportGuest, at: number): string[] {
 }
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], string>> = {
-  automatic: 'by itself',
-  'by-hand': 'waits for you',
-  nothing: 'nothing is done',
+  automatic: 'would recover',
+  'by-hand': 'would need approval',
+  nothing: 'no action',
   blocked: '**blocked**',
 };
 

@@ -1,4 +1,4 @@
-/** The page's table of containers that would come back if a node died. Pure. */
+/** The page's table of the guests that would recover if a node failed. Pure. */
 import { auditCells, offTexts } from '../../doctor/tell/audit/phrases.ts';
 import { html, type Html } from './html.ts';
 import type { Report } from './model.ts';
@@ -15,9 +15,8 @@ export function auditTable({ audit }: Pick<Report, 'audit'>): Html {
 function table(cells: ReturnType<typeof auditCells>): Html {
   return cards(
     {
-      caption: 'What would come back if a node died now, the worst first',
-      unseen: true,
-      columns: { 'If this dies': '', Then: '', 'Why not all by itself': '' },
+      caption: 'Hypothetical: none of this has happened. The worst result is first.',
+      columns: { 'If this failed': '', Then: '', Obstacles: '' },
     },
     cells.map(({ node, what, troubles }) => [
       node,

@@ -1,4 +1,4 @@
-/** The page's table of containers. Pure. */
+/** The page's table of guests. Pure. */
 import { guestLabel, guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { standbyText } from '../../../decide/standby/overview.ts';
@@ -17,15 +17,15 @@ export function guestsTable({ at, containers, looked }: Report): Html {
     {
       kind: 'containers',
       caption:
-        'What is in trouble comes first. A bar is an hour, or a day. Latency: hour by hour, and 7 days’ median and 95th percentile.',
+        'Problems come first. Each bar is an hour or a day. Latency is the 7-day median and 95th percentile.',
       columns: {
         [capitalize(guestNoun(containers))]: '',
-        State: 'wide bare',
-        'Last 3 days': 'wide',
-        Latency: 'wide',
-        'Last 90 days': 'wide',
+        State: 'state bare',
+        'Last 3 days': 'chart',
+        Latency: 'chart',
+        'Last 90 days': 'chart',
         'Last backup': '',
-        'If it fails now': '',
+        'What if it failed': '',
       },
     },
     containers.map((guest) => [
@@ -35,7 +35,7 @@ export function guestsTable({ at, containers, looked }: Report): Html {
       latencyOf(guest),
       daysOf(guest),
       backupOf(guest, at),
-      looked ? fatesOf(guest) : html`<span class="soft">not looked at</span>`,
+      looked ? fatesOf(guest) : html`<span class="soft">not checked</span>`,
     ]),
   );
 }
@@ -45,7 +45,7 @@ function stateOf({ error, verdict, detail, current, cluster, where }: ReportGues
     current === null
       ? where
       : `${current.cluster === cluster ? '' : `${current.cluster}/`}${current.node}, ${guestLabel(current)}`;
-  return html`${badge(error === null ? (VERDICTS[verdict] ?? 'warn') : 'bad', error === null ? verdict : 'hands off')}
+  return html`${badge(error === null ? (VERDICTS[verdict] ?? 'warn') : 'bad', error === null ? verdict : 'error state')}
     ${place}<span class="sub">${detail}</span>`;
 }
 
@@ -114,20 +114,20 @@ function backupOf({ backup: { kind, text }, drilled, standby }: ReportGuest, now
 }
 
 const FATES: Readonly<Record<PredictedOutcome['outcome'], readonly [Severity, string]>> = {
-  automatic: ['ok', 'by itself'],
-  'by-hand': ['warn', 'waits for you'],
-  nothing: ['mute', 'nothing is done'],
-  blocked: ['bad', 'blocked'],
+  automatic: ['ok', 'would recover'],
+  'by-hand': ['warn', 'would need approval'],
+  nothing: ['mute', 'no action'],
+  blocked: ['bad', 'would stay down'],
 };
 
 function fatesOf({ mode, nodeDies, serviceDies }: ReportGuest): Value {
-  if (mode !== 'protect') return html`<span class="soft">nothing: it is only observed</span>`;
+  if (mode !== 'protect') return html`<span class="soft">no action (observe mode)</span>`;
   const fate = (what: string, outcome: PredictedOutcome | null): Html =>
     html`<span class="line">${what}: ${outcome === null ? 'unknown' : badge(...FATES[outcome.outcome])}</span
       >${outcome?.outcome === 'blocked' ? html`<span class="sub">${outcome.text}</span>` : null}`;
-  // The container is down together with its node.
-  if (nodeDies !== null && serviceDies === null) return fate('its node', nodeDies);
+  // The guest is down together with its node.
+  if (nodeDies !== null && serviceDies === null) return fate('node', nodeDies);
   return nodeDies?.outcome === serviceDies?.outcome && nodeDies?.outcome !== 'blocked'
-    ? fate('its node or service', nodeDies)
-    : html`${fate('its node', nodeDies)}${fate('its service', serviceDies)}`;
+    ? fate('node or service', nodeDies)
+    : html`${fate('node', nodeDies)}${fate('service', serviceDies)}`;
 }

@@ -11,14 +11,14 @@ const SHOWN = 10;
 export function outagesTable({ containers, at }: Pick<Report, 'containers' | 'at'>): Html {
   const rows = outageRows(containers, at);
   const older = rows.slice(SHOWN);
-  if (rows.length === 0) return html`<p class="soft">None that people were told of.</p>`;
+  if (rows.length === 0) return html`<p class="soft">No outage has been reported.</p>`;
   return html`${table('When a service was down, newest first', rows.slice(0, SHOWN))}
   ${
     older.length === 0
       ? null
       : html`<details>
           <summary>${older.length} older</summary>
-          ${table('Older ones', older)}
+          ${table('Older outages', older)}
         </details>`
   }`;
 }

@@ -110,8 +110,22 @@ footer { padding-top: 2rem; padding-bottom: 2.5rem; font-size: .875rem; }
   }
   table.cards > tbody > tr > * { display: block; border: 0; padding: .35rem .9rem; }
   table.cards > tbody > tr > th { font-size: 1.05rem; }
-  table.containers > tbody > tr, table.nodes > tbody > tr, table.outages > tbody > tr { display: grid; grid-template-columns: 1fr 1fr; }
-  table.containers > tbody > tr > th, table.outages > tbody > tr > th, td.wide, table.nodes td:last-child, table.outages td:nth-child(n+4) { grid-column: 1 / -1; }
+  h1 { font-size: 1.2rem; }
+  nav ul { gap: 0 .9rem; font-size: .875rem; }
+  .tiles { grid-template-columns: repeat(auto-fit, minmax(6.5rem, 1fr)); gap: .4rem; }
+  .tile { padding: .25rem .5rem; }
+  .tile dd { font-size: 1.05rem; }
+  .tile dt, .tile dd.note { font-size: .75rem; line-height: 1.3; }
+  table.containers > tbody > tr { display: grid; grid-template-columns: repeat(6, minmax(0, 1fr)); margin-bottom: .5rem; padding: .3rem .3rem; line-height: 1.3; }
+  table.containers > tbody > tr > * { grid-column: span 3; padding: .1rem .35rem; font-size: .8125rem; }
+  table.containers > tbody > tr > th, table.containers td.chart { grid-column: span 2; }
+  table.containers td.state { grid-column: span 4; }
+  table.containers td.chart:has(details[open]) { grid-column: 1 / -1; }
+  table.containers .sub, table.containers summary, table.containers .badge, table.containers > tbody > tr > td[data-label]::before { font-size: .75rem; }
+  table.containers svg { height: .9rem; }
+  table.containers .badge { white-space: normal; }
+  table.nodes > tbody > tr, table.outages > tbody > tr { display: grid; grid-template-columns: 1fr 1fr; }
+  table.outages > tbody > tr > th, table.nodes td:last-child, table.outages td:nth-child(n+4) { grid-column: 1 / -1; }
   table.cards > tbody > tr > td.bare::before { display: none; }
   table.cards > tbody > tr > td::before { content: attr(data-label); display: block; color: var(--soft); font-size: .8125rem; }
 }

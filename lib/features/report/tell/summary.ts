@@ -1,7 +1,7 @@
-/** Sums the report up in a few words, for the beginning of every format. Pure. */
+/** Summarizes the report for the top of every format. Pure. */
 import { formatDuration } from '../../../util/units.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
-import { counted } from '../../../util/text.ts';
+import { counted, listed } from '../../../util/text.ts';
 import type { Report } from './model.ts';
 import type { Severity } from './components.ts';
 
@@ -16,8 +16,11 @@ export function stateOf({ containers, nodes, looked, blind, stale, paused }: Rep
   return doubtful || stale || paused !== null ? 'warn' : 'ok';
 }
 
-/** The headline: `all 12 containers healthy`, `10 of 12 containers healthy, 1 waits for you`. */
-export function headline({ containers, lastRunAt, looked }: Report): string {
+/** Beyond this many offline nodes, the headline gives their number. */
+const MAX_NAMED_NODES = 3;
+
+/** The headline: `all 12 guests healthy`, `pve1 offline, 10 of 12 guests healthy, 1 requires action`. */
+export function headline({ containers, nodes, lastRunAt, looked }: Report): string {
   const { length } = containers;
   const word = guestNoun(containers);
   const healthy = containers.filter((c) => c.verdict === 'healthy').length;
@@ -26,7 +29,13 @@ export function headline({ containers, lastRunAt, looked }: Report): string {
   if (lastRunAt === null && !looked) return 'nothing has looked yet';
   const all = length === 1 ? `its ${word} is healthy` : `all ${length} ${word}s healthy`;
   const text = healthy === length ? all : `${healthy} of ${counted(length, word)} healthy`;
-  return waiting === 0 ? text : `${text}, ${waiting} ${waiting === 1 ? 'waits' : 'wait'} for you`;
+  const offline = nodes.filter(({ state }) => state === 'offline').map(({ node }) => node);
+  const named = offline.length > MAX_NAMED_NODES ? counted(offline.length, 'node') : listed(offline);
+  return [
+    ...(offline.length === 0 ? [] : [`${named} offline`]),
+    text,
+    ...(waiting === 0 ? [] : [`${waiting} ${waiting === 1 ? 'requires' : 'require'} action`]),
+  ].join(', ');
 }
 
 export interface Tile {
@@ -53,9 +62,9 @@ export function tiles(report: Report): Tile[] {
     ...(looked
       ? [
           {
-            what: 'If a node dies',
+            what: 'If a node failed',
             figure: `${alone} of ${guarded.length}`,
-            note: `protected ${guestNoun(guarded)}s go on by themselves`,
+            note: 'would recover automatically',
           },
           {
             what: 'Oldest backup',
@@ -63,13 +72,13 @@ export function tiles(report: Report): Tile[] {
               oldest === undefined ? 'none' : formatDuration(Math.max(at - (oldest.backup.at ?? at), 0)),
             note:
               without > 0
-                ? `${counted(without, guestNoun(containers))} without one to use`
+                ? `${counted(without, guestNoun(containers))} without a usable one`
                 : (oldest?.container ?? null),
           },
           {
-            what: 'To mend',
+            what: 'To fix',
             figure: String(findings.length),
-            note: findings.length === 0 ? 'doctor is content' : 'by doctor',
+            note: findings.length === 0 ? 'no findings' : 'findings of doctor',
           },
         ]
       : []),
