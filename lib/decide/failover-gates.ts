@@ -1,4 +1,5 @@
 /** The gates of a failover, beyond those that every action has to pass. Pure. */
+import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { knownMacs } from './backups/identity.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -197,7 +198,10 @@ export function backupGate(
   const { chosen } = choice;
   const unread = backupListProblem(observation, guest, current);
   if (chosen === null && unread !== null) return { choice, gate: unreadableListGate(unread) };
-  if (chosen === null) return { choice, gate: noBackupGate(choice, rules, observation.backups) };
+  const isConfigRead =
+    record.identity?.vmid === current.vmid || detailOfCopy(observation, current) !== undefined;
+  if (chosen === null)
+    return { choice, gate: noBackupGate(choice, rules, observation.backups, isConfigRead) };
   if (standby !== null && !isSameArchive(chosen.volid, standby.source)) {
     const evidence = `it holds ${standby.source}, and ${chosen.volid} is the one to use`;
     return { choice, gate: fail('standby', evidence, null) };
@@ -224,6 +228,7 @@ function noBackupGate(
   { tooOld, rejected, isClockWrong, unclaimed }: BackupChoice,
   rules: BackupRules,
   backups: readonly BackupView[],
+  isConfigRead: boolean,
 ): Gate {
   const { guest, current } = rules;
   const { name, backup } = guest;
@@ -257,7 +262,7 @@ function noBackupGate(
   if (unclaimed !== undefined)
     return unlessAccepted(
       unclaimed,
-      `${guestLabel(current)} has backups on ${backup.storage}, but whether they are those of ${name} is not known: ${current.node} fell silent before its MAC addresses had been read`,
+      `${guestLabel(current)} has backups on ${backup.storage}, but whether they are those of ${name} is not known: ${isConfigRead ? 'its config has no MAC address or SMBIOS UUID' : `${current.node} fell silent before its MAC addresses had been read`}`,
       `if no other cluster has its backups there, ${acceptLossCommand(guest, unclaimed, rules)}`,
     );
   const reasons = rejected.slice(0, 3).map((r) => `${r.what}: ${r.why}`);

@@ -4,6 +4,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -113,6 +114,8 @@ export function macMismatch(archived: readonly string[], known: readonly string[
   const wanted = new Set(known.map((mac) => mac.toUpperCase()));
   const inside = archived.map((mac) => mac.toUpperCase());
   if (inside.some((mac) => wanted.has(mac))) return null;
+  if ([...inside, ...wanted].some(isSmbiosUuid))
+    return `it has another identity: ${inside.join(', ') || 'none'}, wanted ${[...wanted].join(', ')} (if both belong to this guest, list both under \`macs:\`)`;
   return inside.length === 0
     ? `ProxWarden can't tell whose it is: it holds no network card, wanted MAC ${[...wanted].join(', ')}`
     : `it is of another guest: MAC ${inside.join(', ')}, wanted ${[...wanted].join(', ')} (if that was its own before, name both under \`macs:\`)`;

@@ -1,4 +1,5 @@
 /** Finds the standbys that a failover can start instead of restoring a backup, and says why not the others. Pure. */
+import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
@@ -61,7 +62,9 @@ export function whyStandbyUnusable(standby: ObservedStandby, macs: readonly stri
 
 /** Why network cards aren't those of the container with these MACs; null: they are, or the MACs are not known. */
 export function netsMismatch(nets: ObservedStandby['nets'], macs: readonly string[]): string | null {
-  return macs.length === 0 ? null : macMismatch(macsIn(nets), macs);
+  // A VM without a virtual NIC is identified by a UUID, and its standby has no cards either.
+  const hasNoCards = Object.keys(nets).length === 0 && macs.some(isSmbiosUuid);
+  return macs.length === 0 || hasNoCards ? null : macMismatch(macsIn(nets), macs);
 }
 
 function macsIn(nets: ObservedStandby['nets']): string[] {

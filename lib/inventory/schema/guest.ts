@@ -247,7 +247,11 @@ const commonShape = {
 };
 
 const mac = f
-  .text(/^([0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2}$/, 'a MAC address', 'BC:24:11:00:00:01')
+  .text(
+    /^(([0-9a-fA-F]{2}:){5}[0-9a-fA-F]{2}|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$/,
+    'a MAC address',
+    'BC:24:11:00:00:01',
+  )
   .transform((value) => value.toUpperCase());
 
 export const defaults = f.strict({
@@ -285,7 +289,7 @@ export const guest = f.strict({
     .max(32)
     .optional()
     .describe(
-      'MAC addresses by which its backups are known, whatever their vmid. Default: as last seen in its config.',
+      'MAC addresses by which its backups are known, whatever their vmid; for a VM without a virtual NIC, its smbios1 UUID. Default: as last seen in its config.',
     )
     .meta({ written: [['BC:24:11:00:00:01']] }),
   failover: f

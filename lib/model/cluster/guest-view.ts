@@ -37,6 +37,7 @@ export const GuestDetail = z.object({
   protection: z.boolean(),
   template: z.boolean(),
   hostname: z.string(),
+  /** For a VM without a virtual NIC, its SMBIOS UUID stands in for the MAC addresses. */
   macs: z.array(z.string()),
   /** Static addresses of its interfaces, without prefix length. */
   ips: z.array(z.string()),

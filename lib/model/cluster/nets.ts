@@ -30,3 +30,8 @@ function mapNetOptions(nets: Nets, by: (parts: string[]) => string[]): Record<st
     Object.entries(nets).map(([key, value]) => [key, by(value.split(',')).join(',')]),
   );
 }
+
+/** Whether an identifier is the SMBIOS UUID that stands in for the MAC addresses of a VM without network cards. */
+export function isSmbiosUuid(identifier: string): boolean {
+  return /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(identifier);
+}

@@ -1,4 +1,5 @@
 /** Reads a guest's config, from the API or from the file inside an archive. */
+import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type * as z from 'zod';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { isUnchecked } from '../../model/cluster/config-keys.ts';
@@ -21,7 +22,7 @@ export interface ConfigFacts {
   readonly lock: string | null;
   readonly protection: boolean;
   readonly template: boolean;
-  /** Upper case, with colons. */
+  /** What identifies the guest, in upper case: its MAC addresses or, for a VM without a virtual NIC, its SMBIOS UUID. */
   readonly macs: readonly string[];
   /** Static addresses, without prefix length. */
   readonly ips: readonly string[];
@@ -113,15 +114,14 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     type === 'lxc'
       ? nets
       : numberedEntries(values, 'ipconfig').map(([, value]) => parsePropertyString(value));
+  const macs = nets.flatMap((net) => Object.values(net).filter((value) => MAC.test(value)));
   return {
     hostname: values[type === 'lxc' ? 'hostname' : 'name'] ?? '',
     onboot: isOn(values['onboot']),
     lock: values['lock'] ?? null,
     protection: isOn(values['protection']),
     template: isOn(values['template']),
-    macs: nets
-      .flatMap((net) => Object.values(net).filter((value) => MAC.test(value)))
-      .map((mac) => mac.toUpperCase()),
+    macs: (macs.length > 0 ? macs : smbiosUuid(values)).map((mac) => mac.toUpperCase()),
     ips: addressed.flatMap((net) => [net['ip'], net['ip6']].flatMap(staticAddress)),
     bridges: [...new Set(nets.flatMap((net) => (net['bridge'] === undefined ? [] : [net['bridge']])))],
     description: normalDescription(values['description'] ?? ''),
@@ -136,6 +136,12 @@ function uncheckedKeys({ values, raw }: GuestConfig, type: GuestKind): Pick<Arch
   const lines = [...Object.entries(values).map(([key, value]) => ({ key, value })), ...raw];
   const keys = lines.filter(({ key, value }) => isUnchecked(type, key, value)).map(({ key }) => key);
   return keys.length === 0 ? {} : { unchecked: [...new Set(keys)].toSorted() };
+}
+
+/** Proxmox VE treats this UUID like a MAC address: a restore keeps it, and a clone or a `unique` restore gets a new one. */
+function smbiosUuid(values: GuestConfig['values']): string[] {
+  const { uuid = '' } = parsePropertyString(values['smbios1'] ?? '');
+  return isSmbiosUuid(uuid) ? [uuid] : [];
 }
 
 /** The guest's `netN` lines as they are written. */
