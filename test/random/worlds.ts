@@ -217,12 +217,12 @@ function inventoryOf(
   };
 }
 
-function fenceOf(node: string, fence: Fence): unknown[] {
+export function fenceOf(node: string, fence: Fence, host = '10.0.0.8'): unknown[] {
   const plug = {
     http: {
-      off: { url: `http://10.0.0.8/plug/${node}/relay?turn=off` },
-      on: { url: `http://10.0.0.8/plug/${node}/relay?turn=on` },
-      status: { url: `http://10.0.0.8/plug/${node}/relay`, field: 'ison', off: false },
+      off: { url: `http://${host}/plug/${node}/relay?turn=off` },
+      on: { url: `http://${host}/plug/${node}/relay?turn=on` },
+      status: { url: `http://${host}/plug/${node}/relay`, field: 'ison', off: false },
     },
   };
   return [
