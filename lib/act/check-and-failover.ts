@@ -34,6 +34,7 @@ import { watchPlugs } from './fence/watch-plugs.ts';
 import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
 import { saveConfigs } from './run/save-configs.ts';
+import { checkPairs } from './fence/check-pairs.ts';
 
 /** What a clean-up at the end of a run has to respect. */
 export interface CleanUpScope {
@@ -126,6 +127,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
       await removeRedundantCopies(context, (name) => later.busy.has(name) || isHeld(name));
     await options.cleanUp(context, { observation, isHeld, mayDelete });
     await watchPlugs(context, observation);
+    await checkPairs(context, observation);
     recordAvailability(context, seen.value.observation, seen.value.decisions, options.answeredAt ?? null);
   }
   const state = context.state.read();

@@ -34,6 +34,7 @@ export function createWorld(options: LabOptions): World {
       options.configDir,
     ),
     nodes: new Nodes(core, spec),
+    lan: options.lan ?? new Map(),
     storages: new Storages(core, spec, options.shelves ?? new Map()),
     tasks: new Tasks(core),
     checker: options.checker ?? new Checker(core),
@@ -64,6 +65,7 @@ export function createWorld(options: LabOptions): World {
   const watchdog = new Watchdog(world);
   const databases = new Databases(world);
   populate(world);
+  for (const { name, ip } of spec.nodes) world.lan.set(ip, world.nodes.get(name));
   world.cfs.onWrite = () => databases.written();
   core.onChange(() => databases.update());
   databases.update();

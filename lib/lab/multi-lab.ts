@@ -11,6 +11,7 @@ import type {
   Violation,
 } from './types.ts';
 import type { SharedArchives } from './storage/shared-archives.ts';
+import type { Lan } from './cluster/node-state.ts';
 
 /** Opens one lab for each world. The labs know nothing of each other, but see the same backups, and one object controls them all. */
 export function openLabs(
@@ -19,12 +20,13 @@ export function openLabs(
 ): LabControl {
   if (world === undefined) throw new Error('a lab needs a world');
   const shelves: SharedArchives = new Map();
-  const first = new Lab({ ...options, world, shelves });
+  const lan: Lan = new Map();
+  const first = new Lab({ ...options, world, lan, shelves });
   if (more.length === 0) return first;
   const { checker } = first;
   return new MultiLab(
     first,
-    more.map((other) => new Lab({ ...options, world: other, shelves, checker })),
+    more.map((other) => new Lab({ ...options, world: other, lan, shelves, checker })),
   );
 }
 

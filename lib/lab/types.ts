@@ -9,6 +9,7 @@ import type { Kind } from './guests/kind.ts';
 import type { QuickOrder, QuickResult } from './guests/shell.ts';
 import type { ServiceSpec, WorldSpec } from './spec.ts';
 import type { SharedArchives } from './storage/shared-archives.ts';
+import type { Lan } from './cluster/node-state.ts';
 
 export interface LabRequest {
   readonly method: string;
@@ -65,6 +66,8 @@ export interface LabOptions {
   readonly configDir?: string;
   /** Storages that several labs share. Default: the lab's storages are its own. */
   readonly shelves?: SharedArchives;
+  /** The nodes that this lab's nodes can connect to, by address. Labs that share it are on one network. */
+  readonly lan?: Lan;
   /** A checker that watches several labs together. Default: the lab's own. */
   readonly checker?: Checker;
 }

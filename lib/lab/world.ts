@@ -13,6 +13,7 @@ import type { Statd } from './cluster/statd.ts';
 import type { Storages } from './storage/storage.ts';
 import type { Tasks } from './tasks.ts';
 import type { Watchdog } from './cluster/watchdog.ts';
+import type { Lan } from './cluster/node-state.ts';
 
 /** The parts of one simulated cluster, so that each can reach the others. create-world.ts assembles them. */
 export interface World {
@@ -22,6 +23,7 @@ export interface World {
   readonly cfs: Pmxcfs;
   readonly databases: Databases;
   readonly nodes: Nodes;
+  readonly lan: Lan;
   readonly storages: Storages;
   readonly tasks: Tasks;
   readonly guests: Guests;

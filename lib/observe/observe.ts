@@ -21,6 +21,7 @@ import { clusterView, type ViewDeps } from './view.ts';
 import { planDetailReads, readDetails, unresponsiveNodesOf } from './detail-reads.ts';
 import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
+import { withPairView } from './pair.ts';
 
 /** If a look took longer than this (slow checks, plugs, archives), the cluster is read once more at its end. */
 const REFRESH_AFTER_MS = 7_500;
@@ -50,6 +51,11 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     ...focusedGuests(input, guests).flatMap((c) => clustersOf(c, state.containers[c.name])),
     ...(input.only === undefined ? trackedClusters(inventory, state) : []),
   ]);
+  // A node of a pair is judged together with its witness.
+  for (const name of clusters) {
+    const peer = inventory.clusters[name]?.pair?.peer.cluster;
+    if (peer !== undefined) clusters.add(peer);
+  }
   const cachedRecords = Object.values(input.useCachedCopies === true ? state.containers : {});
   const resting = new Map(cachedRecords.flatMap((c) => Object.entries(c.resting)));
   const running = new Map(cachedRecords.flatMap((c) => Object.entries(c.running)));
@@ -111,8 +117,12 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
   return observation;
 }
 
+function pollCluster(deps: ViewDeps, input: ResolvedInput): Promise<ClusterView> {
+  return withPairView(pollNodes(deps, input), deps.cluster, input);
+}
+
 /** The cluster's view. For a silent cluster, it has the remembered nodes and guests, and whether the nodes answer a ping. */
-async function pollCluster(
+async function pollNodes(
   deps: ViewDeps,
   input: Pick<ResolvedInput, 'inventory' | 'state'>,
 ): Promise<ClusterView> {

@@ -13,6 +13,7 @@ import type { HaEntry, HaGroup, HaRule, LrmStatus } from '../model/cluster/ha.ts
 import type { BackupView, StorageView, StorageStatus, Volume } from '../model/cluster/storage.ts';
 import type { Bridge } from '../model/cluster/guest-config.ts';
 import type { CallOptions } from './http/transport.ts';
+import type { WitnessReport } from '../model/cluster/pair.ts';
 
 export interface TaskStatus {
   readonly upid: string;
@@ -126,6 +127,8 @@ export interface PveReads {
   ): Promise<{ nodes: NodeResource[]; guests: GuestView[]; storages: StorageView[] }>;
   /** True when the node's API answers through the present endpoint. False on 595/596, a refused or timed-out call. */
   nodeAnswers(node: string, options?: CallOptions): Promise<boolean>;
+  /** Has `node` connect to the API at `url`. Needs Sys.AccessNetwork. Rejects only when the signal aborts. */
+  reachFrom(node: string, url: string, options?: CallOptions): Promise<WitnessReport>;
   netstat(node: string, options?: CallOptions): Promise<number[]>;
   /** Facts about a node that may take a copy: its bridges (those that the token may use), and its processor. */
   nodeFacts(node: string, options?: CallOptions): Promise<{ bridges: Bridge[]; machine: string | null }>;

@@ -60,6 +60,7 @@ export const DRIVES: {
   version: [(api) => api.version()],
   resources: [(api) => api.resources()],
   nodeAnswers: [(api) => api.nodeAnswers('pve1')],
+  reachFrom: [(api) => api.reachFrom('pve2', 'https://10.0.0.11:8006/')],
   netstat: [(api) => api.netstat('pve-1')],
   nodeFacts: [(api) => api.nodeFacts('pve2')],
   guestDetail: [(api) => api.guestDetail('pve1', 101), (api) => api.guestDetail('pve1', 201)],

@@ -14,6 +14,7 @@ import { repeatUnansweredChecks } from '../../observe/check-timeouts.ts';
 import { beginFenceAttempt, manualFenceAdvice, endFenceAttempt } from './shared-attempt.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { switchPower } from './switch-power.ts';
+import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 
 const SLOW_MS = 1_000;
 
@@ -146,5 +147,7 @@ async function assertMayFence(
         nodeInMaintenance({ state: state.read(), observation, now }, { cluster, node })?.why);
   if (forbidden !== undefined || view === undefined)
     throw new BlockedError(`${node} is not powered off: ${forbidden ?? ''}`);
+  const config = inventory.clusters[cluster];
+  if (isPaired(config)) return [peerKey(config)];
   return view.nodes.filter((n) => n.online && n.name !== node).map((n) => n.name);
 }

@@ -20,6 +20,9 @@ import type { NodeRef } from './confirm.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { operationsToCancel, revokeFenceProof } from './dependent-operations.ts';
 import { switchPower } from './switch-power.ts';
+import { isPaired, peerKey, type PairedCluster } from '../../decide/nodes/pair.ts';
+import { askWitness, witnessUrl } from '../../observe/pair.ts';
+import type { WitnessReport } from '../../model/cluster/pair.ts';
 
 /** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;
@@ -58,7 +61,11 @@ export async function powerOffManually(context: ActContext, request: PowerReques
   assertNameConfirmed(request, 'off', consequences);
   const candidates = selectDrivers(context, request, view);
   const wasOnline = view !== null && apiResponds(view, node);
-  if (candidates.some((driver) => driver.proves)) await recordFenceAttempt(context, place, view);
+  const config = context.inventory.clusters[cluster];
+  const witness = isPaired(config) ? witnessOf(context, config, view) : null;
+  // Only a witness that reached the node before can show that this plug took it down.
+  const seenBy = (await witness?.ask())?.result === 'online' ? witness : null;
+  if (candidates.some((driver) => driver.proves)) await recordFenceAttempt(context, place, view, seenBy);
   const failures: string[] = [];
   for (const driver of candidates) {
     const { trouble, read } = await switchPower(context, driver, {
@@ -69,7 +76,7 @@ export async function powerOffManually(context: ActContext, request: PowerReques
     if (driver.proves && read.power === 'off') {
       await recordPowerChange(context, place, 'off');
       const text = `${node} is off: ${driver.name} has read back ${read.detail}`;
-      return wasOnline ? `${text}${await waitUntilOffline(context, place, driver)}` : text;
+      return wasOnline ? `${text}${await waitUntilOffline(context, place, driver, seenBy)}` : text;
     }
     if (!driver.proves && trouble === null && read.power !== 'on')
       return `${node} was told to shut down and is silent now (${driver.name}); that is no proof that it is off: make sure that it is, then \`proxwarden fence confirm ${cluster}/${node}\``;
@@ -199,14 +206,28 @@ function selectDrivers(
   );
 }
 
+/** The other node of a pair. */
+interface Witness {
+  /** `cluster/node`. */
+  readonly place: string;
+  readonly ask: () => Promise<WitnessReport>;
+}
+
+function witnessOf(context: ActContext, cluster: PairedCluster, view: ClusterView | null): Witness {
+  const url = witnessUrl(cluster, view?.nodes[0]?.ip);
+  return { place: peerKey(cluster), ask: () => askWitness(context, cluster, url) };
+}
+
 /** Notes the fence on disk before it is ordered: if another node vanishes now, it was the wrong plug. */
 async function recordFenceAttempt(
   { state, runtime }: ActContext,
   place: NodeRef,
   view: ClusterView | null,
+  witness: Witness | null,
 ): Promise<void> {
   const { cluster, node } = place;
   const othersOnline = (view?.nodes ?? []).filter((n) => n.online && n.name !== node).map((n) => n.name);
+  if (witness !== null) othersOnline.push(witness.place);
   const at = runtime.clock.now();
   await state.update((s) => void (s.fenced[`${cluster}/${node}`] = { at, othersOnline }));
 }
@@ -219,6 +240,7 @@ async function waitUntilOffline(
   context: ActContext,
   place: NodeRef,
   { name, config }: Pick<Candidate, 'name' | 'config'>,
+  witness: Witness | null,
 ): Promise<string> {
   const { apis, runtime, signal, state } = context;
   const { cluster, node } = place;
@@ -232,7 +254,13 @@ async function waitUntilOffline(
     const own = views.some((view) => view.ok && view.node === node);
     if (!own && (other === undefined || !(await api.nodeAnswers(node, { signal })))) {
       // If nobody answers any more, the plug may be that of a switch.
-      if (other === undefined)
+      const report = await witness?.ask();
+      if (report !== undefined && report.result !== 'unreachable')
+        throw new FailedError(
+          `the ${name} fence says off, but the other node does not confirm that ${node} is down: ${report.detail}`,
+          { hint: 'check whether that plug feeds the other node, or a switch' },
+        );
+      if (other === undefined && report === undefined)
         return views.length === 1
           ? ''
           : '; nothing else of its cluster answers either, so the plug may be another one';

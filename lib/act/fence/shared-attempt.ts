@@ -80,7 +80,11 @@ async function claim(
   await context.state.update((s) => {
     const now = clock.now();
     const last = s.fenced[place];
-    ours = currentAttemptOwner(last, guest.name, now) === null;
+    // Two nodes that are each other's witness must not be fenced at the same time.
+    const isWitnessAtRisk = othersOnline.some(
+      (other) => currentAttemptOwner(s.fenced[other], '', now) !== null,
+    );
+    ours = !isWitnessAtRisk && currentAttemptOwner(last, guest.name, now) === null;
     if (!ours) return;
     // Each container of that node may try; together they count as one try.
     const again = last !== undefined && (s.lastSeenOnline[place] ?? 0) <= last.at ? (last.failed ?? 0) : 0;

@@ -9,6 +9,7 @@ import { wrongPlugAlarm, fenceDoubt } from './wrong-plug.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
+import { isPaired, whyPairCannotFence } from './pair.ts';
 
 /** Why a node may not be powered off automatically, or null when it may. */
 export function whyNotFence(
@@ -29,7 +30,10 @@ export function whyNotFence(
   const node = view.nodes.find((n) => n.name === name);
   // With two nodes, the word of the last one replaces the cluster's, under more conditions.
   const alone = view.leftAlone?.other === name;
-  if (view.standalone || !(view.quorate || alone) || node?.online !== false)
+  const cluster = inventory.clusters[view.cluster];
+  const paired = view.standalone && isPaired(cluster) ? cluster : null;
+  const hasObserver = paired !== null || (!view.standalone && (view.quorate || alone));
+  if (!hasObserver || node?.online !== false)
     return `no node with quorum calls ${name} offline, so it is not powered off`;
   if (view.runnerOnOne === true)
     return `this machine is the other one of two nodes, and without a QDevice neither may power off the other, so ${name} is not powered off`;
@@ -47,7 +51,9 @@ export function whyNotFence(
   // The proof says why.
   if (fenceDoubt(state, view, name) !== null) return `${name} is not powered off by itself`;
   const alarm = wrongPlugAlarm(state, view);
-  return alarm === null ? null : `${alarm}, so ${name} is not powered off`;
+  const why =
+    alarm ?? (paired === null ? null : whyPairCannotFence({ inventory, observation, state }, paired, view));
+  return why === null ? null : `${why}, so ${name} is not powered off`;
 }
 
 /** A device may be restarting. If it still does nothing after this many tries, it needs a person more than another order. */

@@ -72,7 +72,7 @@ export function waitsForRehearsal(state: Pick<State, 'takesDown'>, place: string
  * rehearsal. Returns messages for people.
  */
 export function recordWrongPlugs(kept: WrongPlugState, view: ClusterView): string[] {
-  if (view.via === null) return [];
+  if (view.via === null && view.pair === undefined) return [];
   const recovered = view.nodes.flatMap(({ name, online, apiAnswers }) =>
     online && apiAnswers === true ? recordNodeRecovered(kept, `${view.cluster}/${name}`) : [],
   );
@@ -168,13 +168,14 @@ function collateralLosses(
   isGone: (node: Node) => boolean,
 ): string[][] {
   return Object.entries(state.fenced).flatMap(([fenced, { at, othersOnline }]) => {
-    if (!fenced.startsWith(`${cluster}/`)) return [];
+    const isSameCluster = fenced.startsWith(`${cluster}/`);
     const lost = nodes.flatMap((node) => {
       const place = `${cluster}/${node.name}`;
       const lastAt = node.online ? now : (state.lastSeenOnline[place] ?? at);
       const isRecorded = (suspicionOf(state, place)?.at ?? -Infinity) >= at;
-      const isLost =
-        othersOnline.includes(node.name) && isGone(node) && lastAt <= at + WITHIN_MS && !isRecorded;
+      // The peer in a pair belongs to another cluster, and is recorded by its full name.
+      const wasOnline = othersOnline.includes(isSameCluster ? node.name : place);
+      const isLost = wasOnline && isGone(node) && lastAt <= at + WITHIN_MS && !isRecorded;
       return isLost ? [place] : [];
     });
     return lost.length === 0 ? [] : [[fenced, ...lost]];

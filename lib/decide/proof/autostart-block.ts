@@ -125,6 +125,13 @@ export function decideRetirement(
       `${what} had onboot=0 when its node last answered (autostart: proxwarden), so it stays down when that returns`,
       true,
     );
+  const isConfirmed = view.fences.some(({ driver, power }) => driver === 'manual' && power === 'off');
+  if (view.pair !== undefined && (view.pair.plugProblem === null || isConfirmed))
+    return passingRetirement(
+      'risk-accepted',
+      `${what} stays stopped while its node has no power, and gets onboot=0 when the node returns (pair.acceptRisk: unseen-power-on)`,
+      true,
+    );
   if (accepted)
     return passingRetirement(
       'risk-accepted',
@@ -136,7 +143,7 @@ export function decideRetirement(
     settled: false,
     gate: fail(
       'return',
-      `${what} would start by itself when its node returns, and it can't be prevented: ${obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
+      `${what} would start by itself when its node returns, and it can't be prevented: ${view.pair?.plugProblem ?? obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
       // The risk is for cases where nothing else helps, and while the node has no power there is none.
       obstacle.fix ??
         `unplug ${original.node}, so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,

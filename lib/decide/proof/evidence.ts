@@ -19,6 +19,7 @@ import { unreachableForMs } from '../nodes/unreachable-since.ts';
 import { isCheckedViaInternet, canaryShortfall, type Ratio } from '../canaries.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
+import { witnessObjection } from '../nodes/pair.ts';
 
 /** A read that is older than this proves nothing at the moment of a start. */
 export const MAX_READ_AGE_MS = 10_000;
@@ -75,6 +76,10 @@ export interface Evidence {
   readonly neighbour: { readonly container: string; readonly probe: string } | null;
   /** A fresh read of a fence that says "off", or a person's word for as long as it is valid. */
   readonly off: FenceStatus | null;
+  /** In a pair: why the other node does not confirm that this one is unreachable. */
+  readonly witness: string | null;
+  /** The other node of the pair has reached this one. */
+  readonly isSeenByWitness: boolean;
   /** The inventory accepts a person's word that the node is off. */
   readonly confirmable: boolean;
   /** Names two fences that contradict each other. */
@@ -107,6 +112,7 @@ export function evidenceOf(input: ProofInput): Evidence {
       { checks: Object.values(inventory.guests).flatMap((guest) => guest.checks) },
       probes,
     );
+  const witness = view === undefined ? null : witnessObjection(view);
   return {
     cluster,
     node: name,
@@ -132,10 +138,12 @@ export function evidenceOf(input: ProofInput): Evidence {
     neighbour: view === undefined ? null : respondingGuestOn({ inventory, observation }, view, name),
     // A person's word has its own limit, which is checked where the word is read.
     off:
-      findOffReading(switches) ??
+      (witness === null ? findOffReading(switches) : null) ??
       watchdog ??
       message.find((f) => f.driver === 'manual' && f.power === 'off') ??
       null,
+    witness,
+    isSeenByWitness: view?.pair?.witness?.result === 'online',
     confirmable: fencesOf(inventory, { cluster, node: name }).some((f) => f.driver === 'manual'),
     conflict: fenceContradiction(switches),
     on: switches.find((f) => f.power === 'on') ?? null,

@@ -104,6 +104,13 @@ export const TRUTH_TABLE: readonly Row[] = [
     raise: (e) => [`power ${e.node} off by hand: ${e.address ?? 'its address'} must fall silent`],
   },
   {
+    row: 'silent, but its witness reaches it',
+    level: 0,
+    when: (e) => e.isSeenByWitness,
+    rests: (e) => [`node ${e.node} is silent for this host, but the other node reaches it`],
+    raise: (e) => [`check the network between this host and ${e.node}`],
+  },
+  {
     // A guest that answers outweighs everything but the word of a person who has been there.
     row: 'silent, but another container on it answers, and nobody has been there',
     level: 0,
@@ -130,6 +137,13 @@ export const TRUTH_TABLE: readonly Row[] = [
     when: (e) => e.conflict !== null,
     rests: ({ node, conflict }) => [`the fences of ${node} contradict each other: ${conflict ?? ''}`],
     raise: (e) => [`look at ${e.node}: if it is off, ${confirmStep(e)}`],
+  },
+  {
+    row: 'silent, and its witness is unclear',
+    level: 0,
+    when: (e) => e.witness !== null,
+    rests: (e) => [`node ${e.node} is silent, but ${e.witness ?? ''}`],
+    raise: 'confirm',
   },
   {
     row: 'silent, stand-alone',
@@ -267,6 +281,7 @@ export function isContradicted(input: ProofInput): boolean {
   return (
     e.answering !== null ||
     e.ping === true ||
+    e.isSeenByWitness ||
     isNeighbour ||
     e.on !== null ||
     e.conflict !== null ||

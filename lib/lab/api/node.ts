@@ -4,6 +4,8 @@ import { nodeUsage } from '../guests/view.ts';
 import { shutdownNode } from '../cluster/power.ts';
 import type { Call, Route } from './route.ts';
 import { managerOf } from '../release.ts';
+import { headRequestStatus } from '../cluster/reachability.ts';
+import { ApiError } from './http.ts';
 
 export const nodeRoutes: readonly Route[] = [
   {
@@ -12,6 +14,7 @@ export const nodeRoutes: readonly Route[] = [
   },
   { endpoint: 'GET /nodes/{node}/status', demands: ['/nodes/{node}', 'Sys.Audit'], answer: status },
   { endpoint: 'POST /nodes/{node}/status', demands: ['/nodes/{node}', 'Sys.PowerMgmt'], answer: power },
+  { endpoint: 'GET /nodes/{node}/query-url-metadata', answer: queryUrl },
   { endpoint: 'GET /nodes/{node}/config', demands: ['/', 'Sys.Audit'], answer: config },
   { endpoint: 'PUT /nodes/{node}/config', demands: ['/', 'Sys.Modify'], answer: setConfig },
 ];
@@ -74,4 +77,13 @@ function setConfig({ world, node, params }: Call): unknown {
 function power({ world, node, params }: Call): unknown {
   shutdownNode(world, node, { reboot: params.must('command') === 'reboot', by: 'API' });
   return null;
+}
+
+/** The lab has no web servers, so only the API of another node can respond, and that has no HEAD method. */
+async function queryUrl({ world, caller, node, params }: Call): Promise<never> {
+  const isAdmin = caller.mayAny('/', ['Sys.Audit']) && caller.mayAny('/', ['Sys.Modify']);
+  if (!isAdmin) caller.demand(`/nodes/${node}`, 'Sys.AccessNetwork');
+  const url = URL.canParse(params.must('url')) ? new URL(params.must('url')) : null;
+  const line = url === null ? '400 URL must be absolute' : await headRequestStatus(world, node, url);
+  throw new ApiError(500, `invalid server response: '${line}'`);
 }

@@ -34,6 +34,9 @@ export interface NodeState {
   separated: boolean;
 }
 
+/** The nodes on one network, by address, whichever lab they belong to. */
+export type Lan = Map<string, NodeState>;
+
 /** All nodes in the state that they have after a quiet day. */
 export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
   return spec.nodes.map((node, index) => ({

@@ -38,3 +38,23 @@ export async function reach({ core, nodes }: World, from: string, to: string): P
   await core.sleep(fresh ? TIMES.connectTimeout : TIMES.noRoute);
   throw new ApiError(595, fresh ? 'Connection timed out' : 'No route to host', { body: 'empty' });
 }
+
+/** The status line that a node's HTTP client reports for a HEAD request to the API of a node in any lab. */
+export async function headRequestStatus(
+  { core, nodes, lan }: World,
+  from: string,
+  url: URL,
+): Promise<string> {
+  const node = lan.get(url.hostname);
+  const failed = (why: string): string =>
+    `500 Can't connect to ${url.hostname}:${url.port || '443'} (${why})`;
+  const isLinked = node?.linked === true && nodes.get(from).linked;
+  if (node?.power !== 'on' || node.network !== 'up' || !isLinked) {
+    await core.sleep(TIMES.noRoute);
+    return failed('No route to host');
+  }
+  if (!node.api) return failed('Connection refused');
+  if (!node.hung) return "501 method 'HEAD' not available";
+  await core.sleep(TIMES.connectTimeout);
+  return '500 read timeout';
+}

@@ -12,6 +12,7 @@ import { StorageView, BackupView } from './storage.ts';
 import { HaEntry, HaGroup, HaRule, LrmStatus } from './ha.ts';
 import { GuestView, GuestDetail } from './guest-view.ts';
 import { OutdatedEntry } from './outdated-view.ts';
+import { PairView } from './pair.ts';
 
 export { GuestView, GuestDetail };
 
@@ -175,6 +176,8 @@ export const ClusterView = z.object({
   runnerOnOne: z.literal(true).optional(),
   /** With `via: null`: the whole cluster is silent, and `nodes` and `guests` are as they were at this time. */
   remembered: z.number().optional(),
+  /** With `remembered`: the node is one of a pair. */
+  pair: PairView.optional(),
   version: z.string().nullable(),
   standalone: z.boolean(),
   quorate: z.boolean(),

@@ -11,6 +11,7 @@ import { MissedBy } from '../cluster/outdated-view.ts';
 import { NetworkPosition } from './network-position.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
+import { PairCheck } from '../cluster/pair.ts';
 
 export { emptyGuestState, emptyState, SYSTEM_AUTHOR } from './empty-state.ts';
 
@@ -222,7 +223,7 @@ export const State = z.object({
   returned: z.record(z.string(), z.object({ at: z.number(), outageAt: z.number().optional() })).optional(),
   /** By `cluster/node`. */
   nodeStops: z.record(z.string(), NodeStop).default({}),
-  /** When a fence was last used, and which nodes were online right before. */
+  /** When a fence was last used, and which nodes were online right before (the peer in a pair as `cluster/node`). */
   fenced: z.record(
     z.string(),
     z.object({
@@ -241,6 +242,8 @@ export const State = z.object({
    * other nodes that went down with a fence, and when that fence was ordered (decide/nodes/wrong-plug.ts).
    */
   takesDown: z.record(z.string(), z.record(z.string(), z.number())).default({}),
+  /** By `cluster/node`: the last daily check of a pair's node. Without one, the node is not fenced. */
+  pairChecks: z.record(z.string(), PairCheck).optional(),
   /** By `cluster/node`: armed watchdogs of the HA manager (decide/nodes/watchdog.ts). */
   watchdogs: z
     .record(

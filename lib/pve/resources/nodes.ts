@@ -1,6 +1,6 @@
 /** The client's calls about nodes: the view of each endpoint, whether a node answers, and what is on it. */
 import * as z from 'zod';
-import { messageOf } from '../../util/errors.ts';
+import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
 import { getCall, onbootDelayCall, path, powerNodeCall } from '../calls.ts';
 import { bridgesFrom, endpointViewFrom, failedEndpointView } from './cluster.ts';
@@ -15,16 +15,21 @@ import {
   NodeStatusReply,
 } from '../replies/schemas.ts';
 import type { Login } from '../http/tickets.ts';
+import { urlQueryResult } from '../replies/url-query.ts';
+import { plainText } from '../../util/text.ts';
+import type { Call } from '../http/transport.ts';
 
 // Short deadlines, to find silent endpoints. A refused login takes its three seconds and must not look like silence. An
 // endpoint that was silent a moment ago is asked again, as it may live now, but has less time.
 const ENDPOINT_VIEW_MS = 4000;
 const UNRESPONSIVE_ENDPOINT_MS = 1000;
 const NODE_ANSWERS_MS = 5000;
+/** "No route to host" takes 3.3 s. The node's own timeout is minutes, so this one replaces it. */
+const REACH_MS = 5000;
 
 type Methods = Pick<
   PveApi,
-  'endpointView' | 'nodeAnswers' | 'netstat' | 'nodeFacts' | 'powerNode' | 'setOnbootDelay'
+  'endpointView' | 'nodeAnswers' | 'reachFrom' | 'netstat' | 'nodeFacts' | 'powerNode' | 'setOnbootDelay'
 >;
 
 /** `send`: for questions that only the present endpoint is asked, and whose failures don't count against it. */
@@ -72,6 +77,37 @@ export function nodeMethods(
         // Any other answer counts as a sign of life, since a refusal is not enough to call a node dead.
         if (error instanceof RequestError && error.status !== undefined) return true;
         throw error;
+      }
+    },
+    async reachFrom(node, url, { signal } = {}) {
+      const query = getCall(
+        `asking ${node} to reach ${url}`,
+        node,
+        path('nodes', node, 'query-url-metadata'),
+        {
+          url,
+          'verify-certificates': 0,
+        },
+      );
+      const status = getCall(`asking whether ${node} answers`, node, path('nodes', node, 'status'));
+      const ask = (call: Call, timeoutMs: number): Promise<unknown> =>
+        send(rotation.current(), call, z.unknown(), { signal, timeoutMs });
+      try {
+        try {
+          await ask(query, REACH_MS);
+          return { result: 'online', detail: 'it responds' };
+        } catch (error) {
+          if (!(error instanceof RequestError) || error.login) throw error;
+          const result = urlQueryResult(error.raw, url);
+          if (result !== 'unclear') return { result, detail: plainText(error.raw.trim()) };
+          if (error.failure !== 'timeout' || error.outcome !== 'unknown') throw error;
+        }
+        // The timeout says something about the other node only if this one still responds promptly.
+        await ask(status, UNRESPONSIVE_ENDPOINT_MS);
+        return { result: 'unreachable', detail: `no connection within ${REACH_MS / 1000} s` };
+      } catch (error) {
+        rethrowUnlessRequestFailed(error, signal);
+        return { result: 'unclear', detail: messageOf(error) };
       }
     },
     async netstat(node, options) {

@@ -108,6 +108,12 @@ const checks: readonly (readonly [RegExp, Check])[] = [
     ({ mails }, pattern) =>
       assert.match(`${mails.at(-1)?.subject}\n${mails.at(-1)?.text}`, new RegExp(pattern ?? '', 's')),
   ],
+  [/^decision of (\S+) is (.+)$/, (s, name, what) => assert.equal(s.state().told[`decision ${name}`], what)],
+  [
+    /^daily witness of (\S+) (online|unreachable|unclear)$/,
+    (s, place, result) => assert.equal(s.state().pairChecks?.[place ?? '']?.witness.result, result),
+  ],
+  [/^plug (\S+) (on|off)$/, (s, node = '', power) => assert.equal(s.labs.of(node).plug(node), power)],
   [/^no mail$/, ({ mails }) => assert.deepEqual(mails, [])],
   [/^said \/(.+)\/$/, (s, pattern) => assert.match(s.log.recent(), new RegExp(pattern ?? ''))],
   [/^not said \/(.+)\/$/, (s, pattern) => assert.doesNotMatch(s.log.recent(), new RegExp(pattern ?? ''))],

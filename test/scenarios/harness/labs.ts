@@ -6,6 +6,7 @@ import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
 import { PLUGS, StagedLab, type Shared, type Trap } from './staged-lab.ts';
 import { worldOf, type ClusterFile, type WorldFile } from './world.ts';
+import type { Lan } from '../../../lib/lab/cluster/node-state.ts';
 
 export class Labs implements Shared {
   /** The lab that most sentences are about. */
@@ -36,9 +37,10 @@ export class Labs implements Shared {
       specOf?: typeof worldOf;
     },
   ) {
+    const lan: Lan = new Map();
     const lab = (file: ClusterFile, net: number): StagedLab =>
       new StagedLab(
-        { clock, world: specOf(file, net), randomHex: hex(1 + net), shelves: this.#shelves },
+        { clock, world: specOf(file, net), randomHex: hex(1 + net), shelves: this.#shelves, lan },
         network,
         this,
         twoSupplies,

@@ -172,6 +172,7 @@ const sentences: readonly Sentence[] = [
   { pattern: /^doom (\d+) (writes|calls)$/, act: doom, shown: true },
   // Events in the middle of other things.
   { pattern: /^in (\w+): (.+)$/, act: later },
+  { pattern: /^once the plug of (\S+) is off: (.+)$/, act: whenPlugOff },
   { pattern: /^(before|after) \/(.+)\/: (.+)$/, act: trap },
   { pattern: /^(?:(\d+) times|always) \/(.+)\/ answers (.+)$/, act: fault, shown: true },
   { pattern: /^(\d+) times \/(.+)\/ waits (\w+)$/, act: slow, shown: true },
@@ -265,6 +266,16 @@ function disk(stage: Stage, how = '', file = ''): void {
 /** Carries out a sentence after a while, whatever is being done then. */
 function later(stage: Stage, time = '', what = ''): void {
   stage.later(parseDuration(time), () => carryOut(stage, what));
+}
+
+function whenPlugOff(stage: Stage, node = '', what = ''): void {
+  const lab = stage.labs.of(node);
+  let isDone = false;
+  lab.onChange(() => {
+    if (isDone || lab.plug(node) === 'on') return;
+    isDone = true;
+    stage.later(0, () => carryOut(stage, what));
+  });
 }
 
 /** Carries out a sentence once, right before or after a certain call. */

@@ -7,7 +7,7 @@ import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
-import { plugsThatPowerOnAfterOutage } from './power-on-state.ts';
+import { readPowerOnBehavior } from '../../../fence/power-on-state.ts';
 import { withGuestProbes, type GuestProbeApi } from '../../../observe/guest-probes.ts';
 import { observe } from '../../../observe/observe.ts';
 import { addFences } from '../../../observe/fences.ts';
@@ -248,7 +248,8 @@ async function readPowerOnSettings(
   { runtime, signal }: ExamineInput,
 ): Promise<Record<string, string[]>> {
   const each = Object.entries(nodes).map(
-    async ([name, { fence }]) => [name, await plugsThatPowerOnAfterOutage(fence, runtime, signal)] as const,
+    async ([name, { fence }]) =>
+      [name, (await readPowerOnBehavior(fence, runtime, signal)).powerOnSettings] as const,
   );
   return Object.fromEntries(await Promise.all(each));
 }

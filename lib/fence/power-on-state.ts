@@ -1,11 +1,14 @@
 /** Finds out how a smart plug behaves when the mains comes back after a power cut. Only Shelly and Tasmota tell. */
 import * as z from 'zod';
-import type { FenceConfig } from '../../../model/inventory/fence.ts';
-import { switchesPower } from '../../../model/inventory/fence.ts';
-import { plainText } from '../../../util/text.ts';
-import { createPlug, type HttpFence, type PlugRuntime } from '../../../fence/plug.ts';
+import type { FenceConfig } from '../model/inventory/fence.ts';
+import { switchesPower } from '../model/inventory/fence.ts';
+import { plainText } from '../util/text.ts';
+import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 
 const Settings = z.record(z.string(), z.unknown());
+
+/** "Restore last state" and "always off", as Shelly and Tasmota call them. */
+const STAYS_OFF_VALUES = ['restore_last', 'last', '3', 'off', '0', 'OFF'];
 
 interface PowerOnSetting {
   readonly url: string;
@@ -29,35 +32,43 @@ function powerOnSettingOf({ device, status }: HttpFence): PowerOnSetting | null 
     : { url: url.href, field: 'default_state', powerOnValues: ['on', 'switch'] };
 }
 
-/**
- * The settings (`shelly: initial_state=on`) with which plugs give a node power by themselves. Plugs that don't tell are left
- * out. Rejects only when `signal` aborts.
- */
-export async function plugsThatPowerOnAfterOutage(
+export interface PowerOnBehavior {
+  /** The settings (`shelly: initial_state=on`) with which plugs give a node power by themselves. */
+  readonly powerOnSettings: string[];
+  /** Every device has reported a setting with which it stays off if it was off. */
+  readonly staysOff: boolean;
+}
+
+/** Rejects only when `signal` aborts. */
+export async function readPowerOnBehavior(
   fences: readonly FenceConfig[],
   runtime: PlugRuntime,
   signal: AbortSignal | undefined,
-): Promise<string[]> {
-  const plugs = fences
+): Promise<PowerOnBehavior> {
+  const devices = fences
     .filter(switchesPower)
-    .flatMap((fence) => (fence.driver === 'all' ? fence.of : [fence]))
-    .filter((fence) => fence.driver === 'http');
+    .flatMap((fence) => (fence.driver === 'all' ? fence.of : [fence]));
   const found = await Promise.all(
-    plugs.map(async (plug) => {
-      const setting = powerOnSettingOf(plug);
-      if (setting === null) return [];
+    devices.map(async (plug) => {
+      const setting = plug.driver === 'http' ? powerOnSettingOf(plug) : null;
+      if (plug.driver !== 'http' || setting === null) return null;
       try {
         const text = await createPlug(plug, runtime).call({ url: setting.url, method: 'GET' }, signal);
         const value = String(Settings.parse(JSON.parse(text))[setting.field]);
-        return setting.powerOnValues.includes(value)
-          ? [`${plug.device ?? 'http'}: ${setting.field}=${plainText(value)}`]
-          : [];
+        return {
+          text: `${plug.device ?? 'http'}: ${setting.field}=${plainText(value)}`,
+          powersOn: setting.powerOnValues.includes(value),
+          staysOff: STAYS_OFF_VALUES.includes(value),
+        };
       } catch (error) {
         // A silent plug has a finding of its own.
         if (signal?.aborted === true) throw error;
-        return [];
+        return null;
       }
     }),
   );
-  return found.flat();
+  return {
+    powerOnSettings: found.flatMap((read) => (read?.powersOn === true ? [read.text] : [])),
+    staysOff: found.every((read) => read?.staysOff === true),
+  };
 }

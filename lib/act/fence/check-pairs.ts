@@ -1,0 +1,40 @@
+/** Checks once a day that each node of a pair can reach the other. Without that, its "no route" would prove nothing. */
+import {
+  CHECK_INTERVAL_MS,
+  isPaired,
+  memberKey,
+  plugFingerprints,
+  plugProblem,
+  type PairedCluster,
+} from '../../decide/nodes/pair.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { PairCheck } from '../../model/cluster/pair.ts';
+import { checkPairMember } from '../../observe/pair.ts';
+import type { ActContext } from '../operation/context.ts';
+
+/** A repaired firewall, privilege or plug setting counts after this time. */
+const RETRY_MS = 5 * 60_000;
+
+/** Call it after the poll's actions, which must not wait for it. */
+export async function checkPairs(context: ActContext, { clusters }: Observation): Promise<void> {
+  const { inventory, runtime, state } = context;
+  const members = Object.values(inventory.clusters).filter(isPaired);
+  await Promise.all(
+    members.map(async (cluster) => {
+      const { peer } = cluster.pair;
+      const view = clusters[cluster.name];
+      const key = memberKey(cluster);
+      if (view === undefined || !apiResponds(clusters[peer.cluster], peer.node)) return;
+      if (!isDue(cluster, state.read().pairChecks?.[key], runtime.clock.now())) return;
+      const check = await checkPairMember({ ...context, state: state.read() }, cluster, view);
+      if (check !== null) await state.update((s) => void ((s.pairChecks ??= {})[key] = check));
+    }),
+  );
+}
+
+function isDue(cluster: PairedCluster, last: PairCheck | undefined, now: number): boolean {
+  if (last?.plugs.join() !== plugFingerprints(cluster).join()) return true;
+  const hasPassed = last.witness.result === 'online' && plugProblem(cluster, last) === null;
+  return Math.abs(now - last.at) >= (hasPassed ? CHECK_INTERVAL_MS : RETRY_MS);
+}

@@ -1,0 +1,130 @@
+/** Decides whether a stand-alone node may be powered off on the word of its peer, the second observer of rule 5. Pure. */
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import type { PairCheck, PairView } from '../../model/cluster/pair.ts';
+import { switchesPower } from '../../model/inventory/fence.ts';
+import type { Cluster, Inventory, PairMember, Target } from '../../model/inventory/inventory.ts';
+import { probeHost } from '../../model/inventory/probe.ts';
+import type { State } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
+import { formatAgo } from '../../util/units.ts';
+import type { HostIdentity } from './two-node.ts';
+import { fenceFingerprint, unverifiedFences } from './verified-fences.ts';
+
+export const CHECK_INTERVAL_MS = 86_400_000;
+/** One check may be late or missed. */
+const CHECK_VALID_MS = 2 * CHECK_INTERVAL_MS;
+
+type PairState = Pick<State, 'pairChecks'>;
+export type PairedCluster = Cluster & { readonly pair: PairMember };
+
+export function isPaired(cluster: Cluster | undefined): cluster is PairedCluster {
+  return cluster?.pair !== undefined;
+}
+
+export function memberKey({ name, pair }: PairedCluster): string {
+  return `${name}/${pair.node}`;
+}
+
+export function peerKey({ pair: { peer } }: PairedCluster): string {
+  return `${peer.cluster}/${peer.node}`;
+}
+
+export function plugFingerprints({ nodes, pair }: PairedCluster): string[] {
+  return (nodes[pair.node]?.fence ?? []).filter(switchesPower).map(fenceFingerprint);
+}
+
+/** The view of a silent node as the last checks describe it, without a report of the witness. */
+export function pairViewOf(cluster: PairedCluster, state: PairState, host: HostIdentity): PairView {
+  const checks = checksOfBoth(cluster, state);
+  return {
+    plugProblem: plugProblem(cluster, state.pairChecks?.[memberKey(cluster)]),
+    isHostOnPair: checks.some(
+      ({ addresses, macs }) =>
+        addresses.some((address) => host.addresses.includes(address)) ||
+        macs.some((mac) => host.macs.includes(mac)),
+    ),
+  };
+}
+
+function checksOfBoth(cluster: PairedCluster, { pairChecks = {} }: PairState): PairCheck[] {
+  return [memberKey(cluster), peerKey(cluster)].flatMap((key) => pairChecks[key] ?? []);
+}
+
+/** Why a plug that is off may not stay off after a power cut; null: it does. The device's own answer beats the owner's. */
+export function plugProblem(cluster: PairedCluster, check: PairCheck | undefined): string | null {
+  const { node, plugsRestoreLastState } = cluster.pair;
+  const read = check?.plugs.join() === plugFingerprints(cluster).join() ? check : undefined;
+  if (read !== undefined && read.powerOnSettings.length > 0)
+    return `the plug of ${node} switches on after a power cut (${listed(read.powerOnSettings)})`;
+  return plugsRestoreLastState || read?.staysOff === true
+    ? null
+    : `the plug of ${node} is not known to restore its last state (pair.plugsRestoreLastState)`;
+}
+
+interface PairInput {
+  readonly inventory: Inventory;
+  readonly observation: Observation;
+  readonly state: State;
+}
+
+/** Why the peer's word does not allow a fence; null: it does. Signs of life are checked as for any other node. */
+export function whyPairCannotFence(
+  input: PairInput,
+  cluster: PairedCluster,
+  view: ClusterView,
+): string | null {
+  const { inventory, observation, state } = input;
+  const { node, peer } = cluster.pair;
+  const { pair } = view;
+  if (pair === undefined) return `${node} is not known as a stand-alone node that is silent`;
+  if (inventory.standIn !== undefined) return 'the inventory is invalid';
+  const check = state.pairChecks?.[memberKey(cluster)];
+  if (check === undefined || state.pairChecks?.[peerKey(cluster)] === undefined)
+    return `no daily check has shown that ${peer.node} can reach ${node}`;
+  if (check.witness.result !== 'online')
+    return `${peer.node} did not reach ${node} at the last daily check (${check.witness.detail})`;
+  if (Math.abs(observation.at - check.at) > CHECK_VALID_MS)
+    return `the last daily check of the witness was ${formatAgo(check.at, observation.at)}`;
+  if (pair.isHostOnPair) return `ProxWarden runs on ${node} or ${peer.node}`;
+  if (!outsideCanaryResponds(input, cluster)) return `no canary outside of ${node} and ${peer.node} responds`;
+  if (unverifiedFences(state, memberKey(cluster), fencesOf(inventory, memberOf(cluster))).length > 0)
+    return `the plug of ${node} has not been rehearsed (\`proxwarden rehearse ${memberKey(cluster)}\`, once it is back)`;
+  if (pair.plugProblem !== null) return pair.plugProblem;
+  const peerFence = state.fenced[peerKey(cluster)];
+  if (peerFence !== undefined && (state.lastSeenOnline[peerKey(cluster)] ?? 0) <= peerFence.at)
+    return `${peer.node} has been fenced, and both nodes are never fenced`;
+  return pair.witness === undefined
+    ? `${peer.node} has not been asked about ${node}`
+    : witnessObjection(view);
+}
+
+/** Why the witness, if it was asked, does not confirm that the node is unreachable; null: it does. */
+export function witnessObjection({ pair }: Pick<ClusterView, 'pair'>): string | null {
+  const report = pair?.witness;
+  if (report === undefined || report.result === 'unreachable') return null;
+  return report.result === 'online'
+    ? 'the witness reaches it'
+    : `the witness does not confirm that it is unreachable (${report.detail})`;
+}
+
+function memberOf({ name, pair }: PairedCluster): Target {
+  return { cluster: name, node: pair.node };
+}
+
+/** A canary on either node says nothing about the network between them and this host. */
+function outsideCanaryResponds(
+  { inventory, observation, state }: PairInput,
+  cluster: PairedCluster,
+): boolean {
+  const own = new Set(checksOfBoth(cluster, state).flatMap(({ addresses }) => addresses));
+  const hosts = new Map(
+    Object.values(inventory.clusters).flatMap(({ canaries }) =>
+      canaries.map((spec) => [spec.label, probeHost(spec)]),
+    ),
+  );
+  // Whether enough canaries respond is decided with the guest's health. Here one of them must be elsewhere.
+  return observation.canaries.some(
+    ({ probe, address, ok }) => ok && !own.has(address ?? hosts.get(probe) ?? ''),
+  );
+}

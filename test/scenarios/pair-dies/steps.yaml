@@ -1,0 +1,20 @@
+- cron
+- expect daily witness of attic/pve1 online
+- expect daily witness of cellar/pve2 online
+- run fence off pve1 --yes pve1
+- expect exit 0
+- revive pve1
+- wait 15m
+- cron
+- cut pve1
+- cron
+- expect plug pve1 on
+- cron 3
+- expect plug pve1 off
+- expect plug pve2 on
+- expect running web on pve2
+- expect answers web
+- expect onboot 101@pve1 on
+- expect onboot 101@pve2 on
+- cron 2
+- expect running web on pve2

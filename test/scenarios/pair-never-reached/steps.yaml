@@ -1,0 +1,15 @@
+- cron
+- run fence off pve1 --yes pve1
+- expect exit 0
+- revive pve1
+- wait 15m
+- cron
+- link of pve1 cut
+- wait 24h
+- cron
+- expect daily witness of attic/pve1 unreachable
+- run backup web
+- kill pve1
+- cron 4
+- expect decision of web is blocked proof
+- expect plug pve1 on

@@ -1,0 +1,9 @@
+- cron
+- kill pve1
+- cron 4
+- expect decision of web is blocked proof
+- expect plug pve1 on
+- expect no calls
+- run fence confirm attic/pve1 --despite-power
+- cron
+- expect running web on pve2

@@ -1,0 +1,18 @@
+- cron
+- run fence off pve1 --yes pve1
+- expect exit 0
+- revive pve1
+- wait 15m
+- cron
+- run pause --reason test
+- kill pve1
+- cron 4
+- expect plug pve1 on
+- run maintenance begin --node attic/pve1 --for 1h
+- run unpause
+- cron 4
+- expect plug pve1 on
+- expect no calls
+- run maintenance end --node attic/pve1
+- cron 4
+- expect running web on pve2

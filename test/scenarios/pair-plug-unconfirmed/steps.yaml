@@ -1,0 +1,14 @@
+- cron
+- run fence off pve1 --yes pve1
+- expect exit 0
+- revive pve1
+- wait 15m
+- cron
+- kill pve1
+- cron 4
+- expect decision of web is blocked proof return
+- expect plug pve1 on
+- plug pve1 off
+- cron
+- expect decision of web is blocked return
+- expect no calls

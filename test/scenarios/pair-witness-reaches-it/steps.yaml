@@ -1,0 +1,33 @@
+- cron
+- run fence off pve1 --yes pve1
+- expect exit 0
+- revive pve1
+- wait 15m
+- cron
+- always /@pve1$/ answers lost
+- at 10.0.0.101:80 nothing
+- cron 4
+- expect decision of web is blocked proof
+- expect plug pve1 on
+- expect no calls
+- no faults
+- kill pve1
+- always /query-url-metadata/ answers 403 Permission check failed
+- cron
+- expect decision of web is blocked proof
+- expect plug pve1 on
+- expect no calls
+- no faults
+- always /query-url-metadata/ answers 500 invalid server response '500 Can't connect to 10.0.0.3:3128 (No route to host)'
+- cron
+- expect decision of web is blocked proof
+- expect plug pve1 on
+- expect no calls
+- no faults
+- always /query-url-metadata|nodes.pve2.status/ answers lost
+- cron
+- expect plug pve1 on
+- no faults
+- cron 2
+- expect plug pve1 off
+- expect running web on pve2

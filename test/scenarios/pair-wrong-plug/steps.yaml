@@ -1,0 +1,19 @@
+- cron
+- run fence off pve1 --yes pve1
+- expect exit 0
+- revive pve1
+- wait 15m
+- cron
+- cut pve1
+- cron 2
+- 'once the plug of pve1 is off: kill pve2'
+- cron 2
+- expect plug pve1 off
+- expect plug pve2 on
+- expect no vmid 101@pve2
+- revive pve2
+- wait 15m
+- cron 4
+- expect decision of web is blocked proof
+- expect no vmid 101@pve2
+- expect plug pve2 on
