@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { test, type TestContext } from 'node:test';
 import { Agent } from 'undici';
-import { plugsThatPowerOnAfterOutage } from '../../lib/features/doctor/observe/power-on-state.ts';
+import { readPowerOnBehavior } from '../../lib/fence/power-on-state.ts';
 import { digestAuthorization } from '../../lib/fence/digest-auth.ts';
 import { fenceDrivers, powerSwitches } from '../../lib/fence/driver.ts';
 import type { PowerSwitch } from '../../lib/fence/switch.ts';
@@ -417,10 +417,11 @@ const AFTER_A_CUT: readonly (readonly [string, string, object, string[]])[] = [
 for (const [yaml, path, says, expected] of AFTER_A_CUT)
   test(`after a power cut: ${JSON.stringify(says)}`, async (t) => {
     const plug = await device(t, () => says);
-    const found = await plugsThatPowerOnAfterOutage(
+    const { powerOnSettings: found, staysOff } = await readPowerOnBehavior(
       configs(t, yaml.replace('AT', plug.address)),
       runtime(t),
       undefined,
     );
     assert.deepEqual([plug.asked, found], [[`GET ${path}`], expected]);
+    assert.equal(staysOff, expected.length === 0 && !('Command' in says));
   });

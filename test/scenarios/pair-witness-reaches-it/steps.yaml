@@ -6,12 +6,14 @@
 - cron
 - always /@pve1$/ answers lost
 - at 10.0.0.101:80 nothing
+- at 10.0.0.11:0 nothing
 - cron 4
 - expect decision of web is blocked proof
 - expect plug pve1 on
 - expect no calls
 - no faults
 - kill pve1
+- at 10.0.0.101:80 lab
 - always /query-url-metadata/ answers 403 Permission check failed
 - cron
 - expect decision of web is blocked proof
