@@ -14,6 +14,7 @@ import type { ProbeResult } from '../../lib/model/cluster/observation.ts';
 import type { Proof, ProofLevel } from '../../lib/model/decision.ts';
 import { HOUR, NOW, probeOf } from './parts.ts';
 import { world, World, type World as Worldly } from './world.ts';
+import type { WitnessReport } from '../../lib/model/cluster/pair.ts';
 
 function proof(w: Worldly, probes?: readonly ProbeResult[]): Proof {
   return proofOf({
@@ -38,6 +39,11 @@ const pinged = (w: World): World => w.but(() => void (w.node('pve1').pingAnswers
 /** The node is dead, and had been silent for this long at the last look. */
 const silent = (ms: number, at = NOW): World =>
   dead().but((w) => void (w.state.silent = { 'home/pve1': { since: at - ms, at } }));
+const witnessed = (result: WitnessReport['result']): World =>
+  fenced().but((w) => {
+    w.view.standalone = true;
+    w.view.pair = { witness: { result, detail: '' }, plugProblem: null, isHostOnPair: false };
+  });
 const haStarted = { sid: 'ct:101', state: 'started', group: null, comment: '' };
 
 const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
@@ -313,6 +319,9 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
   ['the fence was read in the future', 1, /offline/, dead().reads('pve1', 'off', 'http', NOW + HOUR)],
   ['a person’s word, an hour old', 3, /manual says off/, dead().reads('pve1', 'off', 'manual', NOW - HOUR)],
   ['two votes: one node is dead', 0, /only 1 other vote/, new World(['pve1', 'pve2']).has().dies('pve1')],
+  ['its plug reads off, and its witness reaches it', 0, /the other node reaches it/, witnessed('online')],
+  ['its plug reads off, and its witness is unclear', 0, /does not confirm/, witnessed('unclear')],
+  ['its plug reads off, and its witness cannot reach it', 3, /says off/, witnessed('unreachable')],
   ['two votes, fenced', 3, /says off/, new World(['pve1', 'pve2']).has().dies('pve1').reads('pve1', 'off')],
 ];
 for (const [what, level, rests, w] of rows)

@@ -6,6 +6,9 @@
 - revive pve1
 - wait 15m
 - cron
+- expect audit web automatic
+- expect finding pair-risk
+- expect no finding pair-unready
 - cut pve1
 - cron
 - expect plug pve1 on

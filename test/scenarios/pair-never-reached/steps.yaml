@@ -9,6 +9,8 @@
 - cron
 - expect daily witness of attic/pve1 unreachable
 - run backup web
+- expect audit web by-hand
+- expect finding pair-unready
 - kill pve1
 - cron 4
 - expect decision of web is blocked proof

@@ -1,4 +1,5 @@
 - cron
+- expect audit web by-hand
 - kill pve1
 - cron 4
 - expect decision of web is blocked proof

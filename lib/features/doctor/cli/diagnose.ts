@@ -39,7 +39,8 @@ export async function runDiagnosis(
   );
   const access = new Map<string, ClusterAccess>();
   for (const config of Object.values(inventory.clusters))
-    if (wanted.has(config.name)) access.set(config.name, await openAccess(config, invocation));
+    if (wanted.has(config.name) || wanted.has(config.pair?.peer.cluster ?? ''))
+      access.set(config.name, await openAccess(config, invocation));
   let runner = runnerFacts(stateDir);
   let state = emptyState();
   let drilled: DoctorFacts['drilled'];

@@ -127,10 +127,14 @@ function isNewerThanTested(version: string): boolean {
   );
 }
 
-function checkStandalone({ name, view, containers }: ClusterContext, about: Subject): DoctorFinding[] {
+function checkStandalone(
+  { name, config, view, containers }: ClusterContext,
+  about: Subject,
+): DoctorFinding[] {
   const ours = containers.filter((c) => c.isProtected);
   if (view?.standalone !== true || ours.length === 0) return [];
   const failedGate = ours.filter(({ guest }) => guest.nodes.every((target) => target.cluster === name));
+  if (config.pair !== undefined && failedGate.length === 0) return [];
   return [
     finding(
       'standalone',

@@ -29,6 +29,7 @@ import { checkSharedDirectories } from './shared-directory.ts';
 import { unverifiedSettings, type NotVerified } from './not-verified.ts';
 import { checkShells } from './shells.ts';
 import { checkVotes } from './votes.ts';
+import { checkPairs } from './pair.ts';
 
 /** A subject that was checked. `summary` describes its state, without the findings. */
 export interface SubjectLine extends Subject {
@@ -62,6 +63,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkEndpoints(context),
     ...checkClusters(context),
     ...checkFences(context),
+    ...checkPairs(context),
     ...checkBootHold(context),
     ...checkStoragesAndTargets(context),
     ...checkRestores(context),
@@ -232,7 +234,7 @@ function guestSummary(
       ? []
       : [
           exposureText(
-            splitBrainExposures(guest, at, cluster.view, detail?.onboot),
+            splitBrainExposures(guest, at, cluster.view, detail?.onboot, cluster.config.pair !== undefined),
             at.node,
             hasBootRisk(cluster, context),
           ),

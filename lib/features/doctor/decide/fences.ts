@@ -190,7 +190,8 @@ function checkUntestedFences(
   { name, config, view, containers }: ClusterContext,
   { facts }: DoctorContext,
 ): DoctorFinding[] {
-  if (view === null || view.standalone || config.lowerVotes !== undefined) return [];
+  if (view === null || (view.standalone && config.pair === undefined) || config.lowerVotes !== undefined)
+    return [];
   const nodes = [...groupByNode(containers.filter((c) => c.isProtected)).keys()].filter(
     (node) =>
       unverifiedFences(facts.state, `${name}/${node}`, config.nodes[node]?.fence ?? []).length > 0 &&
@@ -209,7 +210,8 @@ function checkUntestedFences(
         'rehearse it some evening: the guests are shut down first, and started again afterwards',
         [`proxwarden rehearse ${first}`],
       ),
-      level: 'note',
+      // In a pair, an untried plug is not switched automatically.
+      level: config.pair === undefined ? 'note' : 'warn',
     },
   ];
 }

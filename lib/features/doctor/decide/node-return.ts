@@ -25,11 +25,12 @@ export function checkNodeReturn(
 }
 
 function checkOriginalAutostart(
-  { view }: ClusterContext,
+  { view, config }: ClusterContext,
   { guest, at, detail }: GuestContext,
   about: Subject,
 ): DoctorFinding[] {
-  if (view === null || at === null) return [];
+  // In a pair the plug keeps the original stopped (pair.ts).
+  if (view === null || at === null || config.pair !== undefined) return [];
   const { failover, nodes } = guest;
   if (view.standalone && nodes.every(({ cluster }) => cluster === view.cluster)) return [];
   // Without its config nothing can start the original. storages-and-targets.ts says whether the config can be moved.
@@ -112,7 +113,9 @@ export function exposureText(found: readonly Exposure[], node: string, hasBootRi
   const texts = found.map(({ when, ms }) =>
     when === 'returns'
       ? `two copies for at most about ${formatDuration(ms)} when ${node} returns`
-      : `two copies while ${node} is cut off, and at most about ${formatDuration(ms)} more`,
+      : when === 'unseen'
+        ? `two copies only if ${node} is powered on unseen`
+        : `two copies while ${node} is cut off, and at most about ${formatDuration(ms)} more`,
   );
   if (texts.length > 0) return texts.join(', ');
   return hasBootRisk ? `two copies only if ${node} boots with outdated configs` : 'never two copies';

@@ -19,6 +19,7 @@ import { survivorWithout } from './surviving-node.ts';
 import { addressesOnNode } from './addresses.ts';
 import { probeHost } from '../../../model/inventory/probe.ts';
 import { viewWithoutQuorum, viewWithoutNode } from './without-node.ts';
+import { withSimulatedWitness } from './pair.ts';
 
 export interface Simulation {
   readonly observation: Observation;
@@ -67,6 +68,9 @@ export function simulateNodeFailure(
       ),
       state,
     );
+  const failed = observation.clusters[cluster];
+  if (failed !== undefined && failed !== view)
+    observation.clusters[cluster] = withSimulatedWitness(failed, inventory.clusters[cluster], facts);
   dropLocalBackups(observation, facts.observation, cluster);
   // The runs that counted the failures have not seen the node either.
   state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };

@@ -25,10 +25,10 @@ export function reactionMs({ intervalMs }: Pick<ProtectedGuest, 'intervalMs'>): 
 /**
  * A case in which two copies can run. `returns`: a dead node comes back and starts its original, which nothing
  * prevents. `cut-off`: a node that is alive was taken for dead (P1), and goes on running its original until it can be
- * reached again.
+ * reached again. `unseen`: a node of a pair is powered on while ProxWarden is down or can't reach it.
  */
 export interface Exposure {
-  readonly when: 'returns' | 'cut-off';
+  readonly when: 'returns' | 'cut-off' | 'unseen';
   /** For `cut-off`: counted from the moment that the node is back; nobody knows how long it is away. */
   readonly ms: number;
 }
@@ -42,13 +42,15 @@ export function splitBrainExposures(
   current: Copy,
   view: ClusterView,
   onboot: boolean | undefined,
+  isPaired = false,
 ): Exposure[] {
   const { identity, proof, returnRisk, autostart } = guest.failover;
   const ms = reactionMs(guest);
   const found: Exposure[] = [];
   // With same-vmid the original's config is moved away.
   const starts = identity === 'new-vmid' && autostart === 'pve' && onboot !== false;
-  if (returnRisk === 'accepted' && starts && autostartBlockObstacle(guest, view, current) !== null)
+  if (isPaired && starts) found.push({ when: 'unseen', ms });
+  else if (returnRisk === 'accepted' && starts && autostartBlockObstacle(guest, view, current) !== null)
     found.push({ when: 'returns', ms });
   if (proof === 'offline-accepted' && !view.standalone) found.push({ when: 'cut-off', ms });
   return found;

@@ -19,6 +19,7 @@ import { checkRootShells } from './shells.ts';
 import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
 import { tryReadCertificate } from './certificate.ts';
 import { hostIn } from '../../../util/url.ts';
+import { withFreshPairChecks } from './pair-checks.ts';
 
 /** A cluster's API, or why there is no token to ask it with. */
 export type ClusterAccess =
@@ -86,7 +87,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     at: runtime.clock.now(),
     runner,
     observation,
-    state,
+    state: await withFreshPairChecks({ inventory, state, apis, runtime, signal }, observation),
     drilled: input.drilled,
     drilling: input.drilling,
     standbys: input.standbys,

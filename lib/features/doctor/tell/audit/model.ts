@@ -150,7 +150,7 @@ export type Advice = Pick<DoctorFinding, 'text' | 'fix' | 'commands'>;
 /** The ways in which an original can still start beside its copy after a boot. */
 export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
-    BOOT_RISKS.includes(id) ? [{ text, fix, commands }] : [],
+    BOOT_RISKS.includes(id) || id === 'pair-risk' ? [{ text, fix, commands }] : [],
   );
 }
 
