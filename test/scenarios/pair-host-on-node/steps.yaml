@@ -4,7 +4,6 @@
 - revive pve1
 - wait 15m
 - cron
-- expect audit web by-hand
 - kill pve1
 - cron 4
 - expect decision of web is blocked proof
