@@ -183,11 +183,8 @@ test('uninstall --cluster takes away what init has made, and only when nothing i
   await elsewhere.stop('pve1', 101);
   await assert.rejects(leave(), (error) => {
     assert.ok(error instanceof BlockedError);
-    assert.match(
-      error.message,
-      /nothing was removed: standbys or test copies are there: CT 999000101 on pve1/,
-    );
-    assert.match(error.message, /another machine uses the token: .* it began a vzstop on pve1/);
+    const commands = [...context.told.matchAll(/→ `(.*)`/g)].map(([, command]) => command);
+    assert.deepEqual(commands, ['pct destroy 999000101', 'proxwarden uninstall']);
     return true;
   });
   assert.equal((await root.accounts.users()).get('proxwarden@pve')?.length, 1);

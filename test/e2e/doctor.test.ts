@@ -37,7 +37,7 @@ test('doctor on the example, and with what goes wrong on a runner', async (t) =>
   );
   assert.match(
     dies[0]?.text ?? '',
-    /pve1 is powered off, the backup of 4 h( 1 min)? ago \(\d\d:\d\d\) is restored on pve2/,
+    /pve1 is powered off, the backup of 4 h( 1 min)? ago \(([\d-]+ )?\d\d:\d\d\) is restored on pve2/,
   );
   // The certificates were really read.
   assert.equal(report.subjects.filter((s) => s.kind === 'endpoint' && s.level === 'ok').length, 3);

@@ -66,9 +66,13 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   return withRootClient(cluster, { asker, flags, invocation, log }, async (root) => {
     const localRecords = { ...readLocalRecords(context), cluster: name, now: runtime.clock.now() };
     const blockers = await uninstallBlockers(root, createdHere, localRecords, signal);
+    for (const { text, commands } of blockers) {
+      log(`Blocked: ${text}`);
+      log(`  → ${commands.map((command) => `\`${command}\``).join(', then ')}`);
+    }
     if (blockers.length > 0)
-      throw new BlockedError(`${name} still needs the token; nothing was removed: ${blockers.join('; ')}`, {
-        hint: '`proxwarden status` and `proxwarden standby` show what is there',
+      throw new BlockedError(`${name} still needs the token, so nothing was removed`, {
+        hint: `run the commands above, then \`proxwarden uninstall --cluster ${name}\``,
       });
     await confirmRemoval(
       context,

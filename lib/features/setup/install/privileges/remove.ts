@@ -1,18 +1,19 @@
 /** Removes what `init` has made in a cluster, if nothing of ProxWarden's is left there that needs it. */
 import { hasGuardComment } from '../../../../decide/nodes/ha-guard.ts';
 import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
-import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
+import { guestCommand, guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { isDrillVmid } from '../../../../model/copies/drill.ts';
 import type { State } from '../../../../model/state/state.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import { parseGuestNotes, roleOf, type GuestRole } from '../../../../model/copies/guest-role.ts';
+import { parseStandby } from '../../../../model/copies/standby.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
-import { listed } from '../../../../util/text.ts';
 import { formatAgo } from '../../../../util/units.ts';
 import type { CreatedResources } from './created-resources.ts';
 
 const DAY_MS = 86_400_000;
+const RUN_ONCE = 'proxwarden check-and-failover';
 
 export interface LocalRecords {
   readonly state: Pick<State, 'containers'>;
@@ -23,13 +24,19 @@ export interface LocalRecords {
   readonly now: number;
 }
 
-/** Reasons why nothing can be removed yet, one sentence each. Throws PveError. */
+export interface UninstallBlocker {
+  readonly text: string;
+  /** The commands that clear it. They run on a node unless they begin with `proxwarden`. */
+  readonly commands: readonly string[];
+}
+
+/** Everything that still needs the token. Throws PveError. */
 export async function uninstallBlockers(
   root: Pick<PveApi, 'haResources' | 'resources' | 'accounts' | 'guestDetail'>,
   { user, tokens, since = 0 }: CreatedResources,
   { cluster, state, running, journals, now }: LocalRecords & { readonly cluster: string },
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<UninstallBlocker[]> {
   const [entries, { guests }, tasks] = await Promise.all([
     root.haResources({ signal }),
     root.resources({ signal }),
@@ -39,19 +46,13 @@ export async function uninstallBlockers(
   const reserved = await Promise.all(
     guests
       .filter(({ vmid }) => isDrillVmid(vmid))
-      .map(async (guest) => ({ guest, role: await readRole(root, cluster, guest, signal) })),
+      .map(async (guest) => ({ guest, ...(await readRole(root, cluster, guest, signal)) })),
   );
-  const named = (...roles: GuestRole[]): string[] =>
-    reserved.flatMap(({ guest, role }) =>
-      roles.includes(role) ? [`${guestLabel(guest)} on ${guest.node}`] : [],
-    );
-  const [copies, unknown] = [named('standby', 'test'), named('unknown')];
   const protectedBackups = Object.entries(state.containers).flatMap(([name, record]) =>
     (record.kept ?? [])
       .filter((candidate) => candidate.cluster === cluster && candidate.refused === undefined)
       .map(({ volid }) => ({ name, volid })),
   );
-  const release = [...new Set(protectedBackups.map(({ name }) => `\`proxwarden ack ${name}\``))];
   const ids = tokens.map((name) => `${user}!${name}`);
   const foreignTask = tasks.find(
     (taskListEntry) =>
@@ -64,24 +65,57 @@ export async function uninstallBlockers(
       !(taskListEntry.type === 'imgdel' && isDrillVmid(Number.parseInt(taskListEntry.id, 10))),
   );
   return [
-    ...(running.length === 0 ? [] : [`operations are under way: ${listed(running)}`]),
-    ...(guards.length === 0 ? [] : [`guards keep originals down: ${listed(guards)}`]),
-    ...(copies.length === 0 ? [] : [`standbys or test copies are there: ${listed(copies)}`]),
-    ...(unknown.length === 0
-      ? []
-      : [
-          `the notes of ${listed(unknown)} are missing or unreadable, so it is not known whether that is a test copy or a guest in use`,
-        ]),
-    ...(protectedBackups.length === 0
-      ? []
-      : [
-          `backups are protected since an outage: ${listed(protectedBackups.map(({ volid }) => volid))} (to release them, run ${release.join(', ')} and then \`proxwarden check-and-failover\`)`,
-        ]),
+    ...running.map((id) => ({
+      text: `operation ${id} has not finished; wait for it, or resume it`,
+      commands: [RUN_ONCE],
+    })),
+    ...guards.map((sid) => ({
+      text: `the autostart block ${sid} keeps an original stopped; bring its node online first, or remove the block with \`ha-manager remove ${sid}\` if the node will never return`,
+      commands: [RUN_ONCE],
+    })),
+    ...reserved.flatMap(({ guest, ...reservedGuest }) => copyBlocker(guest, reservedGuest)),
+    ...protectedBackups.map(({ name, volid }) => ({
+      text: `the backup ${volid} is protected since an outage`,
+      commands: [`proxwarden ack ${name}`, RUN_ONCE],
+    })),
     ...(foreignTask === undefined
       ? []
       : [
-          `another machine uses the token: ${formatAgo(foreignTask.startedAt, now)} it began a ${foreignTask.type} on ${foreignTask.node} that no journal here knows`,
+          {
+            text: `another machine uses the token: ${formatAgo(foreignTask.startedAt, now)} it began a ${foreignTask.type} on ${foreignTask.node} that no journal here knows; run this there, and wait until that task is 24 h old`,
+            commands: ['proxwarden uninstall'],
+          },
         ]),
+  ];
+}
+
+interface ReservedGuest {
+  readonly role: GuestRole;
+  /** The guest whose standby it is. */
+  readonly owner: string | undefined;
+}
+
+function copyBlocker(guest: GuestView, { role, owner }: ReservedGuest): UninstallBlocker[] {
+  const label = `${guestLabel(guest)} on ${guest.node}`;
+  const destroy = [
+    ...(guest.status === 'running' ? [guestCommand(guest, 'stop')] : []),
+    guestCommand(guest, 'destroy'),
+  ];
+  if (role === 'standby' && owner !== undefined)
+    return [{ text: `${label} is a standby`, commands: [`proxwarden standby drop ${owner}`] }];
+  if (role === 'standby' || role === 'test')
+    return [
+      {
+        text: `${label} is a ${role === 'test' ? 'test copy' : role}; delete it on that node`,
+        commands: destroy,
+      },
+    ];
+  if (role !== 'unknown') return [];
+  return [
+    {
+      text: `the notes of ${label} are missing or unreadable, so it may be a guest in use; inspect it on that node, and delete it only if it is a test copy`,
+      commands: [guestCommand(guest, 'config')],
+    },
   ];
 }
 
@@ -90,13 +124,16 @@ async function readRole(
   cluster: string,
   guest: GuestView,
   signal: AbortSignal,
-): Promise<GuestRole> {
+): Promise<ReservedGuest> {
   try {
     const { description } = await root.guestDetail(guest.node, guest.vmid, { signal, statusMs: 0 });
-    return roleOf(guest, parseGuestNotes(cluster, description));
+    return {
+      role: roleOf(guest, parseGuestNotes(cluster, description)),
+      owner: parseStandby(description)?.container,
+    };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    return roleOf(guest);
+    return { role: roleOf(guest), owner: undefined };
   }
 }
 
