@@ -2,7 +2,7 @@
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { anyServiceResponse } from '../../decide/health/responses.ts';
 import { usualStartMs } from '../../decide/health/start-times.ts';
-import { probesPass } from '../../decide/health/verdict.ts';
+import { probesFail, probesPass } from '../../decide/health/verdict.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -38,8 +38,11 @@ export async function verifyCopy(
     ? MIN_UPTIME_MS
     : estimatorFromJournals(context).verify(op.container, copy.type);
   let passingSince: number | null = null;
+  const agentChecks = guest.checks.filter(({ kind }) => kind === 'agent').map(({ label }) => label);
+  let wasAgentAsked = false;
   for (;;) {
     const probes = await probeOnce(context, copy);
+    wasAgentAsked ||= probes.some((p) => agentChecks.includes(p.probe) && p.unknown !== true);
     const detail = await readStatus(context, copy);
     const now = runtime.clock.now();
     passingSince = detail?.status === 'running' && probesPass(guest, probes) ? (passingSince ?? now) : null;
@@ -54,6 +57,17 @@ export async function verifyCopy(
     }
     if (passingSince === null && now >= until) {
       const bad = probes.find((p) => !p.ok);
+      const unasked = probes.filter((p) => p.unknown === true);
+      // The node reports the copy, and has refused every request to its agent. It would refuse that for any other copy, too.
+      const isRefused =
+        !wasAgentAsked && unasked.length > 0 && unasked.every((p) => agentChecks.includes(p.probe));
+      if (detail?.status === 'running' && isRefused && !probesFail(guest, probes)) {
+        markVerified(op, now);
+        return {
+          note: `${guestLabel(copy)} runs on ${copy.node}; its guest agent was not checked: ${unasked[0]?.reason ?? ''}`,
+          result: probes.some((p) => p.ok) ? 'warning' : 'only-runs',
+        };
+      }
       if (detail?.status === 'running' && anyServiceResponse(guest, probes) !== null)
         throw new UnexpectedResponseError(
           `${guestLabel(copy)} runs on ${copy.node} and answers, but not as its checks want${bad === undefined ? '' : ` (${bad.probe}: ${bad.reason})`}`,

@@ -50,7 +50,7 @@ export function probesPass(guest: Pick<ProtectedGuest, 'require'>, probes: reado
 }
 
 /** Whether the container's probes say that the service doesn't answer. A probe that could not ask says neither. */
-function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
+export function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
   const message = probes.filter((p) => p.unknown !== true);
   if (message.length === probes.length) return !probesPass(guest, probes);
   return guest.require === 'all' && message.some((p) => !p.ok);
