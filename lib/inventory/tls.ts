@@ -25,6 +25,15 @@ export const tls = f
       .describe(
         'SHA-256 of the certificate, or a list with that of each node: an endpoint must show one of them. The safest choice.',
       ),
+    names: z
+      .array(f.text(/^(\*\.)?[a-z0-9][a-z0-9.-]{0,252}$/, 'a lower-case DNS name', 'pve1.example.org'))
+      .min(1)
+      .max(64)
+      .optional()
+      .describe(
+        'Accepts a publicly trusted certificate that lists one of these names, at any address. It stays valid when ACME renews the certificate. May be combined with fingerprint.',
+      )
+      .meta({ written: [['pve1.example.org']] }),
     ca: z
       .string()
       .min(1)
@@ -38,7 +47,9 @@ export const tls = f
   })
   .transform((given, context): Tls => {
     const modes: Tls[] = [];
-    if (given.fingerprint !== undefined) modes.push({ kind: 'fingerprint', sha256: given.fingerprint });
+    const { fingerprint: sha256, names } = given;
+    if (names !== undefined) modes.push({ kind: 'fingerprint', sha256: sha256 ?? [], names });
+    else if (sha256 !== undefined) modes.push({ kind: 'fingerprint', sha256 });
     if (given.ca !== undefined) modes.push({ kind: 'ca', path: given.ca });
     if (given.insecure === true) modes.push({ kind: 'insecure' });
     if (modes.length > 1)

@@ -190,6 +190,8 @@ export interface MappingSpec {
 /** A bridge of a node. */
 export interface BridgeSpec {
   readonly name: string;
+  /** Makes it an SDN vnet of this zone. */
+  readonly zone?: string;
   /** `eth0`; empty: none. Default `eth0`. */
   readonly ports?: string;
   readonly vlanAware?: boolean;

@@ -84,6 +84,8 @@ export interface PeerCertificateInfo {
   readonly validTo: string;
   /** Why the authority doesn't vouch for the certificate under this endpoint's name; null: it does. */
   readonly distrusted: string | null;
+  /** The DNS names for which the authority vouches for the certificate; absent or empty: none. */
+  readonly vouchedNames?: readonly string[];
 }
 
 export interface MailRequest {

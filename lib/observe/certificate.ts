@@ -5,6 +5,7 @@ import { abortReason, withDeadline, type Clock } from '../util/clock.ts';
 import { FailedError } from '../util/errors.ts';
 import type { PeerCertificateInfo } from '../model/runtime.ts';
 import { describeNetworkError } from '../pve/http/failure.ts';
+import { vouchedNames } from '../system/certificate.ts';
 import { plainText } from '../util/text.ts';
 import { hostIn } from '../util/url.ts';
 
@@ -72,6 +73,8 @@ function handshake(
 }
 
 function peerCertificate(socket: TLSSocket): PeerCertificateInfo | null {
+  // This comes first: getPeerX509Certificate takes the certificate out of the connection.
+  const names = vouchedNames(socket);
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return null;
   return {
@@ -79,6 +82,7 @@ function peerCertificate(socket: TLSSocket): PeerCertificateInfo | null {
     subject: commonName(certificate.subject),
     issuer: commonName(certificate.issuer),
     validTo: plainText(certificate.validTo),
+    vouchedNames: names,
     distrusted: socket.authorized ? null : plainText(String(socket.authorizationError)),
   };
 }

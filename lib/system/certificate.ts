@@ -20,6 +20,7 @@ export function certificateOptions(tls: Tls): Pick<ConnectionOptions, 'ca' | 're
       return { rejectUnauthorized: true, ca: readCa(tls.path) };
     case 'fingerprint':
     case 'insecure':
+      if (tls.kind === 'fingerprint' && tls.names !== undefined) return { rejectUnauthorized: false };
       // No authority is asked, so Node need not read the 150 that it comes with, which takes it some 20 ms.
       return { rejectUnauthorized: false, ca: [] };
   }
@@ -30,7 +31,21 @@ export function fingerprintMismatch(socket: unknown, tls: Tls): string | null {
   if (tls.kind !== 'fingerprint') return null;
   const shown = fingerprintOf(socket);
   if (shown !== undefined && tls.sha256.some((pin) => pin.toUpperCase() === shown)) return null;
-  return `its certificate fingerprint is ${shown ?? 'missing'}, the inventory pins ${tls.sha256.join(' and ')}`;
+  if (socket instanceof TLSSocket && tls.names?.some((name) => vouchedNames(socket).includes(name)) === true)
+    return null;
+  const accepted = [...tls.sha256, ...(tls.names ?? []).map((name) => `a publicly trusted one for ${name}`)];
+  return `its certificate fingerprint is ${shown ?? 'missing'}, the inventory pins ${accepted.join(' and ')}`;
+}
+
+/** The DNS names of the server's certificate, if the connection's authorities vouch for it. The address that was dialed is ignored. */
+export function vouchedNames(socket: TLSSocket): string[] {
+  // Node compares the name only after it has verified the chain and the dates.
+  if (!socket.authorized && String(socket.authorizationError) !== 'ERR_TLS_CERT_ALTNAME_INVALID') return [];
+  const certificate: { subjectaltname?: string | undefined } = socket.getPeerCertificate();
+  // Node quotes and escapes a value that contains a separator, so such a value never matches.
+  return (certificate.subjectaltname ?? '')
+    .split(', ')
+    .flatMap((entry) => /^DNS:((?:\*\.)?[a-z0-9][a-z0-9.-]*)$/i.exec(entry)?.[1]?.toLowerCase() ?? []);
 }
 
 /** Adds advice for the server's owner to the error of a failed handshake. */

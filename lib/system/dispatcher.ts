@@ -55,13 +55,15 @@ function connector(origin: string, tls: Tls): buildConnector.connector {
 /** What connections have in common that ask no authority. */
 const noAuthority = once(() => createSecureContext({ ca: [] }));
 
-/** Accepts only certificates with these fingerprints. */
+/** Accepts only certificates with these fingerprints or names. */
 function pinned(origin: string, tls: Tls): buildConnector.connector {
-  const how = { ...CONNECT, ...certificateOptions(tls), secureContext: noAuthority() };
+  const options = certificateOptions(tls);
+  const secureContext = options.ca === undefined ? createSecureContext() : noAuthority();
+  const how = { ...CONNECT, ...options, secureContext };
   // A resumed session has no certificate to compare, so none is kept.
   const connect = buildConnector({ ...how, maxCachedSessions: 0 });
-  return (options, callback) =>
-    connect(options, (...args) => {
+  return (target, callback) =>
+    connect(target, (...args) => {
       const [error, socket] = args;
       if (error !== null) return callback(error, null);
       const mismatch = fingerprintMismatch(socket, tls);

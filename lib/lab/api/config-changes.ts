@@ -56,12 +56,13 @@ export async function asApiResult<T>(work: Promise<T>): Promise<T> {
 
 /** Demands SDN.Use for every bridge that a network card is moved to, and for the one that it leaves (Proxmox's source). */
 export function demandChangedBridges(
-  { caller }: Call,
+  { world, caller }: Call,
   values: ReadonlyMap<string, string>,
   keys: ReadonlyMap<string, string | null>,
 ): void {
-  demandBridges(caller, new Map([...values].filter(([key]) => keys.has(key))));
+  demandBridges(world, caller, new Map([...values].filter(([key]) => keys.has(key))));
   demandBridges(
+    world,
     caller,
     new Map([...keys].flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]))),
   );

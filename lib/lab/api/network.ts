@@ -5,6 +5,7 @@ import type { World } from '../world.ts';
 
 export const networkRoutes: readonly Route[] = [
   { endpoint: 'GET /nodes/{node}/network', answer: network },
+  { endpoint: 'GET /cluster/sdn/vnets', answer: vnets },
   { endpoint: 'GET /nodes/{node}/netstat', demands: ['/nodes/{node}', 'Sys.Audit'], answer: netstat },
 ];
 
@@ -13,6 +14,22 @@ const PLAIN: readonly BridgeSpec[] = [{ name: 'vmbr0' }];
 /** The bridges of a node. */
 export function bridgesOn({ spec }: World, node: string): readonly BridgeSpec[] {
   return spec.nodes.find(({ name }) => name === node)?.bridges ?? PLAIN;
+}
+
+function vnetZones({ spec }: World): Map<string, string> {
+  const bridges = spec.nodes.flatMap((node) => node.bridges ?? []);
+  return new Map(bridges.flatMap(({ name, zone }) => (zone === undefined ? [] : [[name, zone] as const])));
+}
+
+/** The path whose privileges apply to a bridge or a vnet. */
+export function bridgePath(world: World, bridge: string): string {
+  return `/sdn/zones/${vnetZones(world).get(bridge) ?? 'localnetwork'}/${bridge}`;
+}
+
+function vnets({ world, caller }: Call): unknown {
+  return [...vnetZones(world)]
+    .filter(([vnet]) => caller.mayAny(bridgePath(world, vnet), ['SDN.Audit', 'SDN.Allocate']))
+    .map(([vnet, zone]) => ({ vnet, zone, type: 'vnet' }));
 }
 
 /**
@@ -36,11 +53,18 @@ function network({ world, node, params, caller }: Call): unknown {
     active: 1,
   };
   const bridges = bridgesOn(world, node).filter(({ name }) =>
-    caller.mayAny(`/sdn/zones/localnetwork/${name}`, ['SDN.Audit', 'SDN.Use']),
+    caller.mayAny(bridgePath(world, name), ['SDN.Audit', 'SDN.Use']),
   );
   return [
     ...(wanted('eth') || type === 'include_sdn' ? [eth] : []),
-    ...(wanted('bridge') ? bridges.map((bridge, index) => entry(bridge, index, ip)) : []),
+    ...(wanted('bridge')
+      ? bridges.filter(({ zone }) => zone === undefined).map((bridge, index) => entry(bridge, index, ip))
+      : []),
+    ...(type === 'any_bridge'
+      ? bridges
+          .filter(({ zone }) => zone !== undefined)
+          .map(({ name }) => ({ iface: name, type: 'vnet', active: '1' }))
+      : []),
   ];
 }
 

@@ -163,6 +163,7 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
   'PUT /access/acl': `
     delete:bool groups:pve-groupid-list path!:str propagate:bool roles!:pve-roleid-list
     tokens:pve-tokenid-list users:pve-userid-list`,
+  'GET /cluster/sdn/vnets': 'pending:bool running:bool',
   'GET /pools': 'poolid:pve-poolid type^poolid:enum(qemu|lxc|storage)',
   'POST /pools': 'comment:str poolid!:pve-poolid',
   'PUT /pools': `

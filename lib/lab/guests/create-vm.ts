@@ -63,7 +63,7 @@ export function checkRestoreVm(world: World, caller: Caller, node: string, param
     demandKey(caller, demand, { key, value });
   if (params.has('description')) demand('VM.Config.Options');
   demandTags(world, caller, undefined, given.get('tags') ?? '');
-  demandBridges(caller, given);
+  demandBridges(world, caller, given);
   const storage = params.text('storage');
   if (storage !== undefined) {
     storages.demand(storage, node);

@@ -1,4 +1,5 @@
 import { archiveVmid, badVolume } from '../storage/names.ts';
+import { bridgePath } from '../api/network.ts';
 import type { Caller } from '../api/auth.ts';
 import { changedConfig, formatNet, netKeys, parseConfig, parseProperties } from './config.ts';
 import type { GuestConfig } from './config.ts';
@@ -74,7 +75,7 @@ export function checkCreate(world: World, caller: Caller, node: string, params: 
   if (params.has('description')) demand('VM.Config.Options');
   demandTags(world, caller, undefined, given.get('tags') ?? '');
   if (restore) checkGivenMounts(caller, given);
-  demandBridges(caller, given);
+  demandBridges(world, caller, given);
   const storageId = params.text('storage') ?? storageOfRootfs(params.text('rootfs')) ?? 'local';
   checkArchiveAccess(world, caller, node, vmid, archive, restore);
   const named = restore ? givenMounts(given).flatMap(([, value]) => /^([^:/]+):/.exec(value)?.[1] ?? []) : [];
@@ -130,8 +131,8 @@ export function checkArchiveAccess(
 }
 
 /** Demands SDN.Use for every named bridge. */
-export function demandBridges(caller: Caller, values: ReadonlyMap<string, string>): void {
-  for (const bridge of bridgesOf(values)) caller.demand(`/sdn/zones/localnetwork/${bridge}`, 'SDN.Use');
+export function demandBridges(world: World, caller: Caller, values: ReadonlyMap<string, string>): void {
+  for (const bridge of bridgesOf(values)) caller.demand(bridgePath(world, bridge), 'SDN.Use');
 }
 
 function bridgesOf(values: ReadonlyMap<string, string>): string[] {
@@ -203,8 +204,7 @@ export function checkArchivedConfig(
     throw new TaskFailure(`unable to restore CT ${vmid} - 403 Permission check failed (${text})`);
   };
   for (const bridge of bridgesOf(new Map([...values].filter(([key]) => !given.has(key)))))
-    if (!caller.may(`/sdn/zones/localnetwork/${bridge}`, 'SDN.Use'))
-      refuse(`/sdn/zones/localnetwork/${bridge}, SDN.Use`);
+    if (!caller.may(bridgePath(world, bridge), 'SDN.Use')) refuse(`${bridgePath(world, bridge)}, SDN.Use`);
   const privileged = (given.get('unprivileged') ?? values.get('unprivileged')) !== '1';
   // A privileged container that is replaced may stay privileged (Proxmox's source).
   const becomes = privileged && (old === null || old.values.get('unprivileged') === '1');

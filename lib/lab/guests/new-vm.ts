@@ -47,7 +47,7 @@ export function checkNewVm(world: World, caller: Caller, node: string, params: P
   }
   if (params.has('description')) demand('VM.Config.Options');
   demandTags(world, caller, undefined, given.get('tags') ?? '');
-  demandBridges(caller, given);
+  demandBridges(world, caller, given);
   const owner = cfs.find(vmid);
   if (owner !== null) throw new ApiError(500, `unable to create VM ${vmid} - ${takenBy(world, vmid, owner)}`);
   cfs.write(node, vmid, 'lock: create\n', 'qemu');

@@ -4,6 +4,7 @@
  */
 import { isSaved } from '../storage/archived.ts';
 import { isDirectory, isPbs, isThick } from '../storage/types.ts';
+import { bridgePath } from '../api/network.ts';
 import type { Caller } from '../api/auth.ts';
 import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../storage/storage.ts';
 import { TaskAborted, TaskFailure } from '../tasks.ts';
@@ -72,7 +73,7 @@ async function restore(
     );
   // The map of the drives follows the config as comments.
   const archived = parseConfig(archive.config.replaceAll(/^#qmdump#.*\n?/gm, ''));
-  checkArchived(caller, request, archived);
+  checkArchived(world, caller, request, archived);
   const source = isPbs(from)
     ? readSnapshot(world, worker, request, { archive, server: from })
     : readFile(world, worker, request, archive);
@@ -107,11 +108,16 @@ async function restore(
 }
 
 /** Refuses settings that only root may restore, and bridges that the caller may not use. The existing VM is untouched then. */
-function checkArchived(caller: Caller, { given }: RestoreVmRequest, archived: GuestConfig): void {
+function checkArchived(
+  world: World,
+  caller: Caller,
+  { given }: RestoreVmRequest,
+  archived: GuestConfig,
+): void {
   const merged = new Map([...archived.values, ...given]);
   for (const key of netKeys(archived)) {
     const bridge = parseProperties(merged.get(key) ?? '').get('bridge');
-    const path = `/sdn/zones/localnetwork/${bridge ?? ''}`;
+    const path = bridgePath(world, bridge ?? '');
     if (bridge !== undefined && !caller.may(path, 'SDN.Use'))
       throw new TaskFailure(`403 Permission check failed (${path}, SDN.Use)`);
   }

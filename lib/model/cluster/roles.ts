@@ -77,15 +77,18 @@ export interface Grant {
   readonly propagate: boolean;
 }
 
-/** The places where each role is given, no further up than needed. `storages`: those of backups, and of the disks of copies. */
-export function grantsFor(storages: readonly string[]): Grant[] {
+/**
+ * The places where each role is given, no further up than needed. `storages`: those of backups, and of the disks of copies.
+ * `zones`: the SDN zones of the guests' vnets.
+ */
+export function grantsFor(storages: readonly string[], zones: readonly string[] = []): Grant[] {
   const places: readonly (readonly [string, Role])[] = [
     ['/', 'ProxWardenSee'],
     ['/', 'ProxWardenGuard'],
     ['/vms', 'ProxWarden'],
     ['/vms', 'ProxWardenVm'],
     ...[...new Set(storages)].map((storage) => [`/storage/${storage}`, 'ProxWardenStore'] as const),
-    ['/sdn/zones/localnetwork', 'PVESDNUser'],
+    ...['localnetwork', ...zones].map((zone) => [`/sdn/zones/${zone}`, 'PVESDNUser'] as const),
     ['/mapping', 'PVEMappingUser'],
     [`/pool/${DRILL_POOL}`, 'ProxWardenDrill'],
   ];

@@ -9,7 +9,11 @@ const optionalText = z.string().optional();
 const Tls = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('system') }),
   z.object({ kind: z.literal('ca'), path: z.string() }),
-  z.object({ kind: z.literal('fingerprint'), sha256: z.array(z.string()) }),
+  z.object({
+    kind: z.literal('fingerprint'),
+    sha256: z.array(z.string()),
+    names: z.array(z.string()).optional(),
+  }),
   z.object({ kind: z.literal('insecure') }),
 ]);
 

@@ -20,7 +20,12 @@ export type SecretRef =
 export type Tls =
   | { readonly kind: 'system' }
   | { readonly kind: 'ca'; readonly path: string }
-  | { readonly kind: 'fingerprint'; readonly sha256: readonly string[] }
+  | {
+      readonly kind: 'fingerprint';
+      readonly sha256: readonly string[];
+      /** A certificate for one of these names is accepted, too, if the system's roots vouch for it. */
+      readonly names?: readonly string[] | undefined;
+    }
   | { readonly kind: 'insecure' };
 
 /** A monitor that hears of every run; `tls` undefined: its certificate is checked by the system's roots. */

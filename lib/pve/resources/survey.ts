@@ -1,4 +1,4 @@
-/** The reads that only `init` needs, about a cluster that is not in an inventory yet. Reads only. */
+/** The reads with which `init` and `doctor` survey a cluster. Reads only. */
 import * as z from 'zod';
 import type { CallOptions } from '../http/transport.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
@@ -49,6 +49,8 @@ export interface Survey {
     guest: GuestRef & { readonly macs: readonly string[] },
     options?: CallOptions,
   ): Promise<string[]>;
+  /** The zone of each SDN vnet on which the caller has SDN.Audit. */
+  vnets(options?: CallOptions): Promise<Map<string, string>>;
   /** The hosts of network storages. */
   storageServers(options?: CallOptions): Promise<StorageServer[]>;
 }
@@ -71,6 +73,8 @@ const Interfaces = listOf(
 );
 export const InterfacesReply = omitted(Interfaces, []);
 export const AgentInterfacesReply = z.looseObject({ result: Interfaces });
+
+const VnetsReply = listOf(z.looseObject({ vnet: text, zone: text }));
 
 export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
   return {
@@ -131,6 +135,15 @@ export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
         );
       const bare = all.flatMap((address) => address?.split('/')[0] ?? []);
       return [...new Set(bare)].filter((address) => !/^(?:fe80:|169\.254\.)/i.test(address));
+    },
+
+    async vnets(options) {
+      const reply = await read(
+        getCall('reading the SDN vnets', null, '/cluster/sdn/vnets'),
+        VnetsReply,
+        options,
+      );
+      return new Map(reply.map(({ vnet, zone }) => [vnet, zone]));
     },
 
     async storageServers(options) {

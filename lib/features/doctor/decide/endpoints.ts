@@ -1,6 +1,7 @@
 /** Checks the API endpoints: do they answer, for this cluster, with an accepted certificate. Pure. */
 import { formatDuration } from '../../../util/units.ts';
-import type { EndpointFacts, DoctorFinding, Subject } from './facts.ts';
+import type { Tls } from '../../../model/inventory/references.ts';
+import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from './facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
 import { isEndpointOfNode } from '../../../model/cluster/node-key.ts';
 import { offlineNodes } from './simulate.ts';
@@ -107,11 +108,19 @@ function isOfFailedNode(
 function couldShareCertificate({ config, facts }: ClusterContext): boolean {
   const { tls } = config;
   if (tls.kind !== 'fingerprint') return false;
-  const shown = facts.endpoints.flatMap((e) => e.certificate?.fingerprint ?? []);
-  return (
-    shown.some((fingerprint) => tls.sha256.includes(fingerprint)) &&
-    !shown.every((fingerprint) => tls.sha256.includes(fingerprint))
+  const shown = facts.endpoints.flatMap(({ certificate }) =>
+    certificate === null ? [] : [acceptedBy(tls, certificate)],
   );
+  return shown.includes('fingerprint') && shown.includes(null);
+}
+
+function acceptedBy(
+  tls: Tls,
+  { fingerprint, vouchedNames = [] }: CertificateFacts,
+): 'name' | 'fingerprint' | null {
+  if (tls.kind !== 'fingerprint') return null;
+  if (tls.names?.some((name) => vouchedNames.includes(name)) === true) return 'name';
+  return tls.sha256.includes(fingerprint) ? 'fingerprint' : null;
 }
 
 function checkPinning(cluster: ClusterContext): DoctorFinding[] {
@@ -129,7 +138,7 @@ function checkPinning(cluster: ClusterContext): DoctorFinding[] {
   if (config.tls.kind !== 'fingerprint' || !couldShareCertificate(cluster)) return [];
   const { sha256 } = config.tls;
   const others = facts.endpoints.filter(
-    (e) => e.certificate !== null && !sha256.includes(e.certificate.fingerprint),
+    (e) => e.certificate !== null && acceptedBy(config.tls, e.certificate) === null,
   );
   return [
     finding(
@@ -145,10 +154,24 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
   if (endpoint.certificate === null) return [];
   const left = endpoint.certificate.expires - now;
   const { kind } = cluster.config.tls;
-  const pinned = kind === 'fingerprint';
+  const about = endpointSubject(cluster, endpoint);
+  const accepted = acceptedBy(cluster.config.tls, endpoint.certificate);
+  const [name] = endpoint.certificate.vouchedNames ?? [];
+  if (accepted === 'fingerprint' && name !== undefined)
+    return [
+      {
+        ...finding(
+          'tls-expires',
+          about,
+          'its certificate is from a public authority and pinned by fingerprint, so this machine will refuse the node after the next renewal',
+          `add its name to api.tls: names: [${name}]`,
+        ),
+        level: 'warn',
+      },
+    ];
+  const pinned = kind === 'fingerprint' && accepted !== 'name';
   if (left > (pinned ? PINNED_WARNING_MS : RENEWAL_OVERDUE_MS)) return [];
   const when = left < 0 ? `expired ${formatDuration(-left)} ago` : `expires in ${formatDuration(left)}`;
-  const about = endpointSubject(cluster, endpoint);
   if (pinned)
     return [
       {
@@ -161,7 +184,7 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
         level: 'warn',
       },
     ];
-  const refused = kind === 'ca' || kind === 'system';
+  const refused = kind !== 'insecure';
   return [
     {
       ...finding(

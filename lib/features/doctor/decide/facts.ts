@@ -28,6 +28,8 @@ export interface CertificateFacts {
   /** SHA-256, upper case with colons. */
   readonly fingerprint: string;
   readonly expires: number;
+  /** The names for which the system's roots vouch for it. */
+  readonly vouchedNames?: readonly string[] | undefined;
 }
 
 export interface EndpointFacts {
@@ -60,6 +62,8 @@ export interface ClusterFacts extends VoteFacts {
   readonly nodes: readonly NodeFacts[];
   /** Privileges by path; true: they hold for the paths below it as well. Null: not read. */
   readonly privileges: Readonly<Record<string, Readonly<Record<string, boolean>>>> | null;
+  /** The zone of each vnet that the token sees; null or undefined: not read. */
+  readonly vnets?: ReadonlyMap<string, string> | null | undefined;
   readonly jobs: readonly BackupJob[] | null;
   readonly storages: readonly StorageDefinition[] | null;
   /** The newest backup of each guest on each node; undefined: not read. */

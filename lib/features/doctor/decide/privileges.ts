@@ -206,19 +206,23 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
   const devices = guarded.flatMap((c) => c.backups[0]?.archived?.config.devices ?? []);
   for (const path of devices.flatMap((device) => mappingPath(device) ?? []))
     found.push(need(path, 'PVEMappingUser', 'restore what uses it', '/mapping'));
-  const bridges = new Set(guarded.flatMap((c) => c.backups[0]?.archived?.bridges ?? []));
-  // A node's own bridges are in the zone localnetwork. A vnet's name doesn't tell its zone.
-  for (const bridge of bridges)
-    if (/^vmbr\d+$/.test(bridge))
-      found.push(
-        need(
-          `/sdn/zones/localnetwork/${bridge}`,
-          'PVESDNUser',
-          'connect a copy to its network',
-          '/sdn/zones/localnetwork',
-        ),
-      );
+  const bridges = guarded.flatMap(({ backups, detail }) => [
+    ...(backups[0]?.archived?.bridges ?? []),
+    ...(detail?.config?.nets ?? []).flatMap(({ bridge }) => bridge ?? []),
+  ]);
+  for (const bridge of new Set(bridges)) {
+    const zone = zoneOf(bridge, cluster);
+    const purpose = `connect a copy to ${zone === 'localnetwork' ? 'its network' : `the vnet ${bridge}`}`;
+    found.push(need(`/sdn/zones/${zone}/${bridge}`, 'PVESDNUser', purpose, `/sdn/zones/${zone}`));
+  }
   return [...new Map(found.map((n) => [`${n.path} ${n.role} ${n.purpose}`, n])).values()];
+}
+
+/** A node's own bridges are in the zone localnetwork. A token without privileges on a vnet sees neither the vnet nor its zone. */
+function zoneOf(bridge: string, { facts, view }: ClusterContext): string {
+  const known = (view?.nodes ?? []).flatMap(({ bridges }) => bridges ?? []);
+  const isLocal = /^vmbr\d+$/.test(bridge) || known.length === 0 || known.some(({ name }) => name === bridge);
+  return facts.vnets?.get(bridge) ?? (isLocal ? 'localnetwork' : 'ZONE');
 }
 
 function checkExcessPrivileges(cluster: ClusterContext, about: Subject): DoctorFinding[] {

@@ -10,9 +10,9 @@ export async function tryReadCertificate(
   signal?: AbortSignal,
 ): Promise<CertificateFacts | null> {
   try {
-    const { sha256, validTo } = await runtime.certificate(endpoint, { signal });
+    const { sha256, validTo, vouchedNames } = await runtime.certificate(endpoint, { signal });
     const expires = Date.parse(validTo);
-    return Number.isNaN(expires) ? null : { fingerprint: sha256, expires };
+    return Number.isNaN(expires) ? null : { fingerprint: sha256, expires, vouchedNames };
   } catch (error) {
     if (error instanceof FailedError) return null;
     throw error;

@@ -230,6 +230,7 @@ async function clusterFacts(
     endpoints,
     nodes,
     privileges,
+    vnets: await orNull(api.survey.vnets(options), options),
     jobs,
     storages,
     votes,

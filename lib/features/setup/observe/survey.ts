@@ -31,6 +31,8 @@ export interface SurveyDeps {
   readonly signal: AbortSignal;
   /** Further ports to look at; null: none at all are looked at. */
   readonly ports: readonly number[] | null;
+  /** The token that will run the checks may not ask guest agents, although this login may. */
+  readonly withoutAgentChecks?: boolean;
   /** vmids of guests to skip. */
   readonly except?: ReadonlySet<number>;
   /** Called before each step that takes time. */
@@ -178,12 +180,15 @@ async function leasedAddresses(guest: GuestView, { api, signal }: SurveyDeps): P
 async function agentAddresses(
   guest: GuestView,
   { macs, config }: Pick<ConfigFacts, 'macs' | 'config'>,
-  { api, signal }: SurveyDeps,
+  { api, signal, withoutAgentChecks }: SurveyDeps,
 ): Promise<Pick<SurveyedGuest, 'addresses' | 'silentAgent'>> {
   if (config.vm?.agent !== true) return { addresses: [], silentAgent: 'it has none' };
   try {
     const addresses = await api.survey.addresses(guest.node, { ...guest, macs }, { signal });
-    return { addresses, silentAgent: null };
+    return {
+      addresses,
+      silentAgent: withoutAgentChecks === true ? 'the token may not ask it before Proxmox VE 9' : null,
+    };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     return { addresses: [], silentAgent: plainText(messageOf(error), 200) };

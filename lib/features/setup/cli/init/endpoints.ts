@@ -3,6 +3,7 @@ import { FailedError, messageOf, rethrowUnlessExpected } from '../../../../util/
 import { joinHostPort, parseEndpoint, parseHost } from '../../../../inventory/addresses.ts';
 import type { DraftEndpoint } from '../../inventory/draft/draft.ts';
 import type { Tls } from '../../../../model/inventory/inventory.ts';
+import type { PeerCertificateInfo } from '../../../../model/runtime.ts';
 import type { ClusterNames } from '../../../../pve/resources/survey.ts';
 import { checkEndpointTrust, type EndpointTrust } from './trust.ts';
 import type { InitContext } from './types.ts';
@@ -43,12 +44,14 @@ export async function chooseEndpoints(
   const pins = new Map([[trust.shown.sha256, trust.how]]);
   const list: DraftEndpoint[] = [];
   const covered = new Set<string>();
+  const certificates: PeerCertificateInfo[] = [];
   for (const [index, url] of given.entries()) {
     const shown = index === 0 ? trust.shown : await trustedOrThrow(url, trust, known, context);
     const node = await cluster.nodeBehind(url);
     if (node !== null) covered.add(node);
     list.push({ url, note: node ?? '', left: false });
     addPin(pins, shown.sha256, node);
+    certificates.push(shown);
   }
   const others = names.nodes.filter(({ name }) => !covered.has(name));
   const found = await Promise.all(
@@ -57,11 +60,27 @@ export async function chooseEndpoints(
   for (const endpoint of found) {
     if (endpoint === null || list.some(({ url }) => url === endpoint.endpoint.url)) continue;
     list.push(endpoint.endpoint);
+    if (endpoint.shown !== undefined && !endpoint.endpoint.left) certificates.push(endpoint.shown);
     if (endpoint.pin !== null && !endpoint.endpoint.left) addPin(pins, endpoint.pin, endpoint.node);
   }
-  const written: Tls =
-    trust.written.kind === 'fingerprint' ? { kind: 'fingerprint', sha256: [...pins.keys()] } : trust.written;
+  const isVouchedFor =
+    trust.written.kind === 'ca' ||
+    (trust.written.kind === 'system' &&
+      certificates.length === list.filter(({ left }) => !left).length &&
+      certificates.every(({ distrusted }) => distrusted === null));
+  const written = isVouchedFor ? trust.written : pinsAndNames([...pins.keys()], certificates);
   return { list, written, pinned: pins };
+}
+
+/**
+ * A publicly trusted certificate is accepted by its name, since ACME replaces it every few weeks. The endpoints keep their
+ * addresses, since the name server may be a guest of the node that fails.
+ */
+function pinsAndNames(pins: readonly string[], certificates: readonly PeerCertificateInfo[]): Tls {
+  const named = certificates.filter(({ vouchedNames = [] }) => vouchedNames.length > 0);
+  const names = [...new Set(named.flatMap(({ vouchedNames = [] }) => vouchedNames.slice(0, 1)))];
+  const sha256 = pins.filter((pin) => !named.some((certificate) => certificate.sha256 === pin));
+  return { kind: 'fingerprint', sha256, ...(names.length === 0 ? {} : { names }) };
 }
 
 function addPin(pins: Map<string, string>, sha256: string, owner: string | null): void {
@@ -87,6 +106,8 @@ interface DiscoveredEndpoint {
   readonly node: string;
   readonly endpoint: DraftEndpoint;
   readonly pin: string | null;
+  /** Absent: it did not respond. */
+  readonly shown?: PeerCertificateInfo;
 }
 
 /** The endpoint of a node that no flag names, by its address in the cluster. */
@@ -105,13 +126,13 @@ async function discoverEndpoint(
   try {
     const { doubt, shown } = await checkEndpointTrust(url, trust, known, context);
     const note = doubt === null ? node : `${node}: ${doubt}`;
-    return { node, pin: shown.sha256, endpoint: { url, note, left: doubt !== null } };
+    return { node, shown, pin: shown.sha256, endpoint: { url, note, left: doubt !== null } };
   } catch (error) {
     rethrowUnlessExpected(error, context.invocation.signal);
     if (!(error instanceof FailedError)) throw error;
     context.log(`${node}: ${messageOf(error)}`);
     // The endpoint may only be down. It is listed if it can be recognised when it comes back.
-    const left = trust.tls.kind === 'fingerprint' && sha256 === undefined;
+    const left = trust.tls.kind !== 'ca' && sha256 === undefined;
     return {
       node,
       pin: sha256 ?? null,

@@ -271,11 +271,20 @@ async function surveyAndDraft(
   const { cluster, endpoints, existing, login, others } = about;
   const { flags, invocation, log } = context;
   const { runtime, signal } = invocation;
-  const tls = trust.tls.kind === 'fingerprint' ? endpoints.written : trust.tls;
+  const tls = trust.tls.kind === 'ca' ? trust.tls : endpoints.written;
   const api = createClient(about.used, tls, login, context);
   try {
     const ports = flags.skipPorts ? null : flags.ports;
-    const surveyed = await surveyCluster(about.names, { api, runtime, signal, ports, progress: log });
+    // Root may ask guest agents, but before Proxmox VE 9 the token that it creates may not.
+    const withoutAgentChecks = login.token === null && Number.parseInt(await api.version({ signal }), 10) < 9;
+    const surveyed = await surveyCluster(about.names, {
+      api,
+      runtime,
+      signal,
+      ports,
+      withoutAgentChecks,
+      progress: log,
+    });
     const backupStorage = await selectStorage('backup', surveyed, flags.backupStorage, context);
     const restoreStorage = await selectStorage('rootdir', surveyed, flags.restoreStorage, context);
     for (const problem of surveyed.problems) log(`not read: ${problem}`);

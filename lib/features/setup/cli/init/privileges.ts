@@ -13,6 +13,7 @@ import {
   type PrivilegePlan,
 } from '../../install/privileges/plan.ts';
 import { privilegePlanText } from '../../install/privileges/text.ts';
+import { zonesInUse } from '../../observe/sdn-zones.ts';
 import type { PveApi } from '../../../../pve/api.ts';
 import { registerSecret } from '../../../../util/redact.ts';
 import { runAsOwner } from '../../../../state/directory/owner.ts';
@@ -50,7 +51,12 @@ export async function createDedicatedToken(
     storedToken !== null &&
     existing.users.get(storedToken.user)?.some(({ name }) => name === storedToken.name) === true;
   const plan = planPrivileges(
-    { user: known ? storedToken.user : PROXWARDEN_USER, token: known ? storedToken.name : null, storages },
+    {
+      user: known ? storedToken.user : PROXWARDEN_USER,
+      token: known ? storedToken.name : null,
+      storages,
+      zones: await zonesInUse(root, signal),
+    },
     existing,
   );
   await confirmPlan(plan, cluster, context);
@@ -84,7 +90,12 @@ export async function grantMissingPrivileges(
 ): Promise<boolean> {
   const [user = tokenId, token] = tokenId.split('!');
   // A user who logs in with a password needs no token.
-  const request = { user, token: token ?? '', storages: about.storages };
+  const request = {
+    user,
+    token: token ?? '',
+    storages: about.storages,
+    zones: await zonesInUse(root, context.invocation.signal),
+  };
   const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));
   if (isEmptyPrivilegePlan(plan)) return false;
   await confirmPlan(plan, about.cluster, context);

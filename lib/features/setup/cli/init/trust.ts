@@ -132,6 +132,8 @@ export async function checkEndpointTrust(
   context: InitContext,
 ): Promise<{ doubt: string | null; shown: PeerCertificateInfo }> {
   const shown = await fetchCertificate(endpoint, trust.ca, context);
+  // The cluster lists its nodes by address, while an ACME certificate has only a name.
+  if (trust.tls.kind === 'system' && known.has(shown.sha256)) return { shown, doubt: null };
   if (trust.tls.kind !== 'fingerprint')
     return {
       shown,

@@ -21,6 +21,9 @@ interface PrintedCommands {
 const PVE8_NOTE =
   'Proxmox VE 8 calls some privileges invalid. That does no harm: it takes what stands behind the next `||`.';
 
+const SDN_NOTE =
+  'If guests use SDN vnets, repeat the line with /sdn/zones/localnetwork for each of their zones.';
+
 /** The commands for a person who types them, since root may have a second factor. */
 export function initialSetupCommands({
   flags: { backupStorage, restoreStorage },
@@ -31,6 +34,7 @@ export function initialSetupCommands({
     about: [
       'Type this as root on any node. The last line shows the token, once: `init` asks for it.',
       PVE8_NOTE,
+      SDN_NOTE,
       ...(backupStorage === undefined || restoreStorage === undefined
         ? [
             '`nas` stands for the storage of your backups, `local-lvm` for that of the copies’ disks: name yours, or give --backup-storage and --restore-storage.',
@@ -48,6 +52,7 @@ export async function missingPrivilegeCommands(context: InitContext): Promise<Pr
     about: [
       `Type this as root on any node of ${cluster.name}; what is there already does no harm.`,
       PVE8_NOTE,
+      SDN_NOTE,
     ],
   };
 }

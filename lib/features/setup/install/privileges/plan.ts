@@ -50,13 +50,15 @@ export interface PrivilegeRequest {
   readonly token: string | null;
   /** The storages of backups, and of the disks of copies. */
   readonly storages: readonly string[];
+  /** The SDN zones of the guests' vnets. */
+  readonly zones: readonly string[];
 }
 
 export function planPrivileges(
-  { user, token, storages }: PrivilegeRequest,
+  { user, token, storages, zones }: PrivilegeRequest,
   existing: AccessConfig,
 ): PrivilegePlan {
-  const grants = grantsFor(storages);
+  const grants = grantsFor(storages, zones);
   const before9 = existing.known.has(PVE8_ONLY_PRIVILEGE);
   const roles = [...new Set(grants.map(({ role }) => role))].flatMap((role): RoleChange[] => {
     const granted = existing.roles.get(role);

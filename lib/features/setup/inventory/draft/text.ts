@@ -63,7 +63,7 @@ function api(draft: Draft): string {
       endpoints: used.map(({ url }) => url),
       token: draft.token,
       ...(tls.kind === 'fingerprint'
-        ? { tls: { fingerprint: tls.sha256 } }
+        ? { tls: { fingerprint: tls.sha256.length === 0 ? undefined : tls.sha256, names: tls.names } }
         : tls.kind === 'ca'
           ? { tls: { ca: tls.path } }
           : {}),
@@ -84,10 +84,12 @@ function api(draft: Draft): string {
     if (tls.kind === 'fingerprint') {
       at.before(
         ['api', 'tls'],
-        [
-          'SHA-256 of the certificates. After a renewal put the new one here (`pvenode cert info` on the node shows it), or',
-          'name the CA that signs them all: { ca: FILE }, a copy of /etc/pve/pve-root-ca.pem.',
-        ],
+        tls.names !== undefined
+          ? ['Publicly trusted certificates for these names are accepted, also after ACME has renewed them.']
+          : [
+              'SHA-256 of the certificates. After a renewal put the new one here (`pvenode cert info` on the node shows it), or',
+              'name the CA that signs them all: { ca: FILE }, a copy of /etc/pve/pve-root-ca.pem.',
+            ],
       );
       for (const [index, pin] of tls.sha256.entries())
         at.inline(['api', 'tls', 'fingerprint', index], draft.pinned.get(pin) ?? '');
