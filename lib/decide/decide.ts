@@ -8,7 +8,7 @@ import { emptyGuestState, type State } from '../model/state/state.ts';
 import { startAfterBootReason } from './health/after-boot.ts';
 import { fenceMaintenanceGate, maintenanceGate } from './suspensions.ts';
 import { safetyGates } from './gates.ts';
-import { fail, stopAt } from './gate.ts';
+import { blockingGate, fail, stopAt } from './gate.ts';
 import { copiesOf } from './copies/find-copies.ts';
 import { failoversWithinDay, nodeNeedingFence } from './limits.ts';
 import type { Observation } from '../model/cluster/observation.ts';
@@ -198,15 +198,28 @@ function decideCurrent(guestCase: GuestCase): Decision {
     why === null
       ? null
       : { ...noActionDecision(guestCase, 'start', why), gates: gates.filter(({ ok }) => ok) };
-  const failedGate = gates.find((g) => !g.ok && g.waits !== true) ?? gates.find((g) => !g.ok);
+  const failedGate = blockingGate(gates);
   if (failedGate?.waits === true) return start ?? waiting(guestCase, gates, failedGate);
-  if (failedGate !== undefined) return start ?? blocked(guestCase, gates, failedGate);
+  if (failedGate !== undefined) {
+    if (start !== null) return start;
+    const all = ruleOf(failedGate).expires === true ? [...gates, ...laterObstacles(guestCase)] : gates;
+    return blocked(guestCase, all, blockingGate(all) ?? failedGate);
+  }
   const inPlace = decideInPlace(guestCase);
   if (inPlace !== null) return { ...noActionDecision(guestCase, inPlace.kind, inPlace.why), gates };
   const responding = respondingGuestGate(guestCase);
   if (responding !== null) return blocked(guestCase, [...gates, responding], responding);
   const moved = actionDecision(guestCase, gates);
   return moved.kind === 'blocked' ? (start ?? moved) : moved;
+}
+
+/** The gates that would still fail once a rate limit has expired. Nothing is reserved for that move. */
+function laterObstacles(guestCase: GuestCase): Gate[] {
+  if (decideInPlace(guestCase) !== null) return [];
+  const responding = respondingGuestGate(guestCase);
+  if (responding !== null) return [responding];
+  const { gates } = decideWithReusableCopy({ ...guestCase, reserved: new Map(guestCase.reserved) });
+  return gates.filter(({ ok }) => !ok);
 }
 
 /**
@@ -252,7 +265,7 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
   const spared =
     guestCase.brakesOff === true ? null : fenceMaintenanceGate(guestCase, outcome.action?.fence ?? []);
   const all = [...gates, ...outcome.gates, ...(spared === null ? [] : [spared])];
-  const bad = all.find((g) => !g.ok && g.waits !== true) ?? all.find((g) => !g.ok);
+  const bad = blockingGate(all);
   // The gate opens after a while, so nobody is needed. A person who asks now is told the reason.
   if (bad?.waits === true && guestCase.request === undefined)
     return { ...waiting(guestCase, all, bad), rejected: [...outcome.rejected] };

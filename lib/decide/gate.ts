@@ -1,5 +1,5 @@
 import type { Decision, Gate } from '../model/decision.ts';
-import type { GateName } from '../model/gate-rules.ts';
+import { ruleOf, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 
 export function pass(gate: GateName, evidence: string): Gate {
@@ -13,6 +13,13 @@ export function fail(gate: GateName, evidence: string, flip: string | null): Gat
 /** A gate that passes by itself after a while, so nobody is needed. */
 export function waitGate(gate: GateName, evidence: string, flip: string): Gate {
   return { ...fail(gate, evidence, flip), waits: true };
+}
+
+/** The failed gate to report: one that needs an operator, before one that passes with time. Undefined: all gates pass. */
+export function blockingGate(gates: readonly Gate[]): Gate | undefined {
+  const failed = gates.filter(({ ok }) => !ok);
+  const blocking = failed.filter(({ waits }) => waits !== true);
+  return blocking.find((gate) => ruleOf(gate).expires !== true) ?? blocking[0] ?? failed[0];
 }
 
 /** The decision with a failed gate as its reason, and without an action. `gates`: all gates that were checked. */

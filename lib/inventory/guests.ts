@@ -37,6 +37,9 @@ export function resolveGuests(
       if (guest !== undefined && guest.file === part.file && part.input.cluster !== undefined)
         guests[name] = {
           ...guest,
+          ...(guest.nodes.some(({ cluster }) => cluster !== guest.cluster)
+            ? shared.claims.shareOf(guest)
+            : {}),
           elsewhere: resolveOtherClusters(
             guest,
             settingsLayers(part.input.cluster, name, input, part, shared),

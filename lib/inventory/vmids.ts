@@ -5,7 +5,8 @@ import type { YamlPath } from './problems.ts';
 import { sourceLocation, type ProblemCollector } from './problem-collector.ts';
 import { isJsonMap } from './yaml.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
-import { derivedIndex, derivedVmids, POOL_STEP } from '../model/inventory/vmid-pool.ts';
+import { ownShareFirst, derivedIndex, derivedVmids, POOL_STEP } from '../model/inventory/vmid-pool.ts';
+import { addTo } from '../util/lists.ts';
 
 /**
  * In other clusters, copies get 10000101, 20000101, … so that they don't look like copies of a container there whose original
@@ -34,8 +35,8 @@ export class VmidClaims {
   readonly #derived = new Map<string, Claim>();
   /** By the vmid that they would derive from: all vmids that any file gives to a container. */
   readonly #written = new Map<number, Set<number>>();
-  /** How many containers, each in its own cluster, have the same original vmid. */
-  readonly #sharers = new Map<number, number>();
+  /** By original vmid: the names of the guests, each in its own cluster, that have it. */
+  readonly #sharers = new Map<number, string[]>();
   /** By cluster and original's vmid: how many of the steps there belong to copies of some container. */
   readonly #steps = new Map<string, number>();
   readonly #report: ProblemCollector;
@@ -63,7 +64,7 @@ export class VmidClaims {
         const list = isJsonMap(failover) ? failover['vmids'] : undefined;
         for (const id of [vmid, ...(Array.isArray(list) ? list : [])]) this.#note(id);
         if (typeof vmid !== 'number') continue;
-        this.#sharers.set(vmid, (this.#sharers.get(vmid) ?? 0) + 1);
+        addTo(this.#sharers, vmid, name);
         this.#claim(part, vmid, name, [...path, 'vmid'], 'each vmid belongs to one guest of a cluster');
       }
     }
@@ -128,7 +129,8 @@ export class VmidClaims {
   /**
    * Claims the vmids that a container's copies may have in another cluster, in order of preference: its own, and then some that
    * nobody there has claimed. Only the latter are claimed, since its own may belong to a stranger there, and is then skipped.
-   * Containers with the same vmid in clusters of their own get equal shares, whether they all move there or not.
+   * Containers with the same vmid in clusters of their own get equal shares, whether they all move there or not, and take
+   * their common vmid last.
    */
   claimInOtherCluster(
     cluster: string,
@@ -137,18 +139,29 @@ export class VmidClaims {
   ): readonly number[] {
     const place = `${cluster}/${vmid}`;
     const usedSteps = this.#steps.get(place) ?? 0;
-    const others = Math.max(1, (this.#sharers.get(vmid) ?? 1) - 1);
+    const { vmidShare } = this.shareOf({ name, vmid });
+    const others = (vmidShare?.count ?? 2) - 1;
     const size = Math.max(1, Math.min(MAX_REMOTE_POOL_SIZE, Math.floor(REMOTE_STEPS / others)));
     const derived = Array.from({ length: size }, (_, index) => usedSteps + index + 1)
       .filter((step) => step <= REMOTE_STEPS)
       .map((step) => step * REMOTE_POOL_STEP + vmid);
     const isFree = (id: number): boolean => this.#isFree(cluster, id);
     const given = (vmids ?? []).filter(isFree);
-    const pool = [...given, ...derived.filter((id) => id <= VMID_MAX && isFree(id))];
+    const placeOf = (candidate: number): number => Math.floor((candidate - vmid) / REMOTE_POOL_STEP) - 1;
+    const pool = [
+      ...given,
+      ...ownShareFirst(derived, vmidShare, placeOf).filter((id) => id <= VMID_MAX && isFree(id)),
+    ];
     this.#steps.set(place, usedSteps + size);
     for (const id of given)
       this.#owners.set(`${cluster}/${id}`, { owner: `${name} (for copies)`, where: name });
-    return [...new Set([...(isFree(vmid) ? [vmid] : []), ...pool])];
+    const own = isFree(vmid) ? [vmid] : [];
+    return [...new Set(vmidShare === undefined ? [...own, ...pool] : [...pool, ...own])];
+  }
+
+  shareOf({ name, vmid }: Pick<ProtectedGuest, 'name' | 'vmid'>): Pick<ProtectedGuest, 'vmidShare'> {
+    const names = this.#sharers.get(vmid) ?? [];
+    return names.length < 2 ? {} : { vmidShare: { index: names.indexOf(name), count: names.length } };
   }
 
   #isFree(cluster: string, vmid: number): boolean {

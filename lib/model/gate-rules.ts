@@ -3,6 +3,8 @@
 export interface GateRule {
   /** A manual failover gets past it, so `doctor` and `audit` try one. */
   readonly allowsManualFailover?: true;
+  /** It passes with time, so any other failed gate is reported in its place. */
+  readonly expires?: true;
   /** It only limits moves: a stopped guest is still started on its own node. */
   readonly allowsStartInPlace?: true;
   /** It is not checked for the start after a node's boot. */
@@ -34,10 +36,10 @@ const RULES = {
   // Automatic actions only.
   auto: { allowsManualFailover: true, allowsStartAfterBoot: true },
   error: { allowsManualFailover: true, isErrorState: true, hasOwnAlert: true, skipsDailyWarning: true },
-  cooldown: RATE_LIMIT,
+  cooldown: { ...RATE_LIMIT, expires: true },
   flapping: { ...RATE_LIMIT, isErrorState: true },
   retry: RATE_LIMIT,
-  limits: RATE_LIMIT,
+  limits: { ...RATE_LIMIT, expires: true },
   battery: { allowsManualFailover: true, allowsStartAfterBoot: true },
   boot: { allowsManualFailover: true, allowsStartAfterBoot: true },
   nodes: { allowsManualFailover: true, allowsStartAfterBoot: true },

@@ -39,12 +39,12 @@ const LINE: Standby = {
 
 test('a standby has one of two vmids in turn, which no copy of any container takes', () => {
   assert.deepEqual(standbyVmids(101).slice(0, 2), [999_100_101, 999_200_101]);
-  assert.equal(standbyVmid(101, []), 999_100_101);
-  assert.equal(standbyVmid(101, [999_100_101]), 999_200_101);
-  assert.equal(standbyVmid(101, [999_200_101]), 999_100_101);
+  assert.equal(standbyVmid({ vmid: 101 }, []), 999_100_101);
+  assert.equal(standbyVmid({ vmid: 101 }, [999_100_101]), 999_200_101);
+  assert.equal(standbyVmid({ vmid: 101 }, [999_200_101]), 999_100_101);
   // Somebody has taken both vmids, or the present standby may not be touched.
-  assert.equal(standbyVmid(101, [999_100_101, 999_200_101]), 999_300_101);
-  assert.equal(standbyVmid(101, standbyVmids(101)), null);
+  assert.equal(standbyVmid({ vmid: 101 }, [999_100_101, 999_200_101]), 999_300_101);
+  assert.equal(standbyVmid({ vmid: 101 }, standbyVmids(101)), null);
   for (const vmid of [...standbyVmids(101), ...standbyVmids(950_000)]) {
     assert.ok(isDrillVmid(vmid));
     assert.equal(derivedIndex(vmid), null);

@@ -21,6 +21,7 @@ import { counted, listed } from '../../util/text.ts';
 import { confirmAtTerminal, planLine, type MoveArgs } from './move.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
+import { blockingGate } from '../../decide/gate.ts';
 
 /** Another run may be restoring. A person waits no longer than an operation does. */
 const MAX_WAIT_MS = 3_600_000;
@@ -100,7 +101,7 @@ interface SkippedGuest {
 }
 
 function skippedGuest({ container, why, gates }: Decision): SkippedGuest {
-  const next = gates.find(({ ok }) => !ok)?.flip ?? null;
+  const next = blockingGate(gates)?.flip ?? null;
   return { container, text: why, ...(next === null ? {} : { next }) };
 }
 

@@ -13,6 +13,7 @@ import { explainDecision } from '../../tell/progress/format.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
+import { blockingGate } from '../../decide/gate.ts';
 
 export interface MoveArgs {
   readonly dryRun: boolean;
@@ -80,7 +81,7 @@ export async function moveGuest(
     throw new BlockedError(
       `${guest.name} ${dryRun ? 'would not be' : 'is not'} failed over: ${decision.why}`,
       {
-        hint: decision.gates.find((g) => !g.ok)?.flip ?? undefined,
+        hint: blockingGate(decision.gates)?.flip ?? undefined,
       },
     );
   if (dryRun) return EXIT.unhealthy;

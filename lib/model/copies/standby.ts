@@ -4,9 +4,11 @@
  * version takes one for a copy of its container.
  */
 import { GuestKind } from '../cluster/guest-kind.ts';
+import type { ProtectedGuest } from '../inventory/inventory.ts';
 import * as z from 'zod';
 import { toDrillRange } from './drill.ts';
 import { parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
+import { ownShareFirst } from '../inventory/vmid-pool.ts';
 
 /** The content of the line in a standby's notes. */
 export const Standby = z.object({
@@ -107,7 +109,19 @@ export function standbyVmids(vmid: number): readonly number[] {
   return Array.from({ length: 9 }, (_, turn) => toDrillRange(vmid + (turn + 1) * STANDBY_STEP));
 }
 
+/** The same in the order in which the guest takes them. */
+export function preferredStandbyVmids({
+  vmid,
+  vmidShare,
+}: Pick<ProtectedGuest, 'vmid' | 'vmidShare'>): readonly number[] {
+  const vmids = standbyVmids(vmid);
+  return ownShareFirst(vmids, vmidShare, (candidate) => vmids.indexOf(candidate));
+}
+
 /** The vmid for the next standby; null: none is free. */
-export function standbyVmid(vmid: number, taken: readonly number[]): number | null {
-  return standbyVmids(vmid).find((id) => !taken.includes(id)) ?? null;
+export function standbyVmid(
+  guest: Pick<ProtectedGuest, 'vmid' | 'vmidShare'>,
+  taken: readonly number[],
+): number | null {
+  return preferredStandbyVmids(guest).find((id) => !taken.includes(id)) ?? null;
 }

@@ -123,6 +123,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     verifyMs: z.number(),
     restart: z.int(),
   }),
+  vmidShare: z.object({ index: z.int(), count: z.int() }).optional(),
   // Journals of an earlier version know no other clusters.
   elsewhere: z
     .record(

@@ -96,3 +96,17 @@ export function* epochsAfter(guest: Owner, highest: number): Generator<number> {
   for (let epoch = highest + 1; epoch <= highest + size; epoch += 1)
     if ((epoch - 1) % size >= first) yield epoch;
 }
+
+/**
+ * Sorts vmids so that guests with the same original vmid prefer different ones. Proxmox VE prunes by vmid, so the backup
+ * job of one node would delete the backups of an equal vmid on another node. `placeOf`: a vmid's place in its series, from 0.
+ */
+export function ownShareFirst(
+  vmids: readonly number[],
+  share: ProtectedGuest['vmidShare'],
+  placeOf: (vmid: number) => number,
+): readonly number[] {
+  if (share === undefined) return vmids;
+  const isOwn = (vmid: number): boolean => placeOf(vmid) % share.count === share.index;
+  return [...vmids.filter(isOwn), ...vmids.filter((vmid) => !isOwn(vmid))];
+}

@@ -16,7 +16,7 @@ import { nodeDownAlert } from './node-down.ts';
 import type { Alert } from './notices.ts';
 import { addTo } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
-import { plainEvidence, stoppingGate } from '../../decide/gate.ts';
+import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
 /** Short trouble of a network ends by itself, so people are only told if it lasts this long. */
@@ -135,7 +135,7 @@ export function errorStateReason(guest: string, error: GuestState['error']): Pic
 function whyBlocked(decision: Decision): AlertReason {
   const { why, gates, verdict } = decision;
   const stuck = stoppingGate(decision);
-  const next = gates.find(({ ok, flip }) => !ok && flip !== null)?.flip ?? null;
+  const next = blockingGate(gates.filter(({ flip }) => flip !== null))?.flip ?? null;
   // The missing permission says nothing about the event, so the event is added.
   const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;

@@ -5,7 +5,7 @@ import type { CopyProof } from '../../decide/copy-proofs.ts';
 import { formatDuration } from '../../util/units.ts';
 import { oneLine } from '../../util/text.ts';
 import type { Event } from '../../model/events.ts';
-import { stoppingGate } from '../../decide/gate.ts';
+import { blockingGate, stoppingGate } from '../../decide/gate.ts';
 
 type Formatters = { readonly [K in Event['kind']]: (event: Extract<Event, { kind: K }>) => string | null };
 
@@ -82,7 +82,7 @@ function formatDecision(decision: Decision): string {
 /** A decision in one sentence, with the next step if there is one. */
 export function decisionLine(decision: Decision): string {
   const text = decisionText(decision);
-  const out = decision.gates.find((gate) => !gate.ok)?.flip;
+  const out = blockingGate(decision.gates)?.flip;
   return oneLine(out === undefined || out === null ? text : `${text} → ${out}`);
 }
 

@@ -1,6 +1,7 @@
 - cron 2
 - run standby
 - expect vmid 999100201 on pve2
+- expect vmid 999200201 on pve1
 - run drill web
 - expect exit 0
 - run drill db

@@ -11,6 +11,7 @@ import type { FindingId } from './facts.ts';
 import { addTo, groupBy } from '../../../util/lists.ts';
 import { ruleOf, type GateName } from '../../../model/gate-rules.ts';
 import type { Verdict } from '../../../model/decision.ts';
+import { blockingGate } from '../../../decide/gate.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
@@ -70,7 +71,7 @@ function expiryWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
 }
 
 function failedGateOf({ decision }: Consequence) {
-  return decision.gates.find(({ ok }) => !ok);
+  return blockingGate(decision.gates);
 }
 
 function groupText(

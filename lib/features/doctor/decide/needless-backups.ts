@@ -1,6 +1,6 @@
 /** Finds copies that a backup job over all guests backs up needlessly: waiting standbys, and copies that tests make. Pure. */
 import { drillVmid } from '../../../model/copies/drill.ts';
-import { standbyVmids } from '../../../model/copies/standby.ts';
+import { preferredStandbyVmids, standbyVmids } from '../../../model/copies/standby.ts';
 import type { BackupJob } from '../../../model/cluster/storage.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -26,7 +26,7 @@ export function exclusionsForJob(
   const standbys = containers
     // Where nobody knows which copy is the current one, it may be any of them.
     .filter(({ guest, at }) => guest.standby !== undefined && at !== null)
-    .flatMap(({ guest }) => standbyVmids(guest.vmid).slice(0, 2))
+    .flatMap(({ guest }) => preferredStandbyVmids(guest).slice(0, 2))
     .filter((vmid) => !inService.includes(vmid));
   const tests = containers.flatMap(({ guest, isProtected }) =>
     isProtected ? (drillVmid(guest.vmid, []) ?? []) : [],

@@ -27,7 +27,7 @@ export async function planStandby(
   given: ProtectedGuest,
   { target }: { readonly target: Target },
 ): Promise<StandbyPlan> {
-  const { name, vmid } = given;
+  const { name } = given;
   const original = await observeSideCopySource(context, given, undefined);
   const { observation, current, backup, config } = original;
   const own = (observation.clusters[target.cluster]?.details ?? []).flatMap(({ standby, protection }) =>
@@ -56,7 +56,7 @@ export async function planStandby(
     refusal: `${name} gets no standby`,
     guest,
     bars,
-    vmidOf: (taken) => standbyVmid(vmid, taken),
+    vmidOf: (taken) => standbyVmid(given, taken),
     // A refresh needs room for two standbys. One that could never be refreshed would soon be worth nothing.
     roomProblem: (input, to) => capacityProblem(input, to, there.length === 0 ? 2 : 1),
     only: target,

@@ -1,0 +1,18 @@
+- cron
+- run failover web --planned
+- expect running web on pve2
+- break web
+- cron 4
+- run status
+- expect said /the cooldown is/
+- unmount nas on pve1
+- cron 2
+- run status
+- expect said /see the backup storage nas/
+- expect not said /the cooldown is/
+- kill pve1
+- cron
+- run status
+- expect said /attic can.t be seen/
+- expect not said /the cooldown is/
+- expect running web on pve2

@@ -1,0 +1,13 @@
+- cron
+- run failover web --planned
+- run failover db --planned
+- expect recorded web as 10000201 on pve2
+- expect recorded db as 20000201 on pve1
+- cron
+- expect exit 0
+- run failback web
+- run failback db
+- expect recorded web as 201 on pve1
+- expect recorded db as 201 on pve2
+- expect answers web
+- expect answers db
