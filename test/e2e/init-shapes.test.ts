@@ -45,8 +45,7 @@ describe('init against the lab', { skip: process.platform !== 'linux' && 'only L
       const nodes = shape.standalone ? ['pve1', 'pve2'] : ['pve1'];
       for (const node of nodes)
         await ok('init', '--endpoint', `https://127.0.0.1:${running.ports[node]}`, ...known);
-      // Only clusters have the virtual machine.
-      const guests = shape.standalone ? 4 : 5;
+      const guests = 5;
       assert.match(await ok('validate'), new RegExp(`${guests} guests`));
       assert.equal((await ok('check')).match(/ healthy /g)?.length, guests);
       const { stdout, code } = await run('doctor');

@@ -96,7 +96,7 @@ test('a lab of another kind gets an inventory beside the one that is there, unle
   assert.deepEqual([ground(null).shape, topologyIn('')], [DEFAULT_TOPOLOGY, DEFAULT_TOPOLOGY]);
 });
 
-test('stand-alone nodes: each its own lab, one storage, and two copies are seen wherever they run', async (t) => {
+test('stand-alone nodes: each its own lab, shared storages, and two copies are seen wherever they run', async (t) => {
   const clock = new VirtualClock();
   const worlds = exampleWorlds({
     portBase: 18_000,
@@ -106,10 +106,10 @@ test('stand-alone nodes: each its own lab, one storage, and two copies are seen 
   const lab = openLabs(worlds, { clock, randomHex: countingHex(), speed: 1 });
   t.after(() => lab.close());
   const runs = (): string[] => lab.running().map(({ node, vmid }) => `${node}/${vmid}`);
-  assert.deepEqual(runs(), ['pve1/101', 'pve1/102', 'pve2/103', 'pve2/104']);
-  assert.equal(lab.status().backups.length, 8);
+  assert.deepEqual(runs(), ['pve1/101', 'pve1/102', 'pve1/105', 'pve2/101', 'pve2/102']);
+  assert.equal(lab.status().backups.length, 10);
   lab.kill('pve1');
-  assert.deepEqual(runs(), ['pve2/103', 'pve2/104']);
+  assert.deepEqual(runs(), ['pve2/101', 'pve2/102']);
   assert.deepEqual(
     lab.nodeStatus().map(({ name, power, quorate }) => [name, power, quorate]),
     [
@@ -117,13 +117,13 @@ test('stand-alone nodes: each its own lab, one storage, and two copies are seen 
       ['pve2', 'on', true],
     ],
   );
-  const archive = lab.status().backups.find(({ vmid }) => vmid === 101)?.volid ?? '';
-  const { output } = await clock.run(lab.pct('pve2', ['restore', '101', archive, '--storage', 'local']));
+  const archive = lab.status().backups.find(({ vmid, volid }) => vmid === 101 && volid.startsWith('nas-pve1:'))?.volid ?? '';
+  const { output } = await clock.run(lab.pct('pve2', ['restore', '111', archive, '--storage', 'local']));
   assert.match(output, /restoring/);
-  await clock.run(lab.startByHand(101, 'pve2'));
+  await clock.run(lab.startByHand(111, 'pve2'));
   assert.equal(lab.violations.length, 0);
   lab.revive('pve1');
   await clock.advance(20_000);
   await clock.run(lab.startByHand(101, 'pve1'));
-  assert.match(lab.violations[0]?.text ?? '', /two copies of dns .*: CT 101 on pve1 and CT 101 on pve2/);
+  assert.match(lab.violations[0]?.text ?? '', /two copies of dns .*: CT 101 on pve1 and CT 111 on pve2/);
 });

@@ -95,9 +95,8 @@ function meantToRun({ containers }: RandomWorld, stage: Stage, steps: readonly s
 
 /** Checks that every container runs at most once and nothing is left over. */
 function theEnd(world: RandomWorld, stage: Stage, truth: Truth): void {
-  const status = stage.lab.status();
   for (const { name } of world.containers) {
-    const copies = status.containers.filter((c) => c.hostname === name);
+    const copies = stage.labs.containers().filter((c) => c.hostname === name);
     assert.ok(copies.length > 0, `2: no copy of ${name} is left`);
     const running = copies.filter((c) => c.state === 'running');
     assert.ok(running.length <= 1, `1: ${running.length} copies of ${name} run`);

@@ -43,6 +43,8 @@ export interface Stories {
   /** `import.meta.url` of the test file. */
   readonly file: string;
   readonly title: string;
+  /** Default: one cluster. */
+  readonly worlds?: fc.Arbitrary<RandomWorld>;
   readonly steps: fc.Arbitrary<string[]>;
   /** The stories of every run, which are always the same: `runs` for each of the seeds. */
   readonly fixed: { readonly seeds: readonly number[]; readonly runs: number };
@@ -60,7 +62,7 @@ function storyOf(world: RandomWorld, steps: readonly string[]): string[] {
 async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Sums> {
   const sums = { ...NONE };
   const result = await fc.check(
-    fc.asyncProperty(fc.record({ world: randomWorld, steps: stories.steps }), async ({ world, steps }) => {
+    fc.asyncProperty(fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }), async ({ world, steps }) => {
       const told = { ...(await playRandom(world, storyOf(world, steps))), runs: 1 };
       for (const key of KEYS) sums[key] += told[key];
     }),

@@ -5,6 +5,7 @@ import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { Operation } from '../../lib/model/operation.ts';
 import type { Stage } from '../scenarios/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
+import { archiveOf } from '../../lib/model/cluster/volid.ts';
 
 /** A copy that answers, from when until when. */
 interface Up {
@@ -28,7 +29,7 @@ export class Truth {
   constructor(stage: Stage, world: RandomWorld) {
     this.#stage = stage;
     this.#world = world;
-    stage.lab.onChange(() => this.#look());
+    for (const lab of stage.labs.all) lab.onChange(() => this.#look());
     this.#look();
   }
 
@@ -76,14 +77,14 @@ export class Truth {
    * the RPO.
    */
   #restores(): void {
-    const { calls } = this.#stage.lab;
+    const { calls } = this.#stage.labs;
     for (const call of calls.slice(this.#calls)) {
       const match = /^POST \/nodes\/\S+\/(?:lxc|qemu) vmid=(\d+) (?:ostemplate|archive)=(\S+) .* 200$/.exec(
         call,
       );
       // A rehearsal restores any container's backup to its own container.
       if (match === null || isDrillVmid(Number(match[1]))) continue;
-      const archive = this.#stage.lab.status().backups.find((b) => b.volid === match[2]);
+      const archive = this.#stage.labs.backups().find((b) => archiveOf(b.volid) === archiveOf(match[2] ?? ''));
       if (archive === undefined) continue;
       const age = this.#stage.clock.now() - archive.at;
       // The vmid of a former standby has the same last digits, too.
@@ -116,7 +117,7 @@ export class Truth {
   #look(): void {
     const now = this.#stage.clock.now();
     const up = new Set(
-      this.#stage.lab
+      this.#stage.labs
         .running()
         .filter((copy) => copy.services.every((service) => service.up))
         .map((copy) => `${copy.node}/${copy.vmid}`),

@@ -36,7 +36,7 @@ export function exampleInventory(
   const plug = (node: string): string => `http://${HOST}:${ports.plugs}/plug/${node}/relay`;
   return `# yaml-language-server: $schema=../schema.json
 #
-# The inventory of the simulated ${alone === undefined ? 'cluster' : `node ${alone}`}: ${describeTopology(shape)}, four containers${alone === undefined ? ', a virtual machine' : ''}, one ${backups} for the backups.
+# The inventory of the simulated ${alone === undefined ? 'cluster' : `node ${alone}`}: ${describeTopology(shape)}, four containers, a virtual machine, one ${backups} for the backups.
 # Start ${alone === undefined ? 'the cluster' : 'all nodes'} with \`proxwarden lab up${topologyFlags(shape)}\`, then use this folder with \`--inventory\`. It is a real
 # inventory: yours looks the same, with your own addresses. A change to it is made by pull request.
 
@@ -81,7 +81,7 @@ defaults:
   serviceGrace: 0s # how long a service that fails may still come back by itself; 2m is usual
   nodeGrace: 0s # the same for a node that has fallen silent; 2m is usual
   backup:
-    storage: ${backupStorage(shape)}
+    storage: ${backupStorage(shape, alone)}${alone === undefined ? '' : ' # one for each node: Proxmox VE prunes by vmid, and the nodes have equal ones'}
     maxAge: 24h # the most data, in time, that may be lost without a person's consent
     beforeFailover: when-source-alive # a service that fails on a living node is backed up afresh and moved with that
   failover:
@@ -99,11 +99,12 @@ defaults:
 # Brakes for a bad day; 6 an hour are usual.
 limits: { failoversPerRun: 3, failoversPerHour: 30 }
 
-containers:${containers(ports, shape, alone)}${alone === undefined ? guests(ports, shape) : ''}`;
+containers:${containers(ports, shape, alone)}${guests(ports, shape, alone)}`;
 }
 
 /** The virtual machine's part of the inventory. */
-function guests(ports: ExamplePorts, shape: Topology): string {
+function guests(ports: ExamplePorts, shape: Topology, alone: string | undefined): string {
+  if (alone !== undefined && placeOf('homeassistant', shape).home !== alone) return '';
   return `
 # Containers and virtual machines can both stand under \`guests\`, which means the same as \`containers\`.
 guests:
@@ -111,7 +112,7 @@ guests:
   homeassistant:
     vmid: 105
     priority: 4
-    nodes: [${targetsOf('homeassistant', shape, undefined)}]
+    nodes: [${targetsOf('homeassistant', shape, alone)}]
     checks:
       - http: http://${HOST}:${ports.homeassistant}/
 `;
@@ -152,7 +153,7 @@ function containers(ports: ExamplePorts, shape: Topology, alone: string | undefi
 `,
     db: `  # The database: a port that accepts connections. Give such checks some time.
   db:
-    vmid: 103
+    vmid: ${placeOf('db', shape).vmid}
     priority: 2
     nodes: [${targets('db')}]
     checks:
@@ -170,7 +171,7 @@ function containers(ports: ExamplePorts, shape: Topology, alone: string | undefi
 `,
     wiki: `  # Only watched: its state is shown and told, but it is never touched. A good way to begin.
   wiki:
-    vmid: 104
+    vmid: ${placeOf('wiki', shape).vmid}
     mode: observe # protect is the default, off ignores it
     nodes: [${targets('wiki')}]
     checks:

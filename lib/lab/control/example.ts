@@ -79,14 +79,23 @@ const HOMES = {
 } as const;
 export type ExampleName = keyof typeof HOMES;
 
-export function placeOf(
-  name: ExampleName,
-  shape: Topology,
-): { readonly vmid: number; readonly home: string; readonly targets: readonly string[] } {
+/** Every stand-alone node numbers its guests from the start, so they share vmids. */
+const STANDALONE_VMIDS: Partial<Record<ExampleName, number>> = { db: 101, wiki: 102 };
+
+export interface Place {
+  readonly vmid: number;
+  /** The end of its address and of its MAC address, which no other guest has. */
+  readonly host: number;
+  readonly home: string;
+  readonly targets: readonly string[];
+}
+
+export function placeOf(name: ExampleName, shape: Topology): Place {
   const { vmid, home, targets } = HOMES[name];
   const nodes = nodeNames(shape);
   return {
-    vmid,
+    vmid: (shape.standalone ? STANDALONE_VMIDS[name] : undefined) ?? vmid,
+    host: vmid,
     home: nodes.includes(home) ? home : 'pve2',
     targets: [...targets, ...(name === 'wiki' ? [] : nodes.slice(3))].filter((node) => nodes.includes(node)),
   };
@@ -126,7 +135,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
   const containers = all
     .map(([name, diskMiB, services, own]) => {
       const place = placeOf(name, shape);
-      const ip = ownAddress(portBase, place.vmid);
+      const ip = ownAddress(portBase, place.host);
       const guest = container(name, place, diskMiB);
       if (ip === null) return { ...guest, services };
       // There are two routers, because one canary would not be enough.
@@ -134,16 +143,16 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
       return { ...guest, ip: `${ip}/24`, gateway, services: [...services, { ...own, host: ip }] };
     })
     .filter(({ node }) => here(node))
-    // ProxWarden starts the containers of stand-alone nodes (autostart: proxwarden).
+    // ProxWarden starts the guests of stand-alone nodes (autostart: proxwarden).
     .map((guest) => ({ ...guest, onboot: alone === undefined }));
   const vm = placeOf('homeassistant', shape);
-  const address = ownAddress(portBase, vm.vmid);
-  // A virtual machine moves only within its cluster.
+  const address = ownAddress(portBase, vm.host);
   const vms: readonly VmSpec[] =
-    alone === undefined
+    here(vm.home)
       ? [
           {
             ...container('homeassistant', vm, 256),
+            onboot: alone === undefined,
             agent: true,
             bootSeconds: 8,
             ...(address === null ? {} : { ip: `${address}/24` }),
@@ -154,7 +163,7 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
           },
         ]
       : [];
-  const backups = backupStorage(shape);
+  const backups = backupStorage(shape, alone);
   const storages: readonly StorageSpec[] = [
     {
       id: 'local',
@@ -163,17 +172,17 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
       content: ['rootdir', 'images', 'vztmpl'],
       sizeMiB: 20_480,
     },
-    {
-      id: backups,
+    ...(alone === undefined ? [backups] : nodeNames(shape).map((node) => backupStorage(shape, node))).map((id): StorageSpec => ({
+      id,
       type: shape.pbs ? 'pbs' : 'dir',
-      path: `/mnt/pve/${backups}`,
+      path: `/mnt/pve/${id}`,
       content: ['backup'],
       shared: true,
       sizeMiB: 102_400,
       server: backupServerAddress(portBase) ?? HOST,
       // Stand-alone nodes know nothing of each other, but see the same backups.
-      ...(alone === undefined ? {} : { export: backups }),
-    },
+      ...(alone === undefined ? {} : { export: id }),
+    })),
   ];
   return {
     cluster: alone === undefined ? 'home' : null,
@@ -200,13 +209,14 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
   };
 }
 
-export function backupStorage({ pbs }: Topology): string {
-  return pbs ? 'pbs' : 'nas';
+/** Each stand-alone node has a dedicated storage, because Proxmox VE prunes by vmid. */
+export function backupStorage({ pbs }: Topology, alone: string | undefined): string {
+  return `${pbs ? 'pbs' : 'nas'}${alone === undefined ? '' : `-${alone}`}`;
 }
 
 function container(
   hostname: string,
-  { vmid, home: node }: { readonly vmid: number; readonly home: string },
+  { vmid, host, home: node }: Place,
   diskMiB: number,
 ): ContainerSpec {
   return {
@@ -218,7 +228,7 @@ function container(
     memoryMiB: 512,
     diskMiB,
     storage: 'local',
-    mac: `BC:24:11:00:01:${(vmid - 100).toString(16).padStart(2, '0').toUpperCase()}`,
+    mac: `BC:24:11:00:01:${(host - 100).toString(16).padStart(2, '0').toUpperCase()}`,
   };
 }
 

@@ -54,7 +54,8 @@ export function putConfigBack({ lab, log, folder }: Stage): void {
   lab.writeConfig(path, readFileSync(join(folder, file), 'utf8'));
 }
 
-export function reach({ lab }: Stage, how = '', storage = '', node = ''): void {
+export function reach(stage: Stage, how = '', storage = '', node = ''): void {
+  const lab = node === '' ? stage.lab : stage.labs.of(node);
   if (how === 'mount') lab.mount(storage, node === '' ? undefined : node);
   else lab.unmount(storage, node === '' ? undefined : node);
 }

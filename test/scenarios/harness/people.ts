@@ -7,9 +7,9 @@ import { FailedError } from '../../../lib/util/errors.ts';
 import type { Stage } from './stage.ts';
 
 /** The running copy of a container on a reachable node, or undefined. */
-function running({ lab }: Stage, name: string) {
-  const at = lab.running().find((copy) => copy.hostname === name);
-  return at !== undefined && reachable(lab, at.node) ? at : undefined;
+function running({ labs }: Stage, name: string) {
+  const at = labs.running().find((copy) => copy.hostname === name);
+  return at !== undefined && reachable(labs.of(at.node), at.node) ? at : undefined;
 }
 
 function reachable(lab: Stage['lab'], node: string): boolean {
@@ -19,33 +19,34 @@ function reachable(lab: Stage['lab'], node: string): boolean {
 
 /** A container ends by itself. */
 export function crashOf(stage: Stage, name = ''): void {
-  const copy = stage.lab.running().find((runningCopy) => runningCopy.hostname === name);
-  if (copy !== undefined && stage.lab.status().containers.some((c) => c.vmid === copy.vmid))
-    stage.lab.crash(copy.vmid);
+  const copy = stage.labs.running().find((runningCopy) => runningCopy.hostname === name);
+  if (copy === undefined) return;
+  const lab = stage.labs.of(copy.node);
+  if (lab.status().containers.some((c) => c.vmid === copy.vmid)) lab.crash(copy.vmid);
 }
 
 /** Stops the running copy, unless another operation is working on it. */
 export async function stopOf(stage: Stage, name = ''): Promise<void> {
   const copy = running(stage, name);
   if (copy === undefined) return;
-  const locked = stage.lab.status().containers.some((c) => c.vmid === copy.vmid && c.node === copy.node);
-  if (locked) await tried(stage.lab.stopByHand(copy.vmid));
+  const locked = stage.labs.containers().some((c) => c.vmid === copy.vmid && c.node === copy.node);
+  if (locked) await tried(stage.labs.of(copy.node).stopByHand(copy.vmid));
 }
 
 /** Starts a container that has only one copy, if that is on a node with quorum. */
 export async function startOf(stage: Stage, name = ''): Promise<void> {
-  const copies = stage.lab.status().containers.filter((guest) => guest.hostname === name);
+  const copies = stage.labs.containers().filter((guest) => guest.hostname === name);
   const [only, second] = copies;
   if (only === undefined || second !== undefined || only.state !== 'stopped') return;
-  const node = stage.lab.status().nodes.find((nodeStatus) => nodeStatus.name === only.node);
-  if (node?.quorate !== true || !reachable(stage.lab, only.node)) return;
-  await tried(stage.lab.startByHand(only.vmid));
+  const node = stage.labs.nodes().find((nodeStatus) => nodeStatus.name === only.node);
+  if (node?.quorate !== true || !reachable(stage.labs.of(only.node), only.node)) return;
+  await tried(stage.labs.of(only.node).startByHand(only.vmid));
 }
 
 /** Proxmox's own job begins to back up all copies of a container, including stopped ones. */
-export async function saveOf({ lab }: Stage, name = ''): Promise<void> {
-  for (const { node, vmid } of copiesOf(lab, name))
-    await lab
+export async function saveOf({ labs }: Stage, name = ''): Promise<void> {
+  for (const { node, vmid } of copiesOf(labs, name))
+    await labs.of(node)
       .admin('POST', `/nodes/${node}/vzdump`, [
         `vmid=${vmid}`,
         'storage=nas',
@@ -57,22 +58,22 @@ export async function saveOf({ lab }: Stage, name = ''): Promise<void> {
 }
 
 /** Kills the workers of a container's backups, so that they clean nothing up. */
-export function deathOfSave({ lab }: Stage, name = ''): void {
-  for (const { vmid } of copiesOf(lab, name)) lab.killWorker('vzdump', vmid);
+export function deathOfSave({ labs }: Stage, name = ''): void {
+  for (const { node, vmid } of copiesOf(labs, name)) labs.of(node).killWorker('vzdump', vmid);
 }
 
 /** Makes the QEMU of a virtual machine stop answering. Does nothing to containers. */
-export function hangOf({ lab }: Stage, name = ''): void {
-  for (const { vmid, type } of copiesOf(lab, name)) if (type === 'qemu') lab.hangVm(vmid);
+export function hangOf({ labs }: Stage, name = ''): void {
+  for (const { node, vmid, type } of copiesOf(labs, name)) if (type === 'qemu') labs.of(node).hangVm(vmid);
 }
 
-function copiesOf(lab: Stage['lab'], name: string) {
-  return lab.status().containers.filter((guest) => guest.hostname === name);
+function copiesOf(labs: Stage['labs'], name: string) {
+  return labs.containers().filter((guest) => guest.hostname === name);
 }
 
 /** Confirms that a node is off, after somebody has looked. */
 export async function wordOf(stage: Stage, node = ''): Promise<void> {
-  if (stage.lab.status().nodes.find((nodeStatus) => nodeStatus.name === node)?.power !== 'off') return;
+  if (stage.labs.nodes().find((nodeStatus) => nodeStatus.name === node)?.power !== 'off') return;
   await stage.command(['fence', 'confirm', node]);
 }
 

@@ -1,0 +1,93 @@
+/** Random worlds of two stand-alone nodes, whose containers and virtual machines have equal vmids. */
+import * as fc from 'fast-check';
+import { stringify } from 'yaml';
+import { WorldFile } from '../scenarios/harness/world.ts';
+import { NAMES, type RandomWorld } from './worlds.ts';
+
+interface Draw {
+  /** For each guest, whether it is a virtual machine. The guests alternate between the nodes. */
+  readonly isVm: readonly boolean[];
+  readonly standby: boolean;
+  readonly threshold: number;
+  readonly restart: 0 | 1;
+}
+
+/** The nodes differ in all that the inventory names per node. Each calls its own backup storage `nas`. */
+const SITES = [
+  { cluster: 'attic', node: 'pve1', storage: 'local', endpoint: 'https://10.0.0.11:8006' },
+  { cluster: 'cellar', node: 'pve2', storage: 'tank', endpoint: 'https://10.0.1.11:8006' },
+] as const;
+type Site = (typeof SITES)[number];
+
+/** Only an operator proves that a node is off, and the inventory accepts no risk, so two copies never run. */
+export const standaloneWorld: fc.Arbitrary<RandomWorld> = fc
+  .record({
+    isVm: fc.array(fc.constantFrom(true, true, false), { minLength: 2, maxLength: NAMES.length }),
+    standby: fc.boolean(),
+    threshold: fc.integer({ min: 1, max: 3 }),
+    restart: fc.constantFrom<0 | 1>(1, 0),
+  })
+  .map(build);
+
+function build(drawn: Draw): RandomWorld {
+  const [attic, cellar] = SITES;
+  const guests = drawn.isVm.map((isVm, index) => ({
+    vmid: 101 + Math.floor(index / 2),
+    name: NAMES[index] ?? 'more',
+    node: (index % 2 === 0 ? attic : cellar).node,
+    host: `10.0.0.${101 + index}`,
+    isVm,
+  }));
+  const guestsOn = (site: Site): typeof guests => guests.filter(({ node }) => node === site.node);
+  const worldOf = (site: Site, other: Site): Record<string, unknown> => {
+    const ofKind = (wantsVm: boolean): Record<string, unknown>[] =>
+      guestsOn(site)
+        .filter(({ isVm }) => isVm === wantsVm)
+        .map(({ vmid, name, node, host }) => ({ vmid, name, node, storage: site.storage, onboot: false, serves: [`http ${host}:80`] }));
+    return {
+      cluster: null,
+      nodes: [site.node],
+      storages: [
+        { id: site.storage, content: ['rootdir', 'images'] },
+        { id: 'nas', content: ['backup'], shared: true, export: site.cluster },
+        { id: 'nas-other', content: ['backup'], shared: true, export: other.cluster },
+      ],
+      containers: ofKind(false),
+      vms: ofKind(true).map((vm) => ({ ...vm, agent: true, bootSeconds: 20 })),
+      backups: guestsOn(site).map(({ vmid }) => ({ vmid, age: '4h' })),
+      drills: true,
+    };
+  };
+  const inventoryOf = (site: Site, other: Site): string =>
+    stringify({
+      cluster: site.cluster,
+      api: { endpoints: [site.endpoint], token: 'env:PROXWARDEN_TOKEN' },
+      canaries: ['tcp:10.0.0.1:53', 'tcp:10.0.0.9:8007'],
+      nodes: { [site.node]: { fence: ['manual'] } },
+      ...(site === attic ? { limits: { failoversPerRun: 3 } } : {}),
+      defaults: {
+        failureThreshold: drawn.threshold,
+        nodes: [`${other.cluster}/${other.node}`, site.node],
+        ...(drawn.standby ? { standby: { node: `${other.cluster}/${other.node}` } } : {}),
+        backup: { storage: 'nas', storageIn: { [other.cluster]: 'nas-other' } },
+        failover: {
+          auto: true,
+          autostart: 'proxwarden',
+          restoreStorage: site.storage,
+          restoreStorageIn: { [other.cluster]: other.storage },
+          restart: drawn.restart,
+          cooldown: '10m',
+        },
+      },
+      guests: Object.fromEntries(
+        guestsOn(site).map(({ vmid, name, host }) => [name, { vmid, checks: [{ http: `http://${host}/` }] }]),
+      ),
+    });
+  return {
+    world: WorldFile.parse({ ...worldOf(attic, cellar), others: { cellar: worldOf(cellar, attic) } }),
+    inventory: `${inventoryOf(attic, cellar)}---\n${inventoryOf(cellar, attic)}`,
+    nodes: SITES.map(({ node }) => node),
+    containers: guests,
+    prepared: drawn.standby ? ['wait 1m'] : [],
+  };
+}

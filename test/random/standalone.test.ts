@@ -1,0 +1,20 @@
+/**
+ * Plays the random stories of random.test.ts on two stand-alone nodes, with containers and virtual machines.
+ * `STANDALONE_RUNS=100 npm test -- random/standalone` plays that many new ones.
+ */
+import { randomSteps } from './acts.ts';
+import { standaloneWorld } from './standalone-worlds.ts';
+import { tellStories } from './stories.ts';
+
+tellStories({
+  file: import.meta.url,
+  title: 'on two stand-alone nodes, no rule is broken and no guest is lost',
+  worlds: standaloneWorld,
+  // Proxmox VE migrates only within a cluster.
+  steps: randomSteps.map((steps) => steps.filter((step) => !step.includes('migration of'))),
+  fixed: { seeds: [1, 2], runs: 2 },
+  variable: 'STANDALONE',
+  words: 'random/standalone',
+  told: (all) =>
+    `random stories on stand-alone nodes: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done, ${all.standbys} of them by a standby`,
+});
