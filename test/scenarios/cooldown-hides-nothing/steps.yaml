@@ -5,10 +5,10 @@
 - cron 4
 - run status
 - expect said /the cooldown is/
-- unmount nas on pve1
+- run maintenance --node attic/pve1 --for 30m
 - cron 2
 - run status
-- expect said /see the backup storage nas/
+- expect said /no node can take it/
 - expect not said /the cooldown is/
 - kill pve1
 - cron
