@@ -33,6 +33,7 @@ import type { ReconcileFinding } from './original/finding.ts';
 import { watchPlugs } from './fence/watch-plugs.ts';
 import { internalProblem, visibilityProblems, type PollProblem } from '../decide/view-problems.ts';
 import { outdatedGate } from '../decide/copies/outdated-view.ts';
+import { rememberReplicas } from './run/remember-replicas.ts';
 import { saveConfigs } from './run/save-configs.ts';
 import { checkPairs } from './fence/check-pairs.ts';
 
@@ -116,6 +117,7 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
   const visible = Object.values(clusters).flatMap((view) => (view.via === null ? [] : [view.cluster]));
   if (!options.dryRun) {
     await saveConfigs(context, last.observation);
+    await rememberReplicas(context, last.observation);
     await checkJobCoverage(context, new Set(visible));
     // Uses the first look: a second one, if there was one, was made after the actions.
     const later = busyGuests(context);

@@ -1,5 +1,6 @@
 /** The gates of a failover, beyond those that every action has to pass. Pure. */
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
+import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { knownMacs } from './backups/identity.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -211,7 +212,8 @@ export function backupGate(
       ? `${chosen.storage} does not list it any more, and the standby was made of it before`
       : choice.doubt;
   const lost = `${chosen.volid}, ${backupAgeText(chosen, rules)}: what was written since is lost${choice.isEarlier === true ? `; ${guestLabel(current)} was restored from it, and has no usable backup of its own` : ''}`;
-  return { choice, gate: pass('backup', doubt === null ? lost : `${lost}; ${doubt}`) };
+  const replica = newerReplicaText(rememberedReplicas(input.state, current), current, chosen.at);
+  return { choice, gate: pass('backup', [lost, doubt, replica].filter((part) => part !== null).join('; ')) };
 }
 
 /** Whether there is a backup is not known, so each run asks again. */

@@ -1,4 +1,5 @@
 import { archiveVolid } from './storage/names.ts';
+import { replicationJobs } from './storage/replication.ts';
 import { changedConfig, formatConfig, formatNet, formatSize, sizeMiB } from './guests/config.ts';
 import { KINDS, type Kind } from './guests/kind.ts';
 import { isCdrom, isDrive, snippetsIn, volumeIn } from './guests/vm-disks.ts';
@@ -26,7 +27,7 @@ function addGuest(world: World, spec: GuestSpec): void {
     named === ''
       ? storages.nextVolid(storage, spec.node, spec.vmid, { kind: spec.kind, sizeMiB: size })
       : named;
-  storages.addDisk({
+  const volume = {
     volid,
     storage: storage.id,
     node: storages.placeOf(storage, spec.node),
@@ -34,7 +35,8 @@ function addGuest(world: World, spec: GuestSpec): void {
     sizeMiB: size,
     ctime: core.seconds() - 86_400,
     content: contentOf(spec),
-  });
+  };
+  storages.addDisk(volume);
   const disk = `${volid},size=${formatSize(size)}`;
   const values = new Map<string, string>(
     spec.kind === 'lxc' ? containerValues(spec, disk) : vmValues(spec, disk),
@@ -51,6 +53,9 @@ function addGuest(world: World, spec: GuestSpec): void {
   const config = changedConfig({ description: '', values }, new Map(), spec.description ?? '');
   // If the folder already has a config of the guest, a stopped lab is started again, and its state goes on.
   if (cfs.find(spec.vmid) === null) cfs.write(spec.node, spec.vmid, formatConfig(config), spec.kind);
+  if (world.spec.replicas?.includes(spec.vmid) === true)
+    for (const { guest, target } of replicationJobs(world))
+      if (guest === spec.vmid) storages.addDisk({ ...volume, node: target });
   if (spec.running === true) guests.began(spec.node, spec.vmid, '', { at: core.now() - 86_400_000 });
 }
 

@@ -237,6 +237,8 @@ export interface WorldSpec {
   readonly pools?: readonly string[];
   /** The vmids that have a storage replication job. */
   readonly replicated?: readonly number[];
+  /** Those of them whose job has run: their target has a replica, synchronized at the last half hour. */
+  readonly replicas?: readonly number[];
   readonly tokens: readonly TokenSpec[];
   readonly users?: readonly UserSpec[];
   /** The speed of vzdump and restore in MiB per second. Default 100. */

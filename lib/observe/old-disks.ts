@@ -6,6 +6,7 @@ import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
 import { assess } from '../decide/decide.ts';
 import type { Observation } from '../model/cluster/observation.ts';
+import type { ReplicationJob } from '../model/cluster/replication.ts';
 import type { Volume } from '../model/cluster/storage.ts';
 import { heldAt, type Privileges } from '../model/cluster/privileges.ts';
 import { oldDisks, type OldDisk } from '../decide/leftovers/old-disks.ts';
@@ -40,10 +41,13 @@ export async function readOldDisks(
   const problems: string[] = [];
   const limit = pLimit(CONCURRENCY);
   const privileges = new Map<string, Privileges>();
-  for (const { cluster, via } of Object.values(observation.clusters)) {
+  const jobs = new Map<string, ReplicationJob[]>();
+  for (const { cluster, via, standalone } of Object.values(observation.clusters)) {
     const api = apis.get(cluster);
-    if (api !== undefined && via !== null)
-      privileges.set(cluster, await readPrivileges(api, problems, signal));
+    if (api === undefined || via === null) continue;
+    privileges.set(cluster, await readPrivileges(api, problems, signal));
+    // Without the jobs a replica would pass for an orphaned disk, so this read must not fail.
+    if (!standalone) jobs.set(cluster, await api.inspect.replicationJobs({ signal }));
   }
   /** vmids whose disks the token may not see, each with a storage where this was noticed. */
   const hidden = new Map<number, { readonly storage: string; readonly type: GuestKind }>();
@@ -97,7 +101,7 @@ export async function readOldDisks(
           ),
         ),
       );
-      disks.push(...oldDisks(guest, view, copies, lists.flat()));
+      disks.push(...oldDisks(guest, view, copies, lists.flat(), jobs.get(view.cluster) ?? []));
     }
   }
   const unseen = [...hidden].toSorted(([a], [b]) => a - b);

@@ -78,6 +78,7 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
   [/^\/cluster\/ha\/rules$/, (data) => schemas.HaRulesReply.parse(data)],
   [/^\/cluster\/backup\/[^/]+\/included_volumes$/, (data) => inspect.IncludedVolumesReply.parse(data)],
   [/^\/cluster\/replication$/, (data) => inspect.ReplicationReply.parse(data)],
+  [/^\/nodes\/[^/]+\/replication$/, (data) => inspect.ReplicationStatusReply.parse(data)],
   [/^\/cluster\/ha\/groups$/, (data) => schemas.HaGroupsReply.parse(data)],
   [
     /^\/cluster\/ha\/status\/current$/,

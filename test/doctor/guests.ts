@@ -81,6 +81,7 @@ export const GUESTS: readonly Fault[] = [
       }),
     'unlisted',
   ],
+  ['replica-newer', (p) => void (p.world = { ...p.world, replicated: [101], replicas: [101] }), 'replicated'],
   ['replicated', (p) => void (p.world = { ...p.world, replicated: [101] })],
   [
     'disk-shared',

@@ -139,7 +139,8 @@ const UNRECORDED: Readonly<Record<string, unknown>> = {
   'GET /cluster/ha/rules': [
     { rule: 'pw', type: 'node-affinity', nodes: 'pve1,pve2', resources: 'ct:101', strict: 1 },
   ],
-  'GET /cluster/replication': [{ id: '101-0', guest: 101, disable: 0 }],
+  'GET /cluster/replication': [{ id: '101-0', guest: 101, target: 'pve2', disable: 0 }],
+  'GET /nodes/pve1/replication': [{ id: '101-0', guest: 101, target: 'pve2', last_sync: 1_798_224_351 }],
   'GET /cluster/config/qdevice': { Model: 'Net', State: 'Connected', 'QNetd host': '10.0.0.9:5403' },
 };
 

@@ -56,7 +56,7 @@ const evidence: Lists = {
   disks: [schemas.VolumesReply, { volid: 'local:vm-101-disk-0', content: 'images', vmid: 101, size: 1 }],
   jobs: [doctor.BackupJobsReply, { id: 'a', enabled: 1, vmid: '1', 'prune-backups': 'keep-all=1' }],
   storages: [doctor.StorageDefinitionsReply, { storage: 'nas', type: 'nfs', shared: 1, disable: 0 }],
-  'replication jobs': [doctor.ReplicationReply, { guest: 101, disable: 0 }],
+  'replication jobs': [doctor.ReplicationReply, { id: '101-0', guest: 101, target: 'pve2', disable: 0 }],
   users: [doctor.UsersReply, { userid: 'a@pve', tokens: [{ tokenid: 'cli', expire: 0, privsep: 0 }] }],
 };
 

@@ -289,7 +289,7 @@ function argumentsAt(text: string, open: number): string {
 test('every call of the API is given the signal that ends it', () => {
   const methods = [...Object.keys(DRIVES), 'names', 'certificates', 'config', 'addresses', 'storageServers'];
   const inner =
-    'nodeTime timeZone nodeVersion leftOut privileges token backupJobs storages votes qdevice replicated tagAccess'.split(
+    'nodeTime timeZone nodeVersion leftOut privileges token backupJobs storages votes qdevice replicationJobs replicas tagAccess'.split(
       ' ',
     );
   const call = new RegExp(

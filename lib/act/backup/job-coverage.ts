@@ -1,5 +1,7 @@
-/** Checks, in the runs that need it, whether a backup job covers containers that were moved to another vmid. Reads only. */
+/** Checks, in the runs that need it, whether backup and replication jobs cover guests that were moved to another vmid. Reads only. */
 import { findUncoveredCopies } from '../../decide/backups/job-coverage.ts';
+import { missingReplication } from '../../decide/backups/replicas.ts';
+import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import type { Copy } from '../../model/decision.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -47,6 +49,26 @@ function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
   });
 }
 
+/** By guest: the replication job that its copy lacks, or null. A cluster is asked only if a node of it can replicate. */
+async function findUnreplicated(
+  { apis, state, signal }: ActContext,
+  cluster: string,
+  moved: readonly MovedCopy[],
+): Promise<ReadonlyMap<string, string | null>> {
+  const api = apis.get(cluster);
+  const hasZfs = Object.keys(state.read().replicas ?? {}).some((key) => key.startsWith(`${cluster}/`));
+  const jobs = api === undefined || !hasZfs ? [] : await api.inspect.replicationJobs({ signal });
+  if (api === undefined || jobs.length === 0) return new Map();
+  const storages = await api.inspect.storages({ signal });
+  return new Map(
+    moved.map(({ guest, copy }) => {
+      const { restoreStorage } = guestForTarget(guest, copy).failover;
+      const isOnZfs = storages.some(({ storage, type }) => storage === restoreStorage && type === 'zfspool');
+      return [guest.name, missingReplication({ guest, copy }, cluster, jobs, isOnZfs)];
+    }),
+  );
+}
+
 async function checkCluster(
   context: ActContext,
   cluster: string,
@@ -57,13 +79,17 @@ async function checkCluster(
   try {
     const jobs = (await apis.get(cluster)?.inspect.backupJobs({ signal })) ?? [];
     const gaps = findUncoveredCopies(moved, jobs);
+    const unreplicated = await findUnreplicated(context, cluster, moved);
     for (const { guest, copy } of moved.filter(({ isDue }) => isDue)) {
       const gap = gaps.get(guest.name);
       const at = runtime.clock.now();
+      const problems = [gap && `${gap.what}: \`${gap.command}\``, unreplicated.get(guest.name)].filter(
+        (problem) => typeof problem === 'string',
+      );
       found.set(guest.name, {
         vmid: copy.vmid,
         at,
-        problem: gap === undefined ? null : `${gap.what}: \`${gap.command}\``,
+        problem: problems.length === 0 ? null : problems.join('; '),
       });
     }
   } catch (error) {

@@ -3,6 +3,7 @@
  * `same-vmid` (move-config.ts). Every step is journalled first and safe to run again. A failover that can't be finished is
  * undone, as long as the copy's start has not been asked for.
  */
+import { newerReplicaText, rememberedReplicas } from '../../decide/backups/replicas.ts';
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { suspensionGate } from '../../decide/suspensions.ts';
 import { countFailover, failoversWithinDay, failoversWithinHour } from '../../decide/limits.ts';
@@ -135,7 +136,7 @@ export async function runFailover(
       context,
       `it runs on ${copy.node} as ${guestLabel(copy)}, which is being backed up`,
     );
-  const warnings = await runFinalSteps(context, copy);
+  const warnings = [...(await runFinalSteps(context, copy)), ...replicaNotes(context, action)];
   if (otherwise !== null)
     return {
       status: 'error',
@@ -152,6 +153,13 @@ export async function runFailover(
       ...warnings,
     ].join('; '),
   };
+}
+
+/** The operator may want to recover data from a replica that is newer than the restored backup. */
+function replicaNotes({ state }: OperationContext, { from, backupAt }: FailoverAction): string[] {
+  const text =
+    backupAt === null ? null : newerReplicaText(rememberedReplicas(state.read(), from), from, backupAt);
+  return text === null ? [] : [text];
 }
 
 /** Throws Cancelled when everything has been paused, or the container put in maintenance. */

@@ -13,6 +13,7 @@ import { assess } from '../../decide/decide.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -52,7 +53,14 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
     current === null
       ? { chosen: null, rejected: [], tooOld: null, doubt: null }
       : chooseBackup(observation.backups, { guest, current, macs, now, ownOnly: true });
-  return { guest, copies, verdict, observation, inventory, state, backup, macs, now };
+  const replicationJobs = new Map<string, ReplicationJob[]>();
+  for (const cluster of new Set(copies.superseded.map((old) => old.cluster))) {
+    const view = observation.clusters[cluster];
+    const api = context.apis.get(cluster);
+    if (api !== undefined && view?.quorate === true && !view.standalone)
+      replicationJobs.set(cluster, await api.inspect.replicationJobs({ signal: context.signal }));
+  }
+  return { guest, copies, verdict, observation, inventory, state, backup, macs, now, replicationJobs };
 }
 
 /** Deletes these copies, oldest first, each after one more look. Throws errors that keep the operation from beginning at all. */

@@ -246,7 +246,8 @@ function configMismatches(
 
 async function replicatedVmids(api: PveApi, { signal }: OperationContext): Promise<number[]> {
   try {
-    return await api.inspect.replicated({ signal });
+    const jobs = await api.inspect.replicationJobs({ signal });
+    return jobs.flatMap(({ vmid, enabled }) => (enabled ? [vmid] : []));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     throw new BlockedError(`whether it is replicated can't be read: ${messageOf(error)}`, { cause: error });

@@ -9,6 +9,8 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import type { BackupChoice } from '../backups/choose.ts';
+import { replicationObstacle } from '../backups/replicas.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import { fail, pass } from '../gate.ts';
 import type { Mount } from '../../model/cluster/guest-config.ts';
 import { isSameLocation } from '../copies/clusters-and-vmids.ts';
@@ -35,6 +37,8 @@ export interface CleanupInput extends LeftoverInput {
   readonly verdict: Verdict;
   /** The backups of the current copy, read now. */
   readonly backup: BackupChoice;
+  /** The replication jobs, by cluster with an old copy. */
+  readonly replicationJobs?: ReadonlyMap<string, readonly ReplicationJob[]> | undefined;
   /** How long the current copy must have lived; undefined: seven days. */
   readonly afterMs?: number | undefined;
 }
@@ -64,7 +68,9 @@ export function cleanupPlan(input: CleanupInput): CleanupPlan {
           (m) => m.kind === 'volume',
         ),
         stays:
-          haEntryObstacle(input.observation.clusters[old.cluster], old.vmid) ?? whyNotRemovable(input, old),
+          haEntryObstacle(input.observation.clusters[old.cluster], old.vmid) ??
+          whyNotRemovable(input, old) ??
+          replicationObstacle(input.replicationJobs?.get(old.cluster) ?? [], old.vmid),
       };
     }),
   };

@@ -3,6 +3,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Copies } from '../copies/find-copies.ts';
 import { copyName } from '../copies/names.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Volume } from '../../model/cluster/storage.ts';
 import { allCopies } from '../copies/find-copies.ts';
 
@@ -21,6 +22,7 @@ export function oldDisks(
   view: ClusterView,
   copies: Copies,
   volumes: readonly Volume[],
+  jobs: readonly ReplicationJob[],
 ): OldDisk[] {
   const all = allCopies(copies).filter((i) => i.cluster === view.cluster);
   const isOfVm = copies.current?.type === 'qemu';
@@ -29,6 +31,11 @@ export function oldDisks(
     const ref = view.guests.find(
       (g) => g.vmid === volume.vmid && (g.node === volume.node || storage?.shared === true),
     );
+    // A replica has the volid of its original, and no config on its node.
+    const isReplica = jobs.some(
+      ({ vmid, source, target }) => vmid === volume.vmid && [source, target].includes(volume.node),
+    );
+    if (ref === undefined && isReplica && storage?.type === 'zfspool') return [];
     const detail = view.details.find((d) => d.vmid === ref?.vmid && d.node === ref.node);
     // A config that can't be read may name the volume.
     if (ref !== undefined && detail === undefined) return [];

@@ -4,6 +4,7 @@
  */
 import { digestOf, parseConfig } from '../guests/config.ts';
 import { tagOptions } from '../guests/tags.ts';
+import { replicationJobs, type ReplicationJob } from '../storage/replication.ts';
 import { ApiError } from './http.ts';
 import type { Call, Route } from './route.ts';
 import { versionReply } from '../release.ts';
@@ -22,6 +23,7 @@ export const inspectRoutes: readonly Route[] = [
   { endpoint: 'GET /cluster/config/nodes', demands: AUDIT, answer: configNodes },
   { endpoint: 'GET /cluster/config/qdevice', demands: AUDIT, answer: qdevice },
   { endpoint: 'GET /cluster/replication', answer: replication },
+  { endpoint: 'GET /nodes/{node}/replication', answer: replicationStatus },
   { endpoint: 'GET /cluster/options', answer: ({ world, caller }) => tagOptions(world, caller) },
 ];
 
@@ -95,16 +97,28 @@ function qdevice({ world, node }: Call): unknown {
 }
 
 /** Lists the replication jobs of those guests that the caller may see. */
-function replication({ world, caller }: Call): unknown {
-  return (world.spec.replicated ?? [])
-    .filter((vmid) => caller.may(`/vms/${vmid}`, 'VM.Audit'))
-    .map((vmid) => ({
-      id: `${vmid}-0`,
-      type: 'local',
-      guest: vmid,
-      jobnum: 0,
-      source: world.cfs.find(vmid),
-      target: world.nodes.all().find(({ name }) => name !== world.cfs.find(vmid))?.name ?? '',
-      schedule: '*/30',
-    }));
+function replication({ world, caller }: Call): ReplicationJob[] {
+  return replicationJobs(world).filter(({ guest }) => caller.may(`/vms/${guest}`, 'VM.Audit'));
+}
+
+/** Only a job's source lists it. Proxmox locks the cluster's job file for that, which takes quorum. */
+function replicationStatus(call: Call): unknown {
+  const { world, node } = call;
+  if (!world.nodes.quorate(node))
+    throw new ApiError(500, "cfs-lock 'file-replication_cfg' error: no quorum!");
+  return replication(call)
+    .filter(({ source }) => source === node)
+    .map((job) => {
+      const hasRun = world.spec.replicas?.includes(job.guest) === true;
+      const last = hasRun ? world.core.seconds() - (world.core.seconds() % 1800) : 0;
+      return {
+        ...job,
+        vmtype: world.spec.vms?.some(({ vmid }) => vmid === job.guest) === true ? 'qemu' : 'lxc',
+        last_sync: last,
+        last_try: last,
+        next_sync: last + 1800,
+        fail_count: 0,
+        ...(hasRun ? { duration: 1.5 } : {}),
+      };
+    });
 }

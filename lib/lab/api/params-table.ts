@@ -177,6 +177,7 @@ export const PARAMETERS: Readonly<Record<string, string>> = {
   'GET /cluster/config/qdevice': '',
   'GET /cluster/options': '',
   'GET /cluster/replication': '',
+  'GET /nodes/{node}/replication': 'guest:int(100,999999999) node!:pve-node',
   'GET /nodes/{node}/lxc/{vmid}/snapshot': 'node!:pve-node vmid!:int(100,999999999)',
   'GET /nodes/{node}/time': 'node!:pve-node',
   'GET /nodes/{node}/version': 'node!:pve-node',

@@ -1,6 +1,7 @@
 /** The state that is kept between runs. The cluster is the truth about incarnations; the state only caches and counts. */
 import { GuestKind } from '../cluster/guest-kind.ts';
 import * as z from 'zod';
+import { Replica } from '../cluster/replication.ts';
 import { AbandonedCopy } from '../copies/abandoned-copy.ts';
 import { plainText } from '../../util/text.ts';
 import { Copy, Verdict } from '../decision.ts';
@@ -91,7 +92,7 @@ export const GuestState = z.object({
   /** Copies that operations gave up and could not delete. Read both fields with `attemptsOf`. */
   attempt: AbandonedCopy.nullable().default(null),
   earlierAttempts: z.array(AbandonedCopy).optional(),
-  /** Whether a backup job covers the current copy, when this was last checked; a problem, and how to solve it. */
+  /** Whether backup and replication jobs cover the current copy, when this was last checked; a problem, and how to solve it. */
   coverage: z
     .object({ vmid: z.number().int(), at: z.number(), problem: z.string().nullable() })
     .nullable()
@@ -204,6 +205,8 @@ export const State = z.object({
   fenceConfirmed: z.record(z.string(), z.object({ at: z.number(), by: z.string() })),
   /** By `cluster/node`: when a node was last seen online. */
   lastSeenOnline: z.record(z.string(), z.number()),
+  /** By `cluster/node`: the replicas of the node's guests, and when it was last asked for them. */
+  replicas: z.record(z.string(), z.object({ readAt: z.number(), found: z.array(Replica) })).optional(),
   /** By canary: when its UPS last said that it is on battery. */
   batteries: z.record(z.string(), z.number()).optional(),
   /** By cluster whose canaries are all on the internet: whether the cluster proves that the local network works (act/run/network-position.ts). */

@@ -1,7 +1,7 @@
 /** The replies that only `doctor` reads, about the cluster's configuration. Loose, like those in replies/schemas.ts. */
 import * as z from 'zod';
 import { lenient, listOf, omitted } from './reply.ts';
-import { flag, number, seconds, text, integer } from './scalars.ts';
+import { flag, integer, nodeName, number, seconds, text } from './scalars.ts';
 
 /** In the schema this is a list; 9.1 answers with comma-separated text. */
 export const VzdumpDefaultsReply = z.looseObject({
@@ -91,7 +91,23 @@ export const QdeviceReply = omitted(
   {},
 );
 
-export const ReplicationReply = listOf(z.looseObject({ guest: integer, disable: omitted(flag, false) }));
+const replicationJob = { id: text.pipe(z.string().regex(/^\d+-\d+$/)), guest: integer, target: nodeName };
+
+export const ReplicationReply = listOf(
+  z.looseObject({
+    ...replicationJob,
+    source: omitted(nodeName),
+    // It becomes part of a command.
+    schedule: omitted(text.pipe(z.string().regex(/^[\w*,./: -]*$/))),
+    disable: omitted(flag, false),
+    remove_job: omitted(text),
+  }),
+);
+
+/** `last_sync` is 0 until the first successful run. */
+export const ReplicationStatusReply = listOf(
+  z.looseObject({ ...replicationJob, last_sync: omitted(seconds, 0) }),
+);
 
 /** With `full=1`. For a user without tokens, such as root on a new cluster, `tokens` is null. */
 export const UsersReply = listOf(

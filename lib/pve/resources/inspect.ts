@@ -1,4 +1,5 @@
 /** The reads that only `doctor` needs, about the cluster's configuration. Reads only. */
+import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Snapshot } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
@@ -71,8 +72,10 @@ export interface Inspection {
   snapshots(node: string, guest: GuestRef, options?: CallOptions): Promise<Snapshot[]>;
   /** The tags that the asking token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
   tagAccess(options?: CallOptions): Promise<TagAccess>;
-  /** vmids with an enabled replication job. */
-  replicated(options?: CallOptions): Promise<number[]>;
+  /** The replication jobs of the guests on which the token has VM.Audit. */
+  replicationJobs(options?: CallOptions): Promise<ReplicationJob[]>;
+  /** The replicas of a node's guests. Needs quorum. */
+  replicas(node: string, options?: CallOptions): Promise<Replica[]>;
 }
 
 export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendTo' | 'read'>): Inspection {
@@ -245,10 +248,28 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
         : { state: reply.State ?? 'unknown', host: reply['QNetd host'] ?? '' };
     },
     tagAccess: (options) => readTagAccess({ read }, options),
-    async replicated(options) {
+    async replicationJobs(options) {
       const call = getCall('reading the replication jobs', null, '/cluster/replication');
       const reply = await read(call, schemas.ReplicationReply, options);
-      return [...new Set(reply.filter((job) => !job.disable).map((job) => job.guest))];
+      return reply.map((job) => ({
+        id: job.id,
+        vmid: job.guest,
+        source: job.source ?? null,
+        target: job.target,
+        schedule: job.schedule ?? null,
+        enabled: !job.disable,
+        isBeingRemoved: job.remove_job !== undefined,
+      }));
+    },
+    async replicas(node, options) {
+      const call = getCall(
+        `reading the replication status of ${node}`,
+        node,
+        path('nodes', node, 'replication'),
+      );
+      return (await read(call, schemas.ReplicationStatusReply, options))
+        .filter((job) => job.last_sync > 0)
+        .map((job) => ({ job: job.id, vmid: job.guest, target: job.target, syncedAt: job.last_sync * 1000 }));
     },
   };
 }

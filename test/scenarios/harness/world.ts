@@ -145,6 +145,8 @@ const Cluster = z.strictObject({
   backups: z.array(Backup).default([]),
   /** Proxmox's own backup jobs, with the guests that they name. */
   jobs: z.array(Job).default([]),
+  /** Guests with a replication job to the first other node. */
+  replicated: z.array(z.number()).default([]),
   rights: RootRights,
   /** Further privileges on `/vms`. */
   guestRights: z.array(z.string()).default([]),
@@ -249,6 +251,8 @@ export function worldOf(file: ClusterFile, net = 0): WorldSpec {
     })),
     // The same objects and no copies, since steps change them.
     jobs: file.jobs,
+    replicated: file.replicated,
+    replicas: file.replicated,
     pools: file.drills ? [DRILL_POOL] : [],
     tokens: [
       { id: TOKEN_ID, secret: SECRET, privileges: privileges(file, storages) },

@@ -20,6 +20,7 @@ import { buildDoctorContext, type ClusterContext, type DoctorContext } from './c
 import { checkBackupFrequency } from './backup-frequency.ts';
 import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { checkStoragesAndTargets, usableTargets } from './storages-and-targets.ts';
+import { checkReplicas } from './replicas.ts';
 import { checkRestores } from './restores.ts';
 import { exposureText } from './node-return.ts';
 import { checkPrivileges } from './privileges.ts';
@@ -67,6 +68,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkBootHold(context),
     ...checkStoragesAndTargets(context),
     ...checkRestores(context),
+    ...checkReplicas(context),
     ...checkShells(context),
     ...checkGuests(context),
     ...checkSharedDirectories(context),

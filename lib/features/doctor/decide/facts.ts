@@ -1,4 +1,5 @@
 /** The input and output of `doctor`. Plain, read-only. Times are epoch milliseconds. */
+import type { Replica } from '../../../model/cluster/replication.ts';
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
 import type { BackupDirectory } from './shared-backup-directory.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
@@ -85,6 +86,8 @@ export interface ClusterFacts extends VoteFacts {
   readonly waking?: Readonly<Record<string, readonly string[]>> | undefined;
   /** vmids with a storage replication job; null: not read. */
   readonly replicated: readonly number[] | null;
+  /** The replicas of each source node that has responded. */
+  readonly replicas?: Readonly<Record<string, readonly Replica[]>> | undefined;
   /** The tags that the token may set; undefined: nobody needs to know, null: not read. */
   readonly tags?: TagAccess | null | undefined;
   /** Parts that could not be read, in sentences. */
@@ -247,6 +250,7 @@ export const FINDINGS = {
   drift: ['fail', 'inventory and lineage lines disagree'],
   'hands-off': ['fail', 'an earlier operation failed and nobody has looked'],
   'ha-managed': ['fail', 'Proxmox VE’s own HA manager runs it'],
+  'replica-newer': ['note', 'its replica is newer than the backup that a failover would restore'],
   replicated: ['note', 'it has storage replication, which Proxmox VE’s own HA serves better'],
   'disk-shared': ['note', 'its disks are on shared storage, which Proxmox VE’s own HA serves better'],
   'auto-off': ['note', 'it is not failed over automatically'],

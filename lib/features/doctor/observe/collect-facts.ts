@@ -1,4 +1,5 @@
 /** Everything that `doctor` reads: one full observation, and how the clusters are set up. Never writes. */
+import { readReplication } from './replication.ts';
 import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
@@ -198,7 +199,14 @@ async function clusterFacts(
             seen.map(({ view }) => view),
             options,
           ),
-      orNull(inspect.replicated(options), options),
+      orNull(
+        readReplication(
+          api,
+          chosen.view.nodes.flatMap((node) => (node.online ? [node.name] : [])),
+          options,
+        ),
+        options,
+      ),
       orNull(inspect.tagAccess(options), options),
       checkRootShells({
         cluster,
@@ -235,7 +243,7 @@ async function clusterFacts(
     storages,
     votes,
     ...summarizeQdevice(devices, shells),
-    replicated,
+    ...(replicated ?? { replicated: null }),
     tags,
     shells,
     waking,

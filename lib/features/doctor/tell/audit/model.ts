@@ -154,10 +154,10 @@ export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
   );
 }
 
-/** The advice to lose less data: for each backup job that could run more often, its command. */
+/** The advice to lose less data: each backup job that could run more often, and each replica that is newer than its backup. */
 export function rpoAdvice(findings: readonly DoctorFinding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
-    id === 'backup-more-often' ? [{ text, fix, commands }] : [],
+    id === 'backup-more-often' || id === 'replica-newer' ? [{ text, fix, commands }] : [],
   );
 }
 

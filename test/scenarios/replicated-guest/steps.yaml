@@ -1,0 +1,29 @@
+- run audit
+- expect said /replica of CT 101 on pve2 .job 101-0. is at least 4 h newer/
+- cron
+- expect at most 999 reads
+- cron 8
+- expect no reads of /replication/
+- run reconcile --disks
+- expect not said /subvol-101/
+- wait 30m
+- cron
+- wait 20s
+- kill pve1
+- cron 2
+- run audit
+- expect said /is at least 4 h 30 min newer/
+- cron
+- expect running web on pve2
+- expect said /runs on pve2 as CT 1000101.*replica of CT 101 on pve2 .job 101-0. is at least 4 h 30 min newer/
+- cron 2
+- run status
+- expect said /pvesr create-local-job 1000101-0 pve1 --schedule/
+- plug pve1 on
+- cron 3
+- wait 8d
+- run backup web
+- cron 2
+- run cleanup web --yes web
+- expect said /pvesr delete 101-0/
+- expect 0 calls of /DELETE .nodes.pve1.lxc.101/
