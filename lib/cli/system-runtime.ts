@@ -55,6 +55,10 @@ export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
       ...(await import('../system/own-addresses.ts')).hostAddresses(),
       upMs: uptime() * 1000,
     }),
+    route: async (host) => {
+      const { readRoute } = await import('../system/routes.ts');
+      return waitingFor(`the address of ${host}`, readRoute(host, systemClock));
+    },
     shell: async (request) => {
       const { rootShell } = await import('../shell/ssh.ts');
       return waitingFor(`the shell of ${request.node} to answer`, rootShell(request, deps));

@@ -80,6 +80,19 @@ export const WORLDS: readonly Fault[] = [
       ),
   ],
   [
+    'dependency-on-node',
+    (p) => {
+      const storages = p.world.storages.map((storage) =>
+        storage.id === 'nas' ? { ...storage, type: 'nfs', server: '10.0.0.11' } : storage,
+      );
+      p.world = { ...p.world, storages };
+    },
+  ],
+  [
+    'alerts-on-node',
+    (p) => void (p.files['notify.yaml'] = 'notify: { to: [ntfy: http://10.0.0.101/alerts] }\n'),
+  ],
+  [
     'canary-inside',
     (p) => {
       yaml(p, /canaries:.*/, 'canaries: [tcp:10.0.0.12:8006, tcp:10.0.0.12:22, tcp:10.0.0.1:53]');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Clock } from '../../lib/util/clock.ts';
 import { execFile } from '../../lib/system/exec.ts';
 import { runProbe } from '../../lib/observe/probe.ts';
-import { findInHostsFile } from '../../lib/observe/probes/lookup.ts';
+import { findInHostsFile } from '../../lib/util/hosts-file.ts';
 import { isLoopback } from '../../lib/util/address.ts';
 import { networkErrorCode, connectionFailure } from '../../lib/observe/probes/reasons.ts';
 import { plainText, roughSpanText } from '../../lib/util/text.ts';

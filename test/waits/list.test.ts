@@ -65,6 +65,10 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'none while it is proven that nothing else runs: each run goes on',
     SCENARIOS,
   ),
+  'lib/system/routes.ts': deadline(
+    'five seconds for a name; the files are the kernel’s or root’s',
+    'system/routes.test.ts',
+  ),
   'lib/act/copy/start-gate.ts': poll('twelve seconds', SCENARIOS),
   'lib/act/copy/verify.ts': poll('the container’s verify time', 'act/failover.test.ts'),
   'lib/features/drill/act/wait-for-checks.ts': poll('the verify time, two minutes at least', SCENARIOS),

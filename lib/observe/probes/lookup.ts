@@ -6,6 +6,7 @@
 import { lookup as systemLookup, type LookupAddress } from 'node:dns';
 import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
+import { findInHostsFile } from '../../util/hosts-file.ts';
 import { beginWait } from '../../util/waits.ts';
 
 const pendingLookups = new Map<string, Promise<readonly LookupAddress[]>>();
@@ -42,16 +43,6 @@ async function hostsFile(): Promise<string> {
     // A machine may have no hosts file; then the system is asked.
     return '';
   }
-}
-
-/** The addresses of `name` in the text of a hosts file. */
-export function findInHostsFile(text: string, name: string): LookupAddress[] {
-  const wanted = name.toLowerCase().replace(/\.$/, '');
-  return text.split('\n').flatMap((line) => {
-    const [address = '', ...names] = line.replace(/#.*/, '').trim().split(/\s+/);
-    const family = isIP(address);
-    return family !== 0 && names.some((each) => each.toLowerCase() === wanted) ? [{ address, family }] : [];
-  });
 }
 
 /** A look-up in the form that net.connect and tls.connect take. */

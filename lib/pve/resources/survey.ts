@@ -42,7 +42,7 @@ export interface Survey {
   config(node: string, guest: GuestRef, options?: CallOptions): Promise<SurveyedConfig>;
   /**
    * Addresses of a running guest, without prefix length, and without loopback and link-local ones. For a virtual machine its
-   * agent is asked, and only network cards with one of these MAC addresses count: others belong to programs that run in it.
+   * agent is asked. Only network cards with one of the given MAC addresses count: others belong to programs that run in it.
    */
   addresses(
     node: string,
@@ -130,6 +130,10 @@ export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
             );
       const all = interfaces
         .filter(({ name }) => name !== 'lo')
+        .filter(
+          ({ 'hardware-address': mac }) =>
+            mac === undefined || guest.macs.length === 0 || guest.macs.includes(mac.toUpperCase()),
+        )
         .flatMap(({ inet, inet6, 'ip-addresses': listed }) =>
           listed === undefined ? [inet, inet6] : listed.map((each) => each['ip-address']),
         );

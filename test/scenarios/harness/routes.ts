@@ -20,7 +20,7 @@ export interface Topology {
 export function topologyOf({ router, nameServer, names, containers, vms }: WorldFile): Topology {
   const guestsAt = new Map(
     [...containers, ...vms].flatMap(({ name, vmid, serves }) =>
-      serves.map(({ host }) => [host, { name, mac: macOf(vmid) }] as const),
+      serves.map(({ host }) => [host, { name, mac: macOf(vmid).toUpperCase() }] as const),
     ),
   );
   return { router, nameServer, names, guestsAt };

@@ -84,7 +84,7 @@ export class Stage implements Surroundings {
     this.jobs = world.jobs;
     this.runnerAt = world.runnerAt;
     const host = [...world.containers, ...world.vms].find(({ name }) => name === world.runnerIn);
-    this.runnerIn = host === undefined ? undefined : { name: host.name, mac: macOf(host.vmid) };
+    this.runnerIn = host === undefined ? undefined : { name: host.name, mac: macOf(host.vmid).toUpperCase() };
     this.folder = scratchFolder('scenario');
     this.#scenario = options.scenario ?? null;
     mkdirSync(join(this.folder, 'inventory'));

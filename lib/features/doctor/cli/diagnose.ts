@@ -41,7 +41,7 @@ export async function runDiagnosis(
   for (const config of Object.values(inventory.clusters))
     if (wanted.has(config.name) || wanted.has(config.pair?.peer.cluster ?? ''))
       access.set(config.name, await openAccess(config, invocation));
-  let runner = runnerFacts(stateDir);
+  let runner = await runnerFacts(stateDir, runtime);
   let state = emptyState();
   let drilled: DoctorFacts['drilled'];
   let drilling: DoctorFacts['drilling'];

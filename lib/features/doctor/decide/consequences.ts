@@ -12,11 +12,11 @@ import { plannedCopyOf } from '../../../decide/target/restore-slots.ts';
 import { withRecoveryTimes, type RecoveryTime } from './recovery-time.ts';
 import type { DoctorFacts } from './facts.ts';
 import { withDataLoss } from './data-loss.ts';
+import { predictNodeFailure } from './node-failure.ts';
 import { qdeviceFix } from './qdevice.ts';
 import {
   offlineNodes,
   simulateNodePartition,
-  simulateNodeFailure,
   simulateHostPartition,
   simulateServiceFailure,
   currentCopies,
@@ -60,6 +60,12 @@ export interface Consequence {
   readonly needsConfirmation: boolean;
   /** The gate that blocks: the first one, or the last one that no command opens. */
   readonly stuck: Gate | null;
+  /** The reason behind `stuck`, or one that no gate knows: a dependency that fails with the node, or a failed drill. */
+  readonly cause?:
+    | { readonly kind: 'dependency' | 'drill'; readonly text: string; readonly fix: string }
+    | undefined;
+  /** The guests that must recover first, since they provide a dependency. */
+  readonly after?: readonly string[];
   /**
    * When the container is back after the death of its node; absent: it isn't, nothing has been measured, or this is about
    * another event.
@@ -112,13 +118,8 @@ export function predictConsequences(
     for (const node of nodes) {
       const stopped = all.filter(({ name }) => off.has(name) && where.get(name)?.node === node);
       found.push(
-        ...simulateDecisions(
-          unlimited,
-          facts,
-          'node-dies',
-          node,
-          of(node),
-          simulateNodeFailure(unlimited, facts, cluster, node),
+        ...predictNodeFailure(unlimited, facts, { cluster, node }, (reduced, supposed) =>
+          simulateDecisions(reduced, facts, 'node-dies', node, of(node), supposed),
         ),
         // The death changes nothing for them, so the decision is today's.
         ...(stopped.length === 0

@@ -11,6 +11,7 @@ import { checkBootHold, hasBootRisk } from './boot-hold.ts';
 import { checkClusters } from './cluster.ts';
 import { predictConsequences, type Consequence } from './consequences.ts';
 import { checkGuests } from './guests.ts';
+import { checkDependencies, unverifiedDependencies } from './dependency-findings.ts';
 import { checkEndpoints } from './endpoints.ts';
 import { checkDrills } from './drills.ts';
 import { checkStandbys } from './standbys.ts';
@@ -60,6 +61,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkHost(context),
     ...checkCanaries(context),
     ...checkNetworkGuests(context),
+    ...checkDependencies(context),
     ...checkPrivileges(context),
     ...checkEndpoints(context),
     ...checkClusters(context),
@@ -91,7 +93,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     }),
     findings,
     consequences: predictConsequences(inventory, facts, only),
-    notVerified: unverifiedSettings(context),
+    notVerified: [...unverifiedSettings(context), ...unverifiedDependencies(context)],
     blind: context.clusters.every((c) => c.view === null),
   };
 }

@@ -15,8 +15,8 @@ import { blockingGate } from '../../../decide/gate.ts';
 
 export type EarlyWarning = NonNullable<State['ahead']>['found'][number];
 
-/** The first failed gate, or the verdict if no gate has failed. */
-type Cause = GateName | Verdict['kind'];
+/** A lost dependency, else the first failed gate, or the verdict if no gate has failed. */
+type Cause = 'dependency' | GateName | Verdict['kind'];
 
 /** Findings that will end the protection, or have ended it, and that no decision shows yet. */
 const EXPIRY_FINDINGS: readonly FindingId[] = [
@@ -42,12 +42,15 @@ export function earlyWarnings(
     if (known[container]?.verdict?.kind !== 'healthy') continue;
     if (event !== 'node-dies' || outcome === 'automatic') continue;
     if (guests[container]?.failover.auto !== true) continue;
+    // A failed drill has a warning of its own.
+    if (consequence.cause?.kind === 'drill') continue;
     const gate = failedGateOf(consequence);
     const isSkipped =
       gate === undefined
         ? decision.verdict.kind === 'stopped-by-hand'
         : ruleOf(gate).skipsDailyWarning === true;
-    if (!isSkipped) addTo(groups, gate?.gate ?? decision.verdict.kind, consequence);
+    if (!isSkipped)
+      addTo(groups, consequence.cause?.kind ?? gate?.gate ?? decision.verdict.kind, consequence);
   }
   return [
     ...[...groups].map(([gate, ones]) => ({ key: gate, ...groupText(gate, ones, findings) })),
@@ -81,6 +84,8 @@ function groupText(
 ): { readonly title: string; readonly text: string } {
   const names = listed(ones.map(({ container }) => container));
   const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} died now`;
+  const cause = ones[0]?.cause;
+  if (cause !== undefined) return { title, text: `${cause.text} → ${cause.fix}` };
   // The cluster could not do without one node more, usually since another one is down already.
   const down = listed(findings.flatMap(({ id, name }) => (id === 'node-offline' ? [name] : [])));
   // When the last node dies, nothing is left that could report it.

@@ -2,6 +2,7 @@
 import type { Replica } from '../../../model/cluster/replication.ts';
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
 import type { BackupDirectory } from './shared-backup-directory.ts';
+import type { NetworkFacts } from './locate.ts';
 import type { TagAccess } from '../../../model/cluster/tag-access.ts';
 import type { FileSystemSupport } from '../../../state/directory/file-system.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
@@ -119,6 +120,8 @@ export interface DoctorFacts {
   readonly drilling?: readonly number[] | undefined;
   /** The record of standbys; undefined: not read. */
   readonly standbys?: StandbyRecord | undefined;
+  /** Where the dependencies of a failover may live; undefined: not read. */
+  readonly network?: NetworkFacts | undefined;
   readonly clusters: Readonly<Record<string, ClusterFacts>>;
 }
 
@@ -223,6 +226,8 @@ export const FINDINGS = {
   unread: ['warn', 'something could not be read, so it was not checked'],
   'node-offline': ['fail', 'a node is offline'],
   'clock-off': ['fail', 'the clocks of runner and node differ'],
+  'dependency-on-node': ['warn', 'something that a failover needs fails together with the node'],
+  'alerts-on-node': ['warn', 'every notification target is unreachable while the node is down'],
   'fence-missing': ['fail', 'a node has no fence, and the demanded proof needs one'],
   'fence-manual': ['note', 'the fence of a node is a person'],
   'fence-not-armed': ['fail', 'the watchdog that is to fence a node is not armed'],

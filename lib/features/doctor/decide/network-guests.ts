@@ -2,12 +2,11 @@
 import { isIP } from 'node:net';
 import { isLoopback, isPublic } from '../../../util/address.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
-import type { FenceConfig } from '../../../model/inventory/fence.ts';
-import type { NotifyChannel } from '../../../model/inventory/notify.ts';
 import { probeHost } from '../../../model/inventory/probe.ts';
 import { listed } from '../../../util/text.ts';
 import { hostIn } from '../../../util/url.ts';
 import { checkedAddresses } from '../../../decide/canaries.ts';
+import { hostOfChannel, hostsOfFence } from './dependencies.ts';
 import type { DoctorFinding } from './facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
 
@@ -56,44 +55,6 @@ function canariesThatAreGuests({ config, containers }: ClusterContext): { name: 
 function requiredHosts({ endpoints, nodes }: Cluster): string[] {
   const fences = Object.values(nodes).flatMap(({ fence }) => fence.flatMap((config) => hostsOfFence(config)));
   return [...endpoints.map((url) => hostIn(url)), ...fences];
-}
-
-function hostsOfFence(fence: FenceConfig): string[] {
-  switch (fence.driver) {
-    case 'all':
-      return fence.of.flatMap((config) => hostsOfFence(config));
-    case 'http':
-      return [hostIn(fence.off.url), hostIn(fence.status.url)];
-    case 'redfish':
-      return [hostIn(fence.url)];
-    case 'agent':
-      return [fence.options['ip'] ?? ''];
-    case 'ha-watchdog':
-    case 'pve':
-    case 'ssh':
-    case 'manual':
-      return [];
-  }
-}
-
-/** Null: the host is not known. */
-function hostOfChannel(via: NotifyChannel): string | null {
-  switch (via.kind) {
-    case 'email':
-      return via.server.host;
-    case 'gotify':
-    case 'telegram':
-      return hostIn(via.url);
-    case 'ntfy':
-    case 'webhook':
-      return via.url.kind === 'url' ? hostIn(via.url.url) : null;
-    case 'slack':
-      return 'slack.com';
-    case 'discord':
-      return 'discord.com';
-    case 'exec':
-      return null;
-  }
 }
 
 function isHostname(host: string): boolean {

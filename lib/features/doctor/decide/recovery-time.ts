@@ -60,9 +60,16 @@ export function withRecoveryTimes(
   return found.map((consequence) => {
     const ms = recoveryTimes.get(keyOf(consequence))?.get(consequence.container);
     const estimate = estimates.get(consequence);
+    // The queue does not know that this guest waits for others, so their time is added.
+    const waitMs = Math.max(
+      0,
+      ...(consequence.after ?? []).flatMap((name) =>
+        [...recoveryTimes.values()].flatMap((all) => all.get(name) ?? []),
+      ),
+    );
     return ms === undefined || estimate === undefined
       ? consequence
-      : { ...consequence, back: { ms, answers: estimate.answers } };
+      : { ...consequence, back: { ms: waitMs + ms, answers: estimate.answers } };
   });
 }
 

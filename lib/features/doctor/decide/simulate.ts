@@ -170,7 +170,7 @@ function simulateObservation(
   };
 }
 
-function asUnresponsive(probe: ProbeResult): ProbeResult {
+export function asUnresponsive(probe: ProbeResult): ProbeResult {
   return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no answer' };
 }
 

@@ -16,6 +16,8 @@ import { backupDirectories } from './backup-directories.ts';
 import { clusterView } from '../../../observe/view.ts';
 import { verifyStorageAccess } from './storage-access.ts';
 import { lastBackupResults } from './backup-results.ts';
+import { readRoutes, readRunningGuests } from './network.ts';
+import { dependenciesOf } from '../decide/dependencies.ts';
 import { checkRootShells } from './shells.ts';
 import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
 import { tryReadCertificate } from './certificate.ts';
@@ -71,10 +73,10 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       }),
     ),
   ]);
-  await Promise.all(
+  const running = await Promise.all(
     [...apis].map(async ([name, api]) => {
       const cluster = inventory.clusters[name];
-      if (cluster === undefined) return;
+      if (cluster === undefined) return [];
       const deps = { api, cluster, runtime, signal };
       const view = (observation.clusters[name] ??= await clusterView(deps));
       // Reads also the fences of living nodes: a plug that doesn't answer now won't do so when it is needed.
@@ -82,8 +84,12 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
       const wanted = new Map(selected.map((c) => [guestForCluster(c, name).backup.storage, c.vmid]));
       await verifyStorageAccess(view, wanted, api, { signal, timeoutMs: READ_TIMEOUT_MS });
+      return [[name, await readRunningGuests(api, view, { signal, timeoutMs: READ_TIMEOUT_MS })] as const];
     }),
-  );
+  ).then((all) => new Map(all.flat()));
+  // After the checks and the fences, so that this machine has learned their MAC addresses.
+  const hosts = dependenciesOf(inventory, Object.fromEntries(clusters.flat())).map(({ host }) => host);
+  const routes = await readRoutes(hosts, runtime);
   return {
     at: runtime.clock.now(),
     runner,
@@ -93,13 +99,19 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     drilling: input.drilling,
     standbys: input.standbys,
     journals: input.journals,
+    network: { routes, guests: [...running.values()].flatMap(({ guests }) => guests) },
     clusters: Object.fromEntries(
-      clusters
-        .flat()
-        .map(([name, facts]) => [
-          name,
-          { ...facts, unread: [...facts.unread, ...(apis.get(name)?.skipped() ?? [])] },
-        ]),
+      clusters.flat().map(([name, facts]) => [
+        name,
+        {
+          ...facts,
+          unread: [
+            ...facts.unread,
+            ...(running.get(name)?.unread ?? []),
+            ...(apis.get(name)?.skipped() ?? []),
+          ],
+        },
+      ]),
     ),
   };
 }

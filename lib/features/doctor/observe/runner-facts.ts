@@ -4,12 +4,14 @@ import { dirname, resolve } from 'node:path';
 import type { HostFacts } from '../decide/facts.ts';
 import { messageOf } from '../../../util/errors.ts';
 import { fileSystemSupportAt } from '../../../state/directory/location.ts';
-import { hostAddresses } from '../../../system/own-addresses.ts';
+import type { Runtime } from '../../../model/runtime.ts';
 
 /** Facts about this machine's user, and whether the state folder can be written (nothing is written). */
-export function runnerFacts(stateDir: string): HostFacts {
+export async function runnerFacts(stateDir: string, runtime: Pick<Runtime, 'machine'>): Promise<HostFacts> {
+  const { addresses = [], macs = [] } = (await runtime.machine?.()) ?? {};
   return {
-    ...hostAddresses(),
+    addresses,
+    macs,
     stateDir,
     stateProblem: stateProblem(stateDir),
     stateFs: fileSystemSupportAt(stateDir),

@@ -182,7 +182,8 @@ function doubtOf({ decision }: Consequence): string | undefined {
 
 /** The evidence of the gate that blocks. The text of a proof is long, so only the copy at its beginning is named. */
 export function blockReason(consequence: Consequence): string {
-  const { stuck, node } = consequence;
+  const { stuck, node, cause } = consequence;
+  if (cause !== undefined) return cause.text;
   if (stuck === null) return 'nothing can be done';
   // The last node gets quorum once somebody has dealt with the dead one.
   if (losesQuorum(consequence) && consequence.outcome === 'by-hand') return `nothing proves ${node} off`;
@@ -206,6 +207,7 @@ function losesQuorum({ stuck, event }: Consequence): boolean {
 }
 
 export function remedy(consequence: Consequence): string | null {
+  if (consequence.cause !== undefined) return consequence.cause.fix;
   // `fence confirm` only works if the inventory lists `manual` as a fence.
   if (consequence.stuck?.gate === 'proof' && !isBlockedByOlderCopy(consequence))
     return `give ${consequence.node} a fence in the inventory: a smart plug, or \`manual\`, your word`;

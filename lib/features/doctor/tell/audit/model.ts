@@ -47,6 +47,8 @@ export interface NodeAudit {
   readonly others: number;
   /** Why some of the containers would wait for long, or be down again at once; null: none would. */
   readonly slowed: Pick<DoctorFinding, 'text' | 'fix'> | null;
+  /** Why no alert would arrive; absent: no reason is known. */
+  readonly alertsLost?: Pick<DoctorFinding, 'text' | 'fix'>;
 }
 
 export interface AuditInput {
@@ -83,6 +85,9 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
           !here.has(g.vmid) &&
           ['copy', 'other'].includes(roleInView(view, g)),
       );
+      const alerts = findings.find(
+        (f) => f.id === 'alerts-on-node' && f.cluster === view.cluster && f.name === name,
+      );
       return [
         {
           cluster: view.cluster,
@@ -105,6 +110,7 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
               : (findings.find(
                   (f) => f.id === 'limits-low' && f.cluster === view.cluster && f.name === name,
                 ) ?? watchdogResetWarning(findings, view.cluster, name)),
+          ...(alerts === undefined ? {} : { alertsLost: { text: alerts.text, fix: alerts.fix } }),
         },
       ];
     }),

@@ -66,7 +66,7 @@ export interface AuditProblem {
 }
 
 /** Why containers don't come back by themselves, each reason once. */
-export function auditProblems({ containers, slowed }: NodeAudit): AuditProblem[] {
+export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): AuditProblem[] {
   const groups = groupBy(
     containers.filter(({ why }) => why !== null),
     ({ outcome, why, remedy }) => JSON.stringify([outcome, why, remedy]),
@@ -97,7 +97,7 @@ export function auditProblems({ containers, slowed }: NodeAudit): AuditProblem[]
             commands: [],
           },
         ]),
-    ...(slowed === null ? [] : [{ text: slowed.text, remedy: slowed.fix, commands: [] }]),
+    ...[slowed ?? [], alertsLost ?? []].flat().map(({ text, fix }) => ({ text, remedy: fix, commands: [] })),
   ];
 }
 

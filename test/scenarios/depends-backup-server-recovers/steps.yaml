@@ -1,0 +1,6 @@
+- cron 2
+- expect audit web automatic
+- kill pve1
+- cron 6
+- expect running vault on pve3
+- expect running web on pve2

@@ -1,0 +1,10 @@
+- cron 2
+- expect audit web by-hand
+- run audit
+- kill pve1
+- cron 3
+- expect nothing runs of web
+- run fence confirm home/pve1 --yes pve1
+- cron
+- expect running web on pve2
+- expect running hub on pve2

@@ -1,0 +1,8 @@
+- cron 2
+- expect finding alerts-on-node
+- expect audit web automatic
+- run audit
+- kill pve1
+- cron 4
+- expect running web on pve2
+- expect no mail
