@@ -151,10 +151,10 @@ const BY_ROOT = /^(?:accounts|powerNode|setOnbootDelay)$/;
 
 test('the roles that init makes hold what the schema asks for each call', async (t) => {
   const held: Record<string, Record<string, boolean>> = {};
-  for (const { path, role, propagate } of grantsFor(['nas', 'pbs', 'local']))
+  for (const { path, role, propagate } of grantsFor(['nas', 'pbs', 'local'], [], true))
     for (const name of privilegesOf(role)) (held[path] ??= {})[name] = propagate;
   // A path that Proxmox VE always lists, too.
-  held['/nodes'] = held['/']?.['Sys.Audit'] === undefined ? {} : { 'Sys.Audit': true };
+  held['/nodes'] = Object.fromEntries(Object.entries(held['/'] ?? {}).filter(([, propagates]) => propagates));
   const sent: Sent[] = [];
   const server = await listener(sent);
   t.after(() => server.close());

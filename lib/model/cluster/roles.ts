@@ -18,6 +18,9 @@ export const ROLE_PRIVILEGES = {
   ProxWardenGuard: {
     'Sys.Console': 'keep a dead node’s guests down; gives no shell',
   },
+  ProxWardenWitness: {
+    'Sys.AccessNetwork': 'ask this node whether it reaches the other',
+  },
   ProxWarden: {
     'VM.Audit': 'see containers and virtual machines',
     'VM.Backup': 'back them up, restore their backups',
@@ -79,12 +82,14 @@ export interface Grant {
 
 /**
  * The places where each role is given, no further up than needed. `storages`: those of backups, and of the disks of copies.
- * `zones`: the SDN zones of the guests' vnets.
+ * `zones`: the SDN zones of the guests' vnets. `isPaired`: the node is the witness of another.
  */
-export function grantsFor(storages: readonly string[], zones: readonly string[] = []): Grant[] {
+export function grantsFor(storages: readonly string[], zones: readonly string[] = [], isPaired = false): Grant[] {
   const places: readonly (readonly [string, Role])[] = [
     ['/', 'ProxWardenSee'],
     ['/', 'ProxWardenGuard'],
+    // An entry on /nodes would replace the privileges inherited from /.
+    ...(isPaired ? [['/', 'ProxWardenWitness'] as const] : []),
     ['/vms', 'ProxWarden'],
     ['/vms', 'ProxWardenVm'],
     ...[...new Set(storages)].map((storage) => [`/storage/${storage}`, 'ProxWardenStore'] as const),

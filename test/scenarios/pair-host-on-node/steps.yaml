@@ -4,6 +4,8 @@
 - revive pve1
 - wait 15m
 - cron
+- expect audit web by-hand
+- expect finding pair-unready
 - kill pve1
 - cron 4
 - expect decision of web is blocked proof

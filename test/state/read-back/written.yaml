@@ -132,3 +132,4 @@
 'failover: leave test pool': standby-leaves-pool
 'warning of leave test pool': standby-stays-in-pool
 'notes: superseded by VM * on cellar/pve* (*); it must not be started.': standalone-vm-dies
+'rehearsal: remove backups in cellar': pair-rehearsed

@@ -20,10 +20,13 @@ import { SlotSignal } from '../../../act/operation/slot-signal.ts';
 import { reconcileFindings, reconcile } from '../../../act/run/reconcile.ts';
 import { applyObservation } from '../../../act/run/update-state.ts';
 import { rehearsalJournals } from '../../../act/operation/journals.ts';
+import { checkPairs } from '../../../act/fence/check-pairs.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 /** An obstacle that lasts this long is more than trouble of the first moments. */
 const BLOCKED_MS = 90_000;
+/** A stand-alone node without power must not make the other reads too old for a proof. */
+const LIST_TIMEOUT_MS = 4_000;
 const RECOVERY_TIMEOUT_MS = 15 * 60_000;
 
 /** A context with only this container. It knows about the nodes what the real state knows. */
@@ -52,6 +55,7 @@ export async function syncVerifiedFences(own: ActContext, { state }: ActContext)
 function nodeStateOnly(from: State, to: State): State {
   const { clusters, lastSeenOnline, nodeVersions, silent, nodeStops, fenced, takesDown, watchdogs } =
     structuredClone(from);
+  if (from.pairChecks !== undefined) to.pairChecks = structuredClone(from.pairChecks);
   return Object.assign(to, {
     clusters,
     lastSeenOnline,
@@ -80,11 +84,20 @@ function inMemoryStateStore(main: StateStore, first: State): StateStore {
 }
 
 /** Whether a copy of the container runs, as that copy's own node says. */
-async function probeRunning(
+async function probeRunning(context: ActContext, guest: ProtectedGuest): Promise<ProbeResult> {
+  const [home, ...others] = await Promise.all([
+    probeRunningIn(context, guest, guest.cluster),
+    ...Object.keys(guest.elsewhere).map((cluster) => probeRunningIn(context, guest, cluster)),
+  ]);
+  return others.find(({ ok }) => ok) ?? home;
+}
+
+async function probeRunningIn(
   { apis, runtime, signal }: ActContext,
   guest: ProtectedGuest,
+  cluster: string,
 ): Promise<ProbeResult> {
-  const api = apis.get(guest.cluster);
+  const api = apis.get(cluster);
   const begun = runtime.clock.now();
   const vmids = [guest.vmid, ...guest.failover.vmids];
   const answer = (ok: boolean, reason: string): ProbeResult => ({
@@ -96,7 +109,7 @@ async function probeRunning(
     attempts: 1,
   });
   try {
-    const { guests } = (await api?.resources({ signal })) ?? { guests: [] };
+    const { guests } = (await api?.resources({ signal, timeoutMs: LIST_TIMEOUT_MS })) ?? { guests: [] };
     for (const { node, vmid, type } of guests.filter((ref) => vmids.includes(ref.vmid)))
       if ((await api?.nodeAnswers(node, { signal })) === true)
         if ((await api?.guestDetail(node, vmid, { signal }))?.status === 'running')
@@ -113,6 +126,7 @@ export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
   const { inventory, apis, runtime, signal, silences, state, reporter } = own;
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, silences });
   const updatedState = await applyObservation(own, observation, { count: true });
+  await checkPairs(own, observation);
   const found = reconcileFindings(own, withoutSurvivorGuests(observation), new Map());
   await reconcile(
     own,

@@ -79,8 +79,10 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
       ([name, other]) =>
         other?.cluster === cluster && other.vmid === vmid && inventory.guests[name]?.mode === 'protect',
     )?.[0] ?? null;
+  const peer = inventory.clusters[cluster]?.pair?.peer;
+  const used = [...view.guests, ...(peer === undefined ? [] : (observation.clusters[peer.cluster]?.guests ?? []))];
   const vmids = Array.from({ length: VMID_COUNT }).reduce<number[]>((taken) => {
-    const next = drillVmid(FIRST_VMID, [...view.guests.map(({ vmid }) => vmid), ...taken]);
+    const next = drillVmid(FIRST_VMID, [...used.map(({ vmid }) => vmid), ...taken]);
     return next === null ? taken : [...taken, next];
   }, []);
   const fences = fencesOf(inventory, place).filter(switchesPower);

@@ -138,7 +138,10 @@ async function runRehearsalSteps(
     const { status, onboot } = await api.guestDetail(node, copy.vmid, { signal: c.signal });
     if (status !== 'stopped' || onboot)
       throw new FailedError(`the original is ${status ?? 'silent'}, and has onboot=${onboot ? 1 : 0}`);
-    return `the original has not started with ${node}`;
+    // In a pair, the poll above may have had to stop it.
+    return context.inventory.clusters[cluster]?.pair === undefined
+      ? `the original has not started with ${node}`
+      : `the original on ${node} is stopped, and has onboot=0`;
   });
   const { problems } = await tearDownRehearsal(own);
   const text = `its small guest was back on ${to} ${formatDuration(backMs)} after the power went, and ${node} after ${formatDuration(nodeMs)}; the ${fenceName(plan.fence)} fence takes ${node} down`;

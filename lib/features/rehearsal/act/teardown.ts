@@ -37,6 +37,7 @@ import { restartGuests, stoppedAmong, type RestartResult } from './guests.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { rehearsalJournals } from '../../../act/operation/journals.ts';
 import { notedAs } from '../../../model/step-note.ts';
+import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 
 /** For this long after a boot, a node starts its guests by itself, in their order. */
 const AUTOSTART_WINDOW_S = 90;
@@ -97,7 +98,7 @@ export async function tearDownRehearsal(
 ): Promise<RestartResult> {
   const { op, runtime, signal } = context;
   const { clock } = runtime;
-  const { guests, down } = rehearsalDataOf(op);
+  const { cluster, guests, down } = rehearsalDataOf(op);
   return withHeartbeat(context, async () => {
     await endInterruptedTasks(context);
     const deadline = clock.now() + patienceMs;
@@ -108,7 +109,11 @@ export async function tearDownRehearsal(
     }
     const { problems, late } = restarted;
     await endRehearsalMaintenance(context, late);
-    return { problems: [...problems, ...(await deleteRehearsalGuests(context))], late };
+    const left: string[] = [];
+    // In a pair, the copy is on the other node.
+    for (const name of [...Object.keys(context.guest.elsewhere), cluster])
+      left.push(...(await deleteRehearsalGuests(context, name)));
+    return { problems: [...problems, ...left], late };
   });
 }
 
@@ -126,9 +131,9 @@ export async function endRehearsalMaintenance(
 }
 
 /** Deletes the rehearsal's own guests and their backups. Returns a sentence for each that stays. */
-async function deleteRehearsalGuests(context: OperationContext): Promise<readonly string[]> {
+async function deleteRehearsalGuests(context: OperationContext, cluster: string): Promise<readonly string[]> {
   const { op, signal, guest } = context;
-  const { cluster, vmids } = rehearsalDataOf(op);
+  const { vmids } = rehearsalDataOf(op);
   const problems: string[] = [];
   const attempt = async (step: Step): Promise<void> => {
     try {
@@ -166,7 +171,10 @@ async function deleteRehearsalGuests(context: OperationContext): Promise<readonl
       await attempt({ name: `stop ${guestLabel(copy)}`, run: (c, r) => stopTestCopy(c, r, copy) });
     await attempt({ name, run: (c, r) => removeTestCopy(c, r, copy) });
   }
-  await attempt({ name: 'remove backups', run: (c) => removeBackups(c, api, guest.backup.storage) });
+  await attempt({
+    name: cluster === guest.cluster ? 'remove backups' : `remove backups in ${cluster}`,
+    run: (c) => removeBackups(c, api, guestForCluster(guest, cluster).backup.storage),
+  });
   return problems;
 }
 

@@ -71,12 +71,18 @@ export async function planRehearsalGuest(
   },
 ): Promise<DrillPlan | RehearsalVmPlan> {
   const view = observation.clusters[cluster];
-  const nodes = (view?.nodes ?? []).flatMap(({ name }) => (name === node ? [] : [{ cluster, node: name }]));
+  const peer = context.inventory.clusters[cluster]?.pair?.peer;
+  const others = (view?.nodes ?? []).flatMap(({ name }) => (name === node ? [] : [{ cluster, node: name }]));
+  const nodes = peer === undefined ? others : [peer];
   const reasons: string[] = [];
   for (const like of small)
     try {
       const { current } = copiesOf(like, observation, context.state.read().containers[like.name]);
       if (current === null) continue;
+      if (peer !== undefined && like.elsewhere[peer.cluster] === undefined) {
+        reasons.push(`${like.name}: its nodes do not include ${peer.cluster}/${peer.node}`);
+        continue;
+      }
       if (current.type === 'qemu')
         return await planRehearsalVm(context, api, { like, current, view, node, vmids, nodes });
       // Nobody needs the data in it, so the backup may be of any age.

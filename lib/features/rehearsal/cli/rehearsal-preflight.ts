@@ -16,6 +16,8 @@ export async function assertQuorumWithoutNode(
   { cluster, node }: NodeRef,
   invocation: Invocation,
 ): Promise<void> {
+  // The nodes of a pair share no quorum.
+  if (inventory.clusters[cluster]?.pair !== undefined) return;
   const only = new Set<string>();
   const { facts } = await runDiagnosis({ inventory, stateDir: state.dir, cluster, only }, invocation);
   const nodes = facts.observation.clusters[cluster]?.nodes ?? [];

@@ -55,7 +55,11 @@ export function rehearsalGuest(
       restart: 0,
       vmids,
     },
-    elsewhere: {},
+    elsewhere: Object.fromEntries(
+      Object.entries(like.elsewhere).flatMap(([name, there]) =>
+        nodes.some((target) => target.cluster === name) ? [[name, { ...there, vmids }]] : [],
+      ),
+    ),
     hooks: { before: [], after: [] },
   };
 }

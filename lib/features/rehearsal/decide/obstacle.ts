@@ -36,12 +36,13 @@ export function rehearsalObstacle(
       fix: `give it a smart plug under nodes.${node}.fence (.github/SETUP.md, step 3)`,
     };
   const view = observation.clusters[cluster];
-  if (view?.standalone === true)
+  const peer = inventory.clusters[cluster]?.pair?.peer;
+  if (view?.standalone === true && peer === undefined)
     return {
       why: `${node} is alone, and nobody else can say that it is off`,
       fix: `\`proxwarden fence off ${node} --yes ${node}\` tries its fence`,
     };
-  const trouble = whyBackgroundWorkWaits(input) ?? unreadyNodeProblem(input, place);
+  const trouble = whyBackgroundWorkWaits(input) ?? unreadyNodeProblem(input, place) ?? (peer === undefined ? null : whyNodeCannotRestore(input, peer));
   if (trouble !== null) return { why: trouble, fix: 'rehearse when that is over: `proxwarden status`' };
   const held = input.decisions.flatMap(({ container, current }) => {
     const isHere = current?.cluster === cluster && current.node === node;

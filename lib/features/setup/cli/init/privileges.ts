@@ -85,7 +85,7 @@ export async function grantMissingPrivileges(
   {
     tokenId,
     ...about
-  }: { readonly cluster: string; readonly tokenId: string; readonly storages: readonly string[] },
+  }: { readonly cluster: string; readonly tokenId: string; readonly storages: readonly string[]; readonly isPaired?: boolean },
   context: InitContext,
 ): Promise<boolean> {
   const [user = tokenId, token] = tokenId.split('!');
@@ -94,6 +94,7 @@ export async function grantMissingPrivileges(
     user,
     token: token ?? '',
     storages: about.storages,
+    isPaired: about.isPaired,
     zones: await zonesInUse(root, context.invocation.signal),
   };
   const plan = planPrivileges(request, await readAccessConfig(root, context.invocation.signal));

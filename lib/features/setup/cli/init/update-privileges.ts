@@ -48,7 +48,7 @@ export function initialSetupCommands({
 export async function missingPrivilegeCommands(context: InitContext): Promise<PrintedCommands> {
   const { cluster, tokenId, storages } = await currentToken(context);
   return {
-    commands: privilegeCommands(tokenId, storages, true),
+    commands: privilegeCommands(tokenId, storages, true, cluster.pair !== undefined),
     about: [
       `Type this as root on any node of ${cluster.name}; what is there already does no harm.`,
       PVE8_NOTE,
@@ -71,7 +71,7 @@ async function currentToken(
 export async function updateClusterPrivileges(context: InitContext): Promise<string> {
   const { cluster, tokenId, storages } = await currentToken(context);
   const changed = await withRootClient(cluster, context, (root) =>
-    grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages }, context),
+    grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages, isPaired: cluster.pair !== undefined }, context),
   );
   if (!changed) return `${tokenId} has all rights that it needs in ${cluster.name}`;
   return context.flags.dryRun

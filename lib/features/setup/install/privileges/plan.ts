@@ -52,13 +52,15 @@ export interface PrivilegeRequest {
   readonly storages: readonly string[];
   /** The SDN zones of the guests' vnets. */
   readonly zones: readonly string[];
+  /** The node is one of a pair. */
+  readonly isPaired?: boolean | undefined;
 }
 
 export function planPrivileges(
-  { user, token, storages, zones }: PrivilegeRequest,
+  { user, token, storages, zones, isPaired }: PrivilegeRequest,
   existing: AccessConfig,
 ): PrivilegePlan {
-  const grants = grantsFor(storages, zones);
+  const grants = grantsFor(storages, zones, isPaired);
   const before9 = existing.known.has(PVE8_ONLY_PRIVILEGE);
   const roles = [...new Set(grants.map(({ role }) => role))].flatMap((role): RoleChange[] => {
     const granted = existing.roles.get(role);

@@ -1,0 +1,17 @@
+- cron
+- expect audit web by-hand
+- rehearse pve1
+- expect exit 0
+- expect 1 calls of /POST .nodes.pve2.lxc .*restore=1/
+- expect copies web 1
+- expect running web on pve1
+- expect running db on pve2
+- expect 0 protected backups
+- wait 15m
+- cron
+- expect audit web automatic
+- expect audit db by-hand
+- kill pve1
+- cron 4
+- expect plug pve1 off
+- expect running web on pve2
