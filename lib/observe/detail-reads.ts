@@ -1,4 +1,5 @@
 /** Reads more than the lists: single copies, and the backups of containers in trouble. */
+import { addHardware } from './hardware.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { guestsAt, guestsInVmidFamily } from '../model/cluster/guest-lookup.ts';
 import { assess } from '../decide/decide.ts';
@@ -21,7 +22,6 @@ import { addFences } from './fences.ts';
 import {
   addBootTimes,
   addDetails,
-  addHardware,
   addNodeFacts,
   addPowerTasks,
   addPrivileges,
@@ -135,7 +135,8 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       if (current !== null)
         moving.set(current.cluster, (moving.get(current.cluster) ?? new Set()).add(current.node));
       const home = homeOf(guest, copies, observation);
-      targets.push(...guest.nodes, ...(home === null ? [] : [home]));
+      // The source's bridges show which of the targets' bridges need a port.
+      targets.push(...guest.nodes, ...(current === null ? [] : [current]), ...(home === null ? [] : [home]));
       if (input.backups !== false)
         for (const standby of standbyCandidates(guest, observation)) addTo(details, ...standby);
     }

@@ -2,11 +2,9 @@
 import { storedKind } from '../model/cluster/guest-kind.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
-import { requiredCpuFlags, versionedMachineType } from '../decide/target/hardware.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { detailOf, lineagesAt } from '../model/cluster/guest-lookup.ts';
 import { parseLineage } from '../model/copies/lineage.ts';
-import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import type { ClusterView, NodeView } from '../model/cluster/observation.ts';
 import type { CallOptions } from '../pve/http/transport.ts';
 import { CONCURRENCY, NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
@@ -97,6 +95,7 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
     const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
     view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
     view.mayNameDisks = granted['/vms']?.includes('VM.Config.Disk') ?? false;
+    view.mappingGrants = Object.keys(granted).filter((path) => granted[path]?.includes('Mapping.Use'));
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     view.problems.push(`privileges: ${messageOf(error)}`);
@@ -186,38 +185,4 @@ async function addSizes(
   );
   for (const storage of local.filter(({ total, used }) => total === null || used === null))
     Object.assign(storage, await api.storageStatus(node.name, storage.storage, options));
-}
-
-/**
- * Adds the machine types and processor flags that virtual machines with these configs need, and no others. Unreadable ones stay
- * unknown.
- */
-export async function addHardware(
-  view: ClusterView,
-  nodes: ReadonlySet<string>,
-  configs: readonly ArchivedConfig[],
-  { api, signal }: ViewDeps,
-): Promise<void> {
-  const options = { signal, timeoutMs: NODE_DEADLINE_MS };
-  const namesMachine = configs.some(({ vm }) => versionedMachineType(vm) !== null);
-  const needsFlags = configs.some(({ vm }) => requiredCpuFlags(vm).length > 0);
-  const known = async (read: Promise<string[]>): Promise<string[] | undefined> => {
-    try {
-      return await read;
-    } catch (error) {
-      rethrowUnlessRequestFailed(error, signal);
-      return undefined;
-    }
-  };
-  await Promise.all(
-    view.nodes
-      .filter((node) => nodes.has(node.name) && node.apiAnswers === true)
-      .map(async (node) => {
-        const [machines, flags] = await Promise.all([
-          namesMachine ? known(api.inspect.machineTypes(node.name, options)) : undefined,
-          needsFlags ? known(api.inspect.processorFlags(node.name, options)) : undefined,
-        ]);
-        Object.assign(node, machines === undefined ? {} : { machines }, flags === undefined ? {} : { flags });
-      }),
-  );
 }

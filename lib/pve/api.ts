@@ -2,6 +2,7 @@
  * The requests that the rest of the program may make to a Proxmox VE cluster. There is one object per cluster; client.ts
  * implements it.
  */
+import type { NodeHardware } from '../model/cluster/node-hardware.ts';
 import type { GuestKind } from '../model/cluster/guest-kind.ts';
 import type { Accounts } from './resources/accounts.ts';
 import type { GuestAgent } from './resources/agent.ts';
@@ -131,7 +132,10 @@ export interface PveReads {
   reachFrom(node: string, url: string, options?: CallOptions): Promise<WitnessReport>;
   netstat(node: string, options?: CallOptions): Promise<number[]>;
   /** Facts about a node that may take a copy: its bridges (those that the token may use), and its processor. */
-  nodeFacts(node: string, options?: CallOptions): Promise<{ bridges: Bridge[]; machine: string | null }>;
+  nodeFacts(
+    node: string,
+    options?: CallOptions,
+  ): Promise<{ bridges: Bridge[]; machine: string | null } & Pick<NodeHardware, 'cpus' | 'swapBytes'>>;
   guestDetail(node: string, vmid: number, options?: DetailOptions): Promise<GuestDetail>;
   /** A guest's whole config. It may contain secrets, so it must not be printed or kept in an observation. */
   config(node: string, vmid: number, options?: CallOptions): Promise<GuestConfig>;
@@ -249,6 +253,8 @@ export interface PveApi extends PveReads {
       nets?: Readonly<Record<string, string>>;
       /** Drives of a virtual machine, `ide2: none,media=cdrom`. Needs VM.Config.CDROM. */
       drives?: Readonly<Record<string, string>>;
+      /** Keys of a VM's devices to delete. Needs VM.Config.HWType, and Mapping.Use on their mappings. */
+      deleteDevices?: readonly string[];
       digest?: string;
     },
     options?: CallOptions,

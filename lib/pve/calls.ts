@@ -147,11 +147,21 @@ export function destroyCall(node: string, guest: GuestRef): Call {
 export function setConfigCall(
   node: string,
   guest: GuestRef,
-  { onboot, protection, tags, description, nets, drives, digest }: Parameters<PveApi['setConfig']>[2],
+  {
+    onboot,
+    protection,
+    tags,
+    description,
+    nets,
+    drives,
+    deleteDevices = [],
+    digest,
+  }: Parameters<PveApi['setConfig']>[2],
 ): Call {
   const deletedKeys = [
     ...(tags?.length === 0 ? ['tags'] : []),
     ...(description === '' ? ['description'] : []),
+    ...deleteDevices,
   ];
   return {
     method: 'PUT',

@@ -13,7 +13,9 @@ const NAMES = z
   .parse(JSON.parse(readFileSync('test/contract/config-keys.json', 'utf8')));
 
 function unverified(kind: GuestKind, text: string, restoreVia: 'api' | 'shell' = 'api'): string[] {
-  return unverifiedKeys({ restoreVia }, configFacts(configFromText(text), kind).config).map(({ key }) => key);
+  return unverifiedKeys({ restoreVia, acceptLoss: [] }, configFacts(configFromText(text), kind).config).map(
+    ({ key }) => key,
+  );
 }
 
 for (const kind of ['qemu', 'lxc'] as const)

@@ -181,7 +181,7 @@ const ISSUES: readonly (readonly [string, Row, RegExp])[] = [
     net({ bridge: 'vmbr9' }),
     /^blocks: there is no bridge vmbr9 for net0 — make vmbr9 on pve2/,
   ],
-  ['perhaps a vnet', net({ bridge: 'lan50' }), /^loses: net0 is on lan50, which pve2 does not list/],
+  ['an unlisted vnet', net({ bridge: 'lan50' }), /^blocks: there is no bridge lan50 for net0/],
   [
     'a VLAN on a plain bridge without a port',
     { ...net({ tag: 50 }), ...bridge({ hasPort: false }) },

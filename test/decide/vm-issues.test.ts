@@ -41,8 +41,11 @@ test('a disk that no backup holds, and a stick of its node: refused until they a
   ]);
 });
 
-test('a card needs a resource mapping', () => {
+test('a PCI device needs a resource mapping, or its loss is accepted', () => {
   assert.deepEqual(issues('hostpci0: 0000:01:00.0', ['hostpci0']), [
+    'loses: hostpci0 (0000:01:00.0) is removed from the copy',
+  ]);
+  assert.deepEqual(issues('hostpci0: 0000:01:00.0'), [
     'blocks: hostpci0 is a device of its node (0000:01:00.0), which only root can restore',
   ]);
   assert.deepEqual(issues('hostpci0: mapping=gpu,pcie=1'), [
@@ -53,17 +56,17 @@ test('a card needs a resource mapping', () => {
 test('a port of its node, and a folder that it shares, are said and bar nothing', () => {
   assert.deepEqual(issues('serial0: /dev/ttyS0\nvirtiofs0: photos,cache=auto\nrng0: source=/dev/hwrng'), [
     'loses: serial0 is a port of its node (/dev/ttyS0): it starts only where there is one, too',
-    'loses: virtiofs0 uses a resource mapping: it starts only where that names a folder',
+    "loses: virtiofs0 shares the directory photos, which is in no backup: the copy gets the target's directory",
     "loses: rng0 uses its node's random number generator (/dev/hwrng): it starts only where there is one, too",
   ]);
 });
 
 test('no second copy gets the folder that the original writes to', () => {
   const config = vmFacts(configFromText('virtiofs0: photos'));
-  const [found] = hazardsOf(config, UNKNOWN_PRIVILEGES, 'a test copy');
+  const [found] = hazardsOf(config, UNKNOWN_PRIVILEGES, 'a test copy', []);
   assert.equal(found?.severity, 'blocks');
   assert.deepEqual(
-    hazardsOf(vmFacts(configFromText('rng0: /dev/hwrng')), UNKNOWN_PRIVILEGES, 'a test copy'),
+    hazardsOf(vmFacts(configFromText('rng0: /dev/hwrng')), UNKNOWN_PRIVILEGES, 'a test copy', []),
     [],
   );
 });
@@ -97,4 +100,20 @@ test('what an inventory may say of containers only is said with the way out', ()
     ],
   );
   assert.deepEqual(vmLimitations(containerOf({}).failover), []);
+});
+
+test('removing a PCI device needs Mapping.Use on its placeholder', () => {
+  const guest = containerOf({ failover: { acceptLoss: ['hostpci0'] } });
+  const config = vmFacts(configFromText('hostpci0: 0000:01:00.0'));
+  const isBlocked = (mappingGrants: string[]): boolean =>
+    guestIssues(guest, config, { ...UNKNOWN_PRIVILEGES, mappingGrants }).some(
+      ({ severity }) => severity === 'blocks',
+    );
+  assert.deepEqual([[], ['/mapping/usb'], ['/mapping/pci/prox'], ['/mapping'], ['/']].map(isBlocked), [
+    true,
+    true,
+    true,
+    false,
+    false,
+  ]);
 });

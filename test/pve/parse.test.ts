@@ -93,7 +93,7 @@ test('everything that a restore can trip over, as it is written', () => {
   ].join('\n');
   const mount = { kind: 'volume', backup: true, options: {} };
   assert.deepEqual(configFacts(configFromText(text)).config, {
-    unchecked: ['dev0', 'dev1', 'lxc.mount.entry'],
+    unchecked: ['dev0', 'dev1', 'hookscript', 'lxc.mount.entry'],
     privileged: true,
     protection: true,
     template: false,

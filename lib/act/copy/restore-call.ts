@@ -4,7 +4,7 @@ import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/guest-issue
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { explicitMounts } from '../../decide/target/mounts.ts';
 import { BlockedError } from '../../util/errors.ts';
-import { isHostUsbDevice } from '../../model/cluster/resource-mappings.ts';
+import { replacementOf } from '../../model/cluster/resource-mappings.ts';
 import type { RestoreRequest } from '../../pve/api.ts';
 import { isTagRefused } from '../../pve/http/failure.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -34,6 +34,10 @@ export function buildRestoreCall(
     throw new BlockedError(`${op.container}: ${blockers.map((issue) => issue.what).join('; ')}`, {
       hint: blockers.flatMap(({ fix }) => (fix === null ? [] : [fix])).join('; '),
     });
+  const replaced = config.devices.flatMap((device) => {
+    const value = replacementOf(device, guest.failover.acceptLoss);
+    return value === null ? [] : [[device.key, value] as const];
+  });
   let force = false;
   const prepare = async (): Promise<void> => {
     force = await replaces();
@@ -42,7 +46,7 @@ export function buildRestoreCall(
     ...request,
     storage: guest.failover.restoreStorage,
     mounts: explicitMounts(guest.failover, config),
-    devices: { ...usbOverrides(config.devices.filter(isHostUsbDevice)), ...request.devices },
+    devices: { ...Object.fromEntries(replaced), ...request.devices },
     force,
   });
   if (guest.failover.restoreVia === 'api')

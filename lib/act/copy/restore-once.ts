@@ -19,7 +19,7 @@ import { CancelledError } from '../operation/outcome.ts';
 import { replacesRetiredCopy } from './own-vmid.ts';
 import { ownRestoreStatus } from './interrupted-restore.ts';
 import { copyNotes, copyTags } from './notes.ts';
-import { ejectMedia } from './media.ts';
+import { detachFromSource } from './detach.ts';
 import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../operation/task.ts';
 
@@ -79,7 +79,7 @@ export async function restoreOnce(
     throw new FailedError(`${guestLabel(copy)} is not on ${copy.node} after its restore`);
   if (made.onboot)
     throw new FailedError(`${guestLabel(copy)} on ${copy.node} has onboot=1 after its restore`);
-  await ejectMedia(context, api, made);
+  await detachFromSource(context, api, made);
   markRestored(op);
   op.data.onboot ??= archived.onboot;
   operations.save(op);

@@ -127,6 +127,7 @@ export async function setConfig(
         (changes.onboot === undefined || changes.onboot === now.onboot) &&
         (changes.protection === undefined || changes.protection === now.protection) &&
         (changes.tags === undefined || normalizeTags(changes.tags) === normalizeTags(now.tags)) &&
+        now.config.devices.every(({ key }) => changes.deleteDevices?.includes(key) !== true) &&
         // PVE adds a line break at the end.
         (changes.description === undefined || changes.description.trimEnd() === now.description.trimEnd())
       );

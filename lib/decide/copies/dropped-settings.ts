@@ -7,7 +7,7 @@ import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts'
 import { configPath, guestLabel, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { isHostUsbDevice } from '../../model/cluster/resource-mappings.ts';
+import { isDeletedFromCopy, isHostUsbDevice, type Device } from '../../model/cluster/resource-mappings.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copies } from './find-copies.ts';
 
@@ -30,21 +30,26 @@ export function withDroppedSettings(
   const before = last && detailOfCopy(observation, last)?.config;
   const now = detailOfCopy(observation, from)?.config;
   if (before === undefined || now === undefined) return decision;
-  const dropped = droppedSettings(before, now, guest.failover.restoreVia === 'shell');
+  const dropped = droppedSettings(before, now, guest.failover);
   if (dropped.length === 0) return decision;
   return { ...decision, why: `${decision.why}; ${droppedSettingsAdvice(dropped, action)}` };
 }
 
-/** `now`: the config that will be restored. `asRoot`: only root's restore keeps raw lines. */
-function droppedSettings(before: ArchivedConfig, now: ArchivedConfig, asRoot: boolean): Setting[] {
-  const keptRaw = asRoot ? now.raw : [];
+/** `now`: the config that will be restored. Only root's restore keeps raw lines. */
+function droppedSettings(
+  before: ArchivedConfig,
+  now: ArchivedConfig,
+  { restoreVia, acceptLoss }: ProtectedGuest['failover'],
+): Setting[] {
+  const keptRaw = restoreVia === 'shell' ? now.raw : [];
+  const isKept = (device: Device): boolean =>
+    !isHostUsbDevice(device) && !isDeletedFromCopy(device, acceptLoss);
   const taken = new Set([...now.mounts, ...(now.vm?.media ?? [])].map(({ key }) => key));
   return [
     ...before.devices
       .filter(
         (device) =>
-          isHostUsbDevice(device) &&
-          !now.devices.some((candidate) => candidate.key === device.key && !isHostUsbDevice(candidate)),
+          !isKept(device) && !now.devices.some((other) => other.key === device.key && isKept(other)),
       )
       .map(({ key, path }) => ({ key, value: path })),
     ...(before.vm?.media ?? [])

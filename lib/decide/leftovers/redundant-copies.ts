@@ -4,6 +4,7 @@
  * and nobody has used them since. The next copy's line says so. Copies that a dead node left behind are never among
  * them. Pure.
  */
+import { keyRule } from '../../model/cluster/config-keys.ts';
 import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
@@ -23,19 +24,13 @@ export function dataNotInBackup(
   return [
     ...[...mounts, ...unused].filter((m) => !m.backup).map(({ key }) => key),
     ...raw
-      .filter(({ key, value }) => isMount(key) && mountEntryDataSource(value) !== null)
+      .filter(
+        ({ key, value }) => keyRule('lxc', key)?.mounts === true && mountEntryDataSource(value) !== null,
+      )
       .map(({ key }) => key),
     ...devices.filter(({ path }) => isDiskDevice(path)).map(({ key }) => key),
     ...leftOut.filter((path) => !isTransientPath(path)),
   ];
-}
-
-/**
- * Whether a raw key mounts data: `lxc.mount.entry`, or a key that adds entries or a root of its own. `lxc.mount.auto`
- * only mounts what the kernel shows.
- */
-function isMount(key: string): boolean {
-  return (key.startsWith('lxc.mount') && key !== 'lxc.mount.auto') || key.startsWith('lxc.rootfs');
 }
 
 export interface RedundancyInput {

@@ -2,6 +2,8 @@
  * Applies rule 1 right before a start, to fresh reads: every other copy is proven not to run, none of the container's
  * addresses answers, and no original can start by itself later. Pure.
  */
+import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
+import { parseLineage } from '../../model/copies/lineage.ts';
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { Situation } from '../../model/situation.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
@@ -167,9 +169,10 @@ export function respondingProbes({
 
 /** Objections that are only about the copy and its node. If there are no others, another target may work. */
 export function copyObjections({
+  guest,
   copy,
   observation,
-}: Pick<StartInput, 'copy' | 'observation'>): readonly Objection[] {
+}: Pick<StartInput, 'guest' | 'copy' | 'observation'>): readonly Objection[] {
   const view = observation.clusters[copy.cluster];
   if (view === undefined || view.via === null) return [];
   const node = view.nodes.find((n) => n.name === copy.node);
@@ -180,6 +183,11 @@ export function copyObjections({
   if (detail === undefined) return [missingEvidence(`${guestLabel(copy)} can't be read on ${copy.node}`)];
   if (detail.status === null) return [missingEvidence(`${guestLabel(copy)} is of unknown state`)];
   if (detail.status !== 'stopped') return [definiteObjection(`${guestLabel(copy)} is ${detail.status}`)];
+  // A device that an operator adds to a copy after its first start is meant to be there.
+  const isNew = parseLineage(detail.description)?.phase === 'restored';
+  const device = detail.config.devices.find((found) => isDeletedFromCopy(found, guest.failover.acceptLoss));
+  if (isNew && device !== undefined)
+    return [definiteObjection(`${guestLabel(copy)} still has ${device.key}`)];
   return detail.lock === null ? [] : [definiteObjection(`${guestLabel(copy)} is locked (${detail.lock})`)];
 }
 

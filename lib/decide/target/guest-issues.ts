@@ -4,6 +4,7 @@
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
@@ -44,6 +45,12 @@ export function restoreTarget(
     machine: seen?.machine ?? null,
     machines: seen?.machines ?? null,
     flags: seen?.flags ?? null,
+    cpus: seen?.cpus,
+    swapBytes: seen?.swapBytes,
+    mappings: seen?.mappings,
+    snippets: seen?.snippets,
+    peers: view.nodes.filter(({ name }) => name !== node),
+    mappingGrants: view.mappingGrants,
     maySysModify: view.maySysModify,
     mayNameDisks: view.mayNameDisks,
   };
@@ -85,7 +92,7 @@ export function guestIssues(
   archived: ArchivedConfig,
   rights: RestorePrivileges,
 ): RestoreIssue[] {
-  if (archived.vm !== undefined) return vmIssues(guest, archived);
+  if (archived.vm !== undefined) return vmIssues(guest, archived, rights);
   const token = guest.failover.restoreVia === 'api';
   return [
     ...(archived.template
@@ -196,6 +203,14 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
       ),
     );
   }
+  const program = raw.filter(({ key, value }) => keyRule('lxc', key)?.startsProgram?.test(value) === false);
+  if (token && program.length > 0 && !guest.failover.acceptLoss.includes('lxc.init'))
+    found.push(
+      blockingIssue(
+        `a token does not restore ${program.map(({ key }) => key).join(', ')}, so the copy would start its program as root in /`,
+        'set failover.restoreVia: shell; failover.acceptLoss: [lxc.init] accepts a copy without these lines',
+      ),
+    );
   const names = [...new Set(raw.map(({ key }) => key))];
   if (token && names.length > 0)
     found.push(

@@ -3,6 +3,8 @@
  * restored there and not start. `cpu: host`, and a machine type without a version, work on every node. Pure.
  */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
+import { formatSize } from '../../util/units.ts';
 import { listed } from '../../util/text.ts';
 import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
@@ -67,10 +69,19 @@ export function requiredCpuFlags(vm: Vm): readonly string[] {
   return CPU_MODEL_FLAGS.find(([name]) => name.test(model))?.[1] ?? [];
 }
 
-export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget): RestoreIssue[] {
+export function hardwareIssues(vm: Vm, { node, machines, flags, cpus }: RestoreTarget): RestoreIssue[] {
   const machine = versionedMachineType(vm);
   const lacking = flags === null ? [] : requiredCpuFlags(vm).filter((flag) => !flags.includes(flag));
+  const wanted = vm?.cpus ?? 1;
   return [
+    ...(cpus === undefined || wanted <= cpus
+      ? []
+      : [
+          blockingIssue(
+            `it has ${cpus} logical processors, and Proxmox VE does not start a VM with ${wanted} vCPUs there`,
+            `lower sockets × cores to ${cpus} (Hardware → Processors), and create a new backup`,
+          ),
+        ]),
     ...(machine === null || machines === null || supportsMachineType(machines, machine)
       ? []
       : [
@@ -87,6 +98,35 @@ export function hardwareIssues(vm: Vm, { node, machines, flags }: RestoreTarget)
             'choose a CPU type that all nodes have (Hardware → Processors: host fits each), and make a new backup',
           ),
         ]),
+  ];
+}
+
+/**
+ * Unlike a container's limit, a VM's memory is allocated at its start. Linux refuses more than RAM and swap together, even with
+ * ballooning. Memory that ballooning cannot reclaim must fit into RAM, and with a PCI device all of it must be free.
+ */
+export function vmMemoryIssues(
+  { vm, memory, devices }: ArchivedConfig,
+  acceptLoss: readonly string[],
+  { memory: { total, held }, swapBytes = Infinity }: RestoreTarget,
+): RestoreIssue[] {
+  if (vm === undefined || memory === null || total === null) return [];
+  const isPinned = devices.some(
+    (device) => device.key.startsWith('hostpci') && !isDeletedFromCopy(device, acceptLoss),
+  );
+  const limits = [
+    { applies: true, need: vm.minMemory ?? memory, has: total, of: 'of memory' },
+    { applies: true, need: memory, has: total + swapBytes, of: 'of memory and swap' },
+    { applies: isPinned, need: memory, has: total - held, of: 'of memory free' },
+  ];
+  const exceeded = limits.find(({ applies, need, has }) => applies && need > has);
+  if (exceeded === undefined) return [];
+  const { need, has, of } = exceeded;
+  return [
+    blockingIssue(
+      `it has ${formatSize(Math.max(has, 0))} ${of}, and the VM needs ${formatSize(need)} to start`,
+      'give the VM less memory and create a new backup, or name another node under nodes',
+    ),
   ];
 }
 

@@ -1,5 +1,7 @@
 /** The types and helpers for problems of a restore that are known before it is tried. Pure. */
 import type { Bridge } from '../../model/cluster/guest-config.ts';
+import type { NodeHardware } from '../../model/cluster/node-hardware.ts';
+import type { NodeView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 
 export interface RestoreIssue {
@@ -23,7 +25,7 @@ export type Blocker = Pick<RestoreIssue, 'what' | 'fix'> & {
 };
 
 /** Rights of the token that only some restores need; null: not read. */
-export type RestorePrivileges = Pick<RestoreTarget, 'maySysModify' | 'mayNameDisks'>;
+export type RestorePrivileges = Pick<RestoreTarget, 'maySysModify' | 'mayNameDisks' | 'mappingGrants'>;
 
 /** The least that a copy needs, whatever its limits are; null: not known. Bytes. */
 export interface ResourceNeeds {
@@ -42,12 +44,14 @@ export interface ReservedSpace {
 }
 
 /** The facts about a node that could take the copy. */
-export interface RestoreTarget {
+export interface RestoreTarget extends Readonly<NodeHardware> {
   readonly node: string;
   /** The storages of this node. */
   readonly storages: readonly (StorageView & { readonly promised?: ReservedSpace })[];
   /** Bridges and vnets; null: not read. */
   readonly bridges: readonly Bridge[] | null;
+  /** The cluster's other nodes. */
+  readonly peers?: readonly Pick<NodeView, 'name' | 'bridges' | 'snippets'>[];
   /** Bytes. */
   readonly memory: {
     readonly total: number | null;
@@ -66,6 +70,8 @@ export interface RestoreTarget {
   readonly maySysModify: boolean | null;
   /** Whether the token has VM.Config.Disk on `/vms`; null: not read. */
   readonly mayNameDisks: boolean | null;
+  /** The paths on which the token has Mapping.Use; undefined: not read. */
+  readonly mappingGrants?: readonly string[] | undefined;
 }
 
 /** An issue that prevents the restore. */

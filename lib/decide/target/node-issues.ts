@@ -2,7 +2,7 @@
 import { diskContent, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatSize } from '../../util/units.ts';
-import { volumeBytes, type ArchivedConfig, type Mount, type Net } from '../../model/cluster/guest-config.ts';
+import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluster/guest-config.ts';
 import {
   blockingIssue,
   lossIssue,
@@ -13,13 +13,16 @@ import {
   type RestoreTarget,
 } from './issue.ts';
 import { requiredDiskBytes, freeSpaceReserve } from './disk-space.ts';
-import { hardwareIssues } from './hardware.ts';
+import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
+import { hardwareIssues, vmMemoryIssues } from './hardware.ts';
+import { netIssues, uplinkIssues } from './net-issues.ts';
 import { storageForDisk } from './mounts.ts';
 import { addTo } from '../../util/lists.ts';
 
 /** The issues of the node: storages with their room, bridges, memory, processor. */
 export function targetIssues(
-  guest: ProtectedGuest & Pick<GuestRef, 'type'>,
+  /** `sourceNode`: the current copy's node, if it is in the target's cluster. */
+  guest: ProtectedGuest & Pick<GuestRef, 'type'> & { readonly sourceNode?: string | undefined },
   archived: ArchivedConfig | null,
   target: RestoreTarget,
   needs: ResourceNeeds = {
@@ -30,7 +33,16 @@ export function targetIssues(
 ): RestoreIssue[] {
   return [
     ...storageIssues(guest, archived, target, needs),
-    ...(archived?.nets ?? []).flatMap((net) => netIssues(net, target)),
+    ...(archived?.nets ?? []).flatMap((net) => [
+      ...netIssues(net, target),
+      ...uplinkIssues(net, target, guest.sourceNode),
+    ]),
+    ...(archived === null
+      ? []
+      : [vmMemoryIssues, mappingIssues, snippetIssues].flatMap((check) =>
+          check(archived, guest.failover.acceptLoss, target),
+        )),
+    ...(archived === null ? [] : hookscriptIssues(archived, target)),
     ...memoryIssues(needs, target),
     ...architectureIssues(archived?.arch ?? null, target),
     ...hardwareIssues(archived?.vm, target),
@@ -116,53 +128,6 @@ function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSp
 
 /** Storages whose disks are block devices, with their full size from the beginning (Proxmox's source, unmeasured). */
 const BLOCK_STORAGES: readonly string[] = ['lvm', 'lvmthin', 'rbd'];
-
-function netIssues({ key, bridge, tag, trunks }: Net, { node, bridges }: RestoreTarget): RestoreIssue[] {
-  if (bridge === null || bridges === null) return [];
-  const found = bridges.find(({ name }) => name === bridge);
-  if (found === undefined)
-    return [
-      // By the schema, vnets are listed, too, but no recording shows one (unmeasured), so a missing one proves little.
-      /^vmbr\d+$/.test(bridge)
-        ? blockingIssue(
-            `there is no bridge ${bridge} for ${key}`,
-            `make ${bridge} on ${node}; a token without SDN.Use on it does not see it`,
-          )
-        : lossIssue(
-            `${key} is on ${bridge}, which ${node} does not list: without it the copy does not start`,
-            `look whether ${node} has that bridge or vnet`,
-          ),
-    ];
-  if (found.vlanAware) {
-    const barred = tag !== null && found.vids !== null && !allowsVlan(found.vids, tag);
-    return barred
-      ? [
-          blockingIssue(
-            `${bridge} does not let VLAN ${tag} of ${key} through`,
-            `add it to bridge-vids of ${bridge}`,
-          ),
-        ]
-      : [];
-  }
-  if (trunks !== null)
-    return [blockingIssue(`${bridge} is not VLAN aware, and ${key} has trunks`, `make ${bridge} VLAN aware`)];
-  return tag !== null && found.hasPort === false
-    ? [
-        blockingIssue(
-          `${bridge} is not VLAN aware and has no port, so ${key} cannot have VLAN ${tag}`,
-          `make ${bridge} VLAN aware, or give it a port`,
-        ),
-      ]
-    : [];
-}
-
-/** Whether a list of VLANs contains a tag: `2-4094`, `2 4 100-200`, `2,4`. */
-function allowsVlan(vids: string, tag: number): boolean {
-  return vids.split(/[\s,;]+/).some((part) => {
-    const [from, to = from] = part.split('-');
-    return Number(from) <= tag && tag <= Number(to);
-  });
-}
 
 /**
  * Issues of memory. A limit is no reservation: containers use only a part of it, and a node's caches can be freed. It only

@@ -168,7 +168,8 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
     }),
   });
   const { vmid, type } = input.current;
-  const own = { ...guestForTarget(guest, { cluster, node }), vmid, type };
+  const sourceNode = cluster === input.current.cluster ? input.current.node : undefined;
+  const own = { ...guestForTarget(guest, { cluster, node }), vmid, type, sourceNode };
   const needs = {
     memory,
     memoryUsed: usedMemory(input),

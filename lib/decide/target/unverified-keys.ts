@@ -9,14 +9,19 @@ export interface UnverifiedKey {
 }
 
 export function unverifiedKeys(
-  { restoreVia }: Pick<ProtectedGuest['failover'], 'restoreVia'>,
+  { restoreVia, acceptLoss }: Pick<ProtectedGuest['failover'], 'restoreVia' | 'acceptLoss'>,
   { unchecked = [], vm }: ArchivedConfig,
 ): UnverifiedKey[] {
-  return unchecked.flatMap((key) => {
+  const snippets = (acceptLoss.includes('cicustom') ? (vm?.snippets ?? []) : []).map((volid) => ({
+    key: 'cicustom',
+    text: `cicustom needs ${volid} on the target, and failover.acceptLoss turns that check off`,
+  }));
+  const keys = unchecked.flatMap((key) => {
     const rule = keyRule(vm === undefined ? 'lxc' : 'qemu', key);
     if (rule === undefined) return [{ key, text: `${key} is unknown to this version of ProxWarden` }];
     const isDropped = rule.fate === 'left-behind' && restoreVia === 'api';
     if (isDropped || rule.unchecked === undefined) return [];
     return [{ key, text: `${key} needs ${rule.unchecked.need} on the target, which the API does not show` }];
   });
+  return [...keys, ...snippets];
 }

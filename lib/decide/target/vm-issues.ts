@@ -3,9 +3,9 @@
  * of a virtual machine lacks disks that no backup holds, and only root restores real devices. Pure.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { mappingPath, RANDOM_DEVICE } from '../../model/cluster/resource-mappings.ts';
-import { blockingIssue, lossIssue, type RestoreIssue } from './issue.ts';
+import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
+import { acceptLossHint, deviceIssues } from './device-issues.ts';
+import { blockingIssue, lossIssue, type RestoreIssue, type RestorePrivileges } from './issue.ts';
 
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   readonly failover: Pick<ProtectedGuest['failover'], 'acceptLoss'> &
@@ -39,10 +39,12 @@ export function vmLimitations({ identity, restoreVia }: Partial<ProtectedGuest['
   ];
 }
 
-export function vmIssues({ vmid, failover }: RestoredGuest, config: ArchivedConfig): RestoreIssue[] {
+export function vmIssues(
+  { vmid, failover }: RestoredGuest,
+  config: ArchivedConfig,
+  rights: RestorePrivileges,
+): RestoreIssue[] {
   const { mounts, devices, hookscript, vm } = config;
-  const accepts = (key: string): boolean => failover.acceptLoss.includes(key);
-  const orAccept = (key: string): string => `failover.acceptLoss: [${key}] accepts a copy without it`;
   return [
     ...vmLimitations(failover).map(({ what, fix }) => blockingIssue(what, fix)),
     ...(config.template
@@ -61,21 +63,8 @@ export function vmIssues({ vmid, failover }: RestoredGuest, config: ArchivedConf
           ),
         ]
       : []),
-    ...mounts
-      .filter(({ backup }) => !backup)
-      .map(({ key, kind }) =>
-        accepts(key)
-          ? lossIssue(`${key} is left out of backups: the copy lacks that disk`, null)
-          : kind === 'device'
-            ? blockingIssue(`${key} is a passed-through disk, which stays with its node`, orAccept(key))
-            : blockingIssue(
-                `${key} is left out of backups: the copy would lack that disk`,
-                `take backup=0 off ${key} and make a new backup; ${orAccept(key)}`,
-              ),
-      ),
-    ...devices.map(({ key, path }) =>
-      deviceIssue(key, path, { accepted: accepts(key), orAccept: orAccept(key) }),
-    ),
+    ...mounts.filter(({ backup }) => !backup).map((disk) => diskIssue(disk, failover.acceptLoss)),
+    ...deviceIssues(devices, failover.acceptLoss, rights),
     ...(hookscript === null && vm?.args == null
       ? []
       : [
@@ -87,32 +76,19 @@ export function vmIssues({ vmid, failover }: RestoredGuest, config: ArchivedConf
   ];
 }
 
-/** The issue of a stick or a card of its node. A mapping of the cluster names a device on each node. */
-function deviceIssue(
-  key: string,
-  written: string,
-  { accepted, orAccept }: { readonly accepted: boolean; readonly orAccept: string },
-): RestoreIssue {
-  if (written === RANDOM_DEVICE)
+/** The issue of a disk that is excluded from backups, or passed through. */
+function diskIssue({ key, kind, dumped }: Mount, acceptLoss: readonly string[]): RestoreIssue {
+  if (dumped)
     return lossIssue(
-      `${key} uses its node's random number generator (${written}): it starts only where there is one, too`,
+      `${key} is a passed-through disk: the copy gets its data on a volume of the same size`,
       null,
     );
-  if (mappingPath({ key, path: written }) !== null)
-    return lossIssue(
-      `${key} uses a resource mapping: it starts only where that names a ${key.startsWith('virtiofs') ? 'folder' : 'device'}`,
-      null,
-    );
-  if (/^(?:serial|parallel)/.test(key))
-    return lossIssue(
-      `${key} is a port of its node (${written}): it starts only where there is one, too`,
-      null,
-    );
-  const what = `${key} is a device of its node (${written}), which only root can restore`;
-  const map =
-    'make a resource mapping of it (Datacenter, Resource Mappings) with one on each node, and a new backup';
-  if (!key.startsWith('usb')) return blockingIssue(what, map);
-  return accepted
-    ? lossIssue(`${what}: the copy comes up without it`, null)
-    : blockingIssue(what, `${map}; ${orAccept}`);
+  if (acceptLoss.includes(key))
+    return lossIssue(`${key} is left out of backups: the copy lacks that disk`, null);
+  return kind === 'device'
+    ? blockingIssue(`${key} is a passed-through disk, which stays with its node`, acceptLossHint(key))
+    : blockingIssue(
+        `${key} is left out of backups: the copy would lack that disk`,
+        `take backup=0 off ${key} and make a new backup; ${acceptLossHint(key)}`,
+      );
 }

@@ -2,6 +2,11 @@
 import * as z from 'zod';
 import * as f from './fields.ts';
 import type { ShellConfig } from '../../model/inventory/inventory.ts';
+import { keyPrefixes } from '../../model/cluster/config-keys.ts';
+
+const NUMBERED_LOSSES = (['lxc', 'qemu'] as const).flatMap((kind) =>
+  keyPrefixes(kind, ({ isAcceptable }) => isAcceptable === true),
+);
 
 const mountName = f.text(/^mp(0|[1-9]\d{0,2})$/, 'a mount point', 'mp0');
 
@@ -54,8 +59,10 @@ export const restoreShape = {
   acceptLoss: z
     .array(
       f.text(
-        /^((mp|dev|scsi|virtio|sata|ide|usb)(0|[1-9]\d{0,2})|lxc\.mount\.entry|exclude-path)$/,
-        'a mount point (mp0), a disk (scsi1), a device (dev0, usb0), lxc.mount.entry or exclude-path',
+        new RegExp(
+          `^((${NUMBERED_LOSSES.join('|')})(0|[1-9]\\d{0,2})|cicustom|lxc\\.init|lxc\\.mount\\.entry|exclude-path)$`,
+        ),
+        'a mount point (mp0), a disk (scsi1), a device (dev0, usb0, hostpci0, virtiofs0), cicustom, lxc.init, lxc.mount.entry or exclude-path',
         'mp0',
       ),
     )

@@ -46,7 +46,8 @@ const BOTH_KINDS: Rows = [
     'cpulimit cpuunits description nameserver onboot ostype protection searchdomain startup tags template',
     TRAVELS,
   ],
-  ['hookscript memory net[n]', CHECKED],
+  ['memory net[n]', CHECKED],
+  ['hookscript', unchecked('that script and what it uses')],
   // State of the original, snapshots and detached disks.
   ['digest lock parent snaptime unused[n]', LEFT_BEHIND],
 ];

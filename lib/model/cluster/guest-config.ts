@@ -16,9 +16,9 @@ export const Mount = z.object({
   path: z.string(),
   /** Null: the config names no size. */
   bytes: z.number().nullable(),
-  /** Whether vzdump saves its content: the root disk always, a volume with `backup=1`, a disk without `backup=0`. */
+  /** Whether it is a volume that vzdump saves: the root disk always, a mount point with `backup=1`, a disk without `backup=0`. */
   backup: z.boolean(),
-  /** A disk that is passed through to a VM and lacks `backup=0`: vzdump copies all of it. */
+  /** A disk that is passed through to a VM and lacks `backup=0`: vzdump copies all of it, and a restore creates a volume. */
   dumped: z.literal(true).optional(),
   /** The other options as they are written: `acl`, `mountoptions`, `quota`, `replicate`, `ro`, `shared`, … */
   options: z.record(z.string(), z.string()),
@@ -48,6 +48,12 @@ const VmConfig = z.object({
   media: z.array(z.object({ key: z.string(), source: z.string() })),
   /** It has a cloud-init drive; undefined: read by a release that did not record this. */
   cloudInit: z.boolean().optional(),
+  /** The volume IDs of the cloud-init snippets that a start reads; absent: none. */
+  snippets: z.array(z.string()).optional(),
+  /** Sockets times cores; absent: 1. */
+  cpus: z.number().optional(),
+  /** The bytes to which ballooning can shrink the memory; absent: the memory is fixed. */
+  minMemory: z.number().optional(),
   /** The guest agent is configured; whether it answers is another question. */
   agent: z.boolean(),
   /** The machine is hibernated: it can be resumed, but neither backed up nor stopped. */

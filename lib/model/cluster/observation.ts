@@ -5,6 +5,7 @@
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
 import { BootedAlone, SurvivingNode } from './two-node.ts';
+import { NodeHardware } from './node-hardware.ts';
 import { Bridge } from './guest-config.ts';
 import { Lineage } from '../copies/lineage.ts';
 import { ObservedStandby } from '../copies/standby.ts';
@@ -84,6 +85,7 @@ export const NodeView = z.object({
   machines: z.array(z.string()).optional(),
   /** Flags of the node's processor, as Linux names them. As `machines`: read only if a virtual machine has a CPU type that needs some. */
   flags: z.array(z.string()).optional(),
+  ...NodeHardware.shape,
   /**
    * The node's Proxmox VE version (`8.4.21`), its time zone, and when it said so. For a silent node this is
    * remembered. Undefined: not known.
@@ -216,6 +218,8 @@ export const ClusterView = z.object({
    * read.
    */
   mayNameDisks: z.boolean().nullable().default(null),
+  /** The paths on which the token has Mapping.Use; undefined: not read. */
+  mappingGrants: z.array(z.string()).optional(),
   /** Lineage lines of all guests tagged `proxwarden`, and where they were found. */
   lineages: z.array(
     z.object({ node: z.string(), vmid: z.number().int(), type: GuestKind.optional(), line: Lineage }),

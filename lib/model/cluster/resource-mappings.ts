@@ -1,39 +1,63 @@
 /**
- * Resource mappings: a cluster's names for devices and folders of its nodes. Restoring a guest that uses one needs a privilege
- * for it.
+ * Resource mappings: a cluster's names for devices and directories of its nodes. Restoring a guest that uses one needs a
+ * privilege for it.
  */
-import { getOwn } from '../../util/lists.ts';
+import { keyRule, type MappingType } from './config-keys.ts';
+import type { ArchivedConfig } from './guest-config.ts';
 
-/** The path of the privileges and the option with the name, by key of the config. */
-const KINDS: Readonly<Record<string, readonly [where: string, option: string]>> = {
-  usb: ['/mapping/usb/', 'mapping='],
-  hostpci: ['/mapping/pci/', 'mapping='],
-  virtiofs: ['/mapping/dir/', 'dirid='],
-};
-
-/** Whether a virtual machine's device is a USB stick of its node. No copy gets that, since only root may restore it. */
-export function isHostUsbDevice(device: { readonly key: string; readonly path: string }): boolean {
-  return isUsbKey(device) && mappingPath(device) === null;
-}
-
-export function isUsbKey({ key }: { readonly key: string }): boolean {
-  return key.startsWith('usb');
-}
+/** A device of a VM. `path`: its value in the config. */
+export type Device = ArchivedConfig['devices'][number];
 
 /** The node's own generator of random numbers. Whoever restores a guest that uses it needs a privilege, as for a mapping. */
 export const RANDOM_DEVICE = '/dev/hwrng';
 
 /**
- * The path of the privilege for a virtual machine's device, `/mapping/usb/stick`; null: it is a device of the node itself.
- * `path`: its value in the config.
+ * A token can neither restore nor delete a PCI device that is named by its address. So the restore replaces it with this mapping,
+ * which a token may delete. The mapping does not exist, so the copy cannot start until it is deleted.
  */
-export function mappingPath({ key, path }: { readonly key: string; readonly path: string }): string | null {
-  if (key.startsWith('rng') && path === RANDOM_DEVICE) return '/mapping/hwrng';
-  const [where, option = ''] = getOwn(KINDS, key.replace(/\d+$/, '')) ?? [];
-  if (where === undefined) return null;
+const PLACEHOLDER = 'mapping=proxwarden-removed';
+
+/** The mapping that a device names; null: it names a device of the node itself. */
+export function mappingOf({ key, path }: Device): { readonly type: MappingType; readonly id: string } | null {
+  const mapping = keyRule('qemu', key)?.mapping;
+  if (mapping === undefined) return null;
   const parts = path.split(',');
-  const named = parts.find((part) => part.startsWith(option))?.slice(option.length);
-  // A folder's name may stand there without its key.
-  const name = named ?? (key.startsWith('virtiofs') ? parts[0] : undefined);
-  return name === undefined ? null : `${where}${name}`;
+  const prefix = `${mapping.option}=`;
+  const named = parts.find((part) => part.startsWith(prefix))?.slice(prefix.length);
+  const id = named ?? (mapping.isDefault ? parts.find((part) => !part.includes('=')) : undefined);
+  return id === undefined ? null : { type: mapping.type, id };
+}
+
+/** The path of the privilege for a device, `/mapping/usb/stick`; null: it is a device of the node itself. */
+export function mappingPath(device: Device): string | null {
+  if (device.key.startsWith('rng') && device.path === RANDOM_DEVICE) return '/mapping/hwrng';
+  const mapping = mappingOf(device);
+  return mapping === null ? null : `/mapping/${mapping.type}/${mapping.id}`;
+}
+
+export function isUsbKey({ key }: { readonly key: string }): boolean {
+  return keyRule('qemu', key)?.removal === 'spice';
+}
+
+/** Whether a device is a USB device of its node. No copy gets that, since only root may restore it. */
+export function isHostUsbDevice(device: Device): boolean {
+  return isUsbKey(device) && mappingPath(device) === null;
+}
+
+/** Whether the device is deleted from a copy after its restore. */
+export function isDeletedFromCopy({ key }: Device, acceptLoss: readonly string[]): boolean {
+  return keyRule('qemu', key)?.removal === 'delete' && acceptLoss.includes(key);
+}
+
+/** The value that the restore call sets in place of a device that only root may restore; null: the archive's value applies. */
+export function replacementOf(device: Device, acceptLoss: readonly string[]): string | null {
+  if (isHostUsbDevice(device)) return 'spice';
+  return isDeletedFromCopy(device, acceptLoss) && mappingOf(device) === null ? PLACEHOLDER : null;
+}
+
+/** The paths on which a token needs Mapping.Use to restore these devices. */
+export function requiredMappingPaths(devices: readonly Device[], acceptLoss: readonly string[]): string[] {
+  return devices.flatMap(
+    (device) => mappingPath({ ...device, path: replacementOf(device, acceptLoss) ?? device.path }) ?? [],
+  );
 }

@@ -22,6 +22,13 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
     const given = parsePropertyString(values[key] ?? '');
     return given[name] ?? given['volume'] ?? null;
   };
+  const cloudInit = drives.some(({ volume }) => CLOUD_INIT.test(volume));
+  const snippets = cloudInit
+    ? [...new Set(Object.values(parsePropertyString(values['cicustom'] ?? '')))]
+    : [];
+  // Proxmox VE compares this product with the node's processors, whatever `vcpus` says.
+  const cpus = countOf(values['sockets'] ?? values['smp'] ?? '1') * countOf(values['cores'] ?? '1');
+  const minMemory = countOf(values['balloon'] ?? '0') * 1024 ** 2;
   return {
     privileged: false,
     protection: isOn(values['protection']),
@@ -47,11 +54,18 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
       media: drives
         .filter(({ media, volume }) => media === 'cdrom' && volume !== 'none' && !CLOUD_INIT.test(volume))
         .map(({ key, volume }) => ({ key, source: volume })),
-      cloudInit: drives.some(({ volume }) => CLOUD_INIT.test(volume)),
+      cloudInit,
+      ...(snippets.length === 0 ? {} : { snippets }),
+      ...(cpus > 1 ? { cpus } : {}),
+      ...(minMemory > 0 ? { minMemory } : {}),
       agent: isOn(main('agent', 'enabled') ?? undefined),
       hibernated: values['lock'] === 'suspended',
     },
   };
+}
+
+function countOf(value: string): number {
+  return /^\d{1,9}$/.test(value) ? Number(value) : 0;
 }
 
 /** Reads a disk. It is in a backup unless it says `backup=0`. */

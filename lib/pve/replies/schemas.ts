@@ -87,6 +87,8 @@ export const NodeStatusReply = z.looseObject({});
 /** Another part of the same answer: the processor, from 8.x on. */
 export const NodeMachineReply = z.looseObject({
   'current-kernel': lenient(z.looseObject({ machine: lenient(text) })),
+  cpuinfo: lenient(z.looseObject({ cpus: z.coerce.number().positive() })),
+  swap: lenient(z.looseObject({ total: z.coerce.number().nonnegative() })),
 });
 
 /** `/nodes/N/network`. */

@@ -5,6 +5,7 @@ import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { TagAccess } from '../../model/cluster/tag-access.ts';
+import { createHardwareInspection, type HardwareInspection } from './hardware.ts';
 import { readTagAccess } from './tags.ts';
 import type { CallOptions } from '../http/transport.ts';
 import { getCall, guestPath, path } from '../calls.ts';
@@ -17,7 +18,7 @@ import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 const BACKUP_TASKS_MAX = 10;
 
 /** Each method throws PveError. */
-export interface Inspection {
+export interface Inspection extends HardwareInspection {
   /** The node's clock, epoch ms in whole seconds. Needs Sys.Audit on the node. */
   nodeTime(node: string, options?: CallOptions): Promise<number>;
   /** The node's time zone, `Europe/Berlin`; undefined: it does not say. Needs Sys.Audit on the node. */
@@ -102,6 +103,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
   }
 
   return {
+    ...createHardwareInspection(read),
     async nodeTime(node, options) {
       const call = getCall(`reading the clock of ${node}`, node, path('nodes', node, 'time'));
       return (await read(call, schemas.NodeTimeReply, options)).time * 1000;

@@ -129,7 +129,12 @@ export function nodeMethods(
         read(network, NetworkReply, options),
         read(status, NodeMachineReply, options),
       ]);
-      return { bridges: bridgesFrom(bridges), machine: kernel['current-kernel']?.machine ?? null };
+      return {
+        bridges: bridgesFrom(bridges),
+        machine: kernel['current-kernel']?.machine ?? null,
+        cpus: kernel.cpuinfo?.cpus,
+        swapBytes: kernel.swap?.total,
+      };
     },
     async setOnbootDelay(node, seconds, options) {
       await rotation.write(onbootDelayCall(node, seconds), z.unknown(), options);

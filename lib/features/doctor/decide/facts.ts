@@ -273,6 +273,8 @@ export const FINDINGS = {
   'home-unnamed': ['note', 'after a failover only its home is left, and the inventory does not name that'],
   'vmid-taken': ['fail', 'the vmid of its next copy is taken'],
   'vmids-low': ['note', 'few of the vmids for its copies are free'],
+  'pci-device': ['note', 'the kind of a PCI device that is passed through to a VM'],
+  'pci-storage': ['warn', 'a VM has a storage controller, whose data is in no backup'],
   'restore-blocked': ['fail', 'a restore would fail, on a node or on all'],
   'restore-tight': [
     'note',

@@ -1,5 +1,9 @@
 /** Checks the token: is it accepted, until when, and does it have what a failover needs, path by path. Pure. */
-import { mappingPath } from '../../../model/cluster/resource-mappings.ts';
+import {
+  isDeletedFromCopy,
+  isHostUsbDevice,
+  requiredMappingPaths,
+} from '../../../model/cluster/resource-mappings.ts';
 import { heldAt, STANDARD_PATHS } from '../../../model/cluster/privileges.ts';
 import { formatDuration } from '../../../util/units.ts';
 import { nextVmid } from '../../../decide/copies/next-copy.ts';
@@ -184,10 +188,10 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
     const next = `/vms/${nextVmid(guest, at ?? guest, (at?.epoch ?? 0) + 1)}`;
     if (isProtected) found.push(need(next, 'ProxWarden', GUEST_PURPOSE, '/vms'));
     const { vm, devices = [] } = backups[0]?.archived?.config ?? {};
-    const usbDevices = devices.filter(
-      (device) => device.key.startsWith('usb') && mappingPath(device) === null,
+    const removed = devices.filter(
+      (device) => isHostUsbDevice(device) || isDeletedFromCopy(device, guest.failover.acceptLoss),
     );
-    if (isProtected && vm !== undefined && vm.media.length + usbDevices.length > 0)
+    if (isProtected && vm !== undefined && vm.media.length + removed.length > 0)
       found.push(
         need(next, 'ProxWardenVm', 'leave out what only its node has', '/vms', [
           'VM.Config.CDROM',
@@ -203,9 +207,10 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
         : []),
     );
   }
-  const devices = guarded.flatMap((c) => c.backups[0]?.archived?.config.devices ?? []);
-  for (const path of devices.flatMap((device) => mappingPath(device) ?? []))
-    found.push(need(path, 'PVEMappingUser', 'restore what uses it', '/mapping'));
+  const mappings = guarded.flatMap(({ backups, guest }) =>
+    requiredMappingPaths(backups[0]?.archived?.config.devices ?? [], guest.failover.acceptLoss),
+  );
+  for (const path of mappings) found.push(need(path, 'PVEMappingUser', 'restore what uses it', '/mapping'));
   const bridges = guarded.flatMap(({ backups, detail }) => [
     ...(backups[0]?.archived?.bridges ?? []),
     ...(detail?.config?.nets ?? []).flatMap(({ bridge }) => bridge ?? []),

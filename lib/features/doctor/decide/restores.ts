@@ -9,6 +9,7 @@ import { requiredDiskBytes } from '../../../decide/target/disk-space.ts';
 import type { ResourceNeeds, RestoreIssue } from '../../../decide/target/issue.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
+import { checkPciDevices } from './pci-devices.ts';
 import { usableTargets } from './storages-and-targets.ts';
 import { listed } from '../../../util/text.ts';
 
@@ -19,7 +20,11 @@ export function checkRestores(context: DoctorContext): DoctorFinding[] {
       .filter((guest) => guest.isProtected && guest.at !== null && guest.detail?.template !== true)
       .flatMap((guest) => {
         const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
-        return [...checkGuestIssues(cluster, guest, about), ...checkTargetIssues(cluster, guest, about)];
+        return [
+          ...checkGuestIssues(cluster, guest, about),
+          ...checkTargetIssues(cluster, guest, about),
+          ...checkPciDevices(cluster, guest, about),
+        ];
       }),
   );
 }
@@ -74,7 +79,12 @@ function checkTargetIssues(cluster: ClusterContext, context: GuestContext, about
       disk: (storage) => requiredDiskBytes(storage, guest.failover, config, content),
     };
     const issues = uniqueIssues(
-      targetIssues(withCurrentVmid({ ...context, guest }), config, restoreTarget(view, node), needs),
+      targetIssues(
+        { ...withCurrentVmid({ ...context, guest }), sourceNode: context.at?.node },
+        config,
+        restoreTarget(view, node),
+        needs,
+      ),
     );
     if (issues.some((issue) => issue.severity === 'blocks')) free -= 1;
     for (const issue of issues) {

@@ -11,7 +11,7 @@ import type { Operation, StepRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { DRILL_POOL } from '../../../model/cluster/roles.ts';
 import { readCopy } from '../../../act/copy/restore-once.ts';
-import { ejectMedia } from '../../../act/copy/media.ts';
+import { detachFromSource } from '../../../act/copy/detach.ts';
 import { usbOverrides, buildRestoreCall } from '../../../act/copy/restore-call.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import type { OperationContext } from '../../../act/operation/steps.ts';
@@ -91,7 +91,7 @@ async function assertIsolated(
   if (ofNode !== null) throw new BlockedError(`${what}: it has ${ofNode} of its node`);
   // The protection came with the archive. From now on it means that a person wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
-  await ejectMedia(context, api, there);
+  await detachFromSource(context, api, there);
 }
 
 /** Why the guest is neither the copy that this test has restored, nor the unchanged standby that it has to start; null: it is. */

@@ -1,5 +1,6 @@
 /** Finds parts that a second copy of a running container must not have, since it would reach real data or hardware. Pure. */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
+import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 
 /** Devices that several guests may use at once, and that store nothing: tunnels, FUSE, random numbers, graphics. */
@@ -19,6 +20,7 @@ export function hazardsOf(
   config: Pick<ArchivedConfig, 'devices' | 'hookscript' | 'privileged' | 'vm'>,
   rights: RestorePrivileges,
   it: string,
+  acceptLoss: readonly string[],
 ): RestoreIssue[] {
   const { devices, privileged } = config;
   const asRoot = rootHookSetting(config);
@@ -32,6 +34,7 @@ export function hazardsOf(
           ),
         ]),
     ...devices
+      .filter((device) => !isUsbKey(device) && !isDeletedFromCopy(device, acceptLoss))
       .filter(({ path }) => !SHAREABLE_DEVICES.test(path))
       .map(({ key, path }) =>
         blockingIssue(`${key} would give ${it} the node's ${path}, which its original may be using`, null),

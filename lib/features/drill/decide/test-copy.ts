@@ -4,7 +4,7 @@
  */
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
-import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
+import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
@@ -37,17 +37,13 @@ export function testCopyOf(
 ): TestCopy {
   const { devices, mounts, raw } = config;
   const given = [...mounts, ...devices].map(({ key }) => key);
-  const acceptLoss = [...given, 'lxc.mount.entry'];
+  const acceptLoss = [...new Set([...guest.failover.acceptLoss, ...given, 'lxc.mount.entry'])];
   const tested: ProtectedGuest = {
     ...guest,
     failover: { ...guest.failover, restoreVia: 'api', acceptLoss },
   };
   const bars = [
-    ...hazardsOf(
-      { ...config, devices: devices.filter((device) => !isUsbKey(device)) },
-      rights,
-      'a test copy',
-    ),
+    ...hazardsOf(config, rights, 'a test copy', guest.failover.acceptLoss),
     ...guestIssues(tested, config, { maySysModify: null, mayNameDisks: null }).filter(
       ({ severity }) => severity === 'blocks',
     ),
@@ -58,9 +54,11 @@ export function testCopyOf(
     bars,
     without: [
       ...mounts
-        .filter(({ kind, backup }) => kind !== 'volume' || !backup)
+        .filter(({ backup, dumped }) => !backup && !dumped)
         .map(({ key, path, kind }) => `${kind === 'volume' ? 'the data of ' : ''}${key} (${path})`),
-      ...devices.filter(isUsbKey).map(({ key }) => key),
+      ...devices
+        .filter((device) => isUsbKey(device) || isDeletedFromCopy(device, acceptLoss))
+        .map(({ key }) => key),
       ...(lines.length === 0 ? [] : [`its raw lines ${lines.join(', ')}`]),
     ],
   };

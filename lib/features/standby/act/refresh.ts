@@ -21,7 +21,7 @@ import { DRILL_POOL } from '../../../model/cluster/roles.ts';
 import { formatAgo } from '../../../util/units.ts';
 import { restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
 import { readCopy } from '../../../act/copy/restore-once.ts';
-import { ejectMedia } from '../../../act/copy/media.ts';
+import { detachFromSource } from '../../../act/copy/detach.ts';
 import { buildRestoreCall } from '../../../act/copy/restore-call.ts';
 import { failoverUnderWay } from '../../../act/operation/running.ts';
 import { standbyJournals } from '../../../act/operation/journals.ts';
@@ -196,6 +196,6 @@ async function readBack(
   if (foreign !== null) throw new FailedError(`${what} has ${foreign} of its node`);
   // The protection came with the archive. From now on it means that a person wants to keep the standby.
   if (there.protection) await setConfig(context, api, there, { protection: false });
-  await ejectMedia(context, api, there);
+  await detachFromSource(context, api, there);
   return `it waits: stopped, onboot=0, its network cards cut off`;
 }

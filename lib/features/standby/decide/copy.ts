@@ -1,7 +1,6 @@
 /** How a standby is restored, and why a container gets none. Pure. */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
-import { isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { guestIssues } from '../../../decide/target/guest-issues.ts';
 import { hazardsOf } from '../../drill/decide/hazards.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
@@ -30,11 +29,7 @@ export function standbyCopyOf(
   return {
     guest,
     bars: [
-      ...hazardsOf(
-        { ...config, devices: config.devices.filter((device) => !isUsbKey(device)) },
-        rights,
-        'a standby',
-      ),
+      ...hazardsOf(config, rights, 'a standby', given.failover.acceptLoss),
       ...(given.failover.restoreVia === 'shell' && onlyRoot.length > 0
         ? [
             blockingIssue(

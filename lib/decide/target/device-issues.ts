@@ -1,0 +1,127 @@
+/** Finds the problems of a VM's devices and snippets: on any node, and on one target. Pure. */
+import { keyRule } from '../../model/cluster/config-keys.ts';
+import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
+import {
+  isDeletedFromCopy,
+  mappingOf,
+  mappingPath,
+  RANDOM_DEVICE,
+  requiredMappingPaths,
+  type Device,
+} from '../../model/cluster/resource-mappings.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import { listed } from '../../util/text.ts';
+import {
+  blockingIssue,
+  lossIssue,
+  type RestoreIssue,
+  type RestorePrivileges,
+  type RestoreTarget,
+} from './issue.ts';
+
+export function acceptLossHint(key: string): string {
+  return `failover.acceptLoss: [${key}] accepts a copy without it`;
+}
+
+/** The issues that apply on every node. */
+export function deviceIssues(
+  devices: readonly Device[],
+  acceptLoss: readonly string[],
+  { mappingGrants }: RestorePrivileges,
+): RestoreIssue[] {
+  const denied = requiredMappingPaths(devices, acceptLoss).filter(
+    (path) => mappingGrants?.some((grant) => grant === '/' || `${path}/`.startsWith(`${grant}/`)) === false,
+  );
+  return [
+    ...devices.map((device) => deviceIssue(device, acceptLoss)),
+    ...[...new Set(denied)].map((path) =>
+      blockingIssue(
+        `its restore needs Mapping.Use on ${path}, which the token lacks`,
+        'run `proxwarden init --rights`',
+      ),
+    ),
+  ];
+}
+
+function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssue {
+  const { key, path } = device;
+  if (isDeletedFromCopy(device, acceptLoss))
+    return lossIssue(`${key} (${path}) is removed from the copy`, null);
+  if (path === RANDOM_DEVICE)
+    return lossIssue(
+      `${key} uses its node's random number generator (${path}): it starts only where there is one, too`,
+      null,
+    );
+  const mapping = mappingOf(device);
+  if (mapping?.type === 'dir')
+    return lossIssue(
+      `${key} shares the directory ${mapping.id}, which is in no backup: the copy gets the target's directory`,
+      null,
+    );
+  if (mapping !== null)
+    return lossIssue(`${key} uses a resource mapping: it starts only where that names a device`, null);
+  if (keyRule('qemu', key)?.removal === undefined)
+    return lossIssue(`${key} is a port of its node (${path}): it starts only where there is one, too`, null);
+  const what = `${key} is a device of its node (${path}), which only root can restore`;
+  const map =
+    'make a resource mapping of it (Datacenter, Resource Mappings) with one on each node, and a new backup';
+  return acceptLoss.includes(key)
+    ? lossIssue(`${what}: the copy comes up without it`, null)
+    : blockingIssue(what, `${map}; ${acceptLossHint(key)}`);
+}
+
+/** The mappings that the copy keeps and the target cannot serve. */
+export function mappingIssues(
+  { devices }: ArchivedConfig,
+  acceptLoss: readonly string[],
+  { node, mappings }: RestoreTarget,
+): RestoreIssue[] {
+  return devices.flatMap((device) => {
+    const mapping = mappingOf(device);
+    if (mapping === null || mappings === undefined || isDeletedFromCopy(device, acceptLoss)) return [];
+    const { key } = device;
+    const orAccept = isDeletedFromCopy(device, [key]) ? `; ${acceptLossHint(key)}` : '';
+    const fix = `add ${mapping.type === 'dir' ? 'a directory' : 'a device'} of ${node} to ${mapping.id} (Datacenter → ${mapping.type === 'dir' ? 'Directory' : 'Resource'} Mappings)${orAccept}`;
+    const entry = mappings.find(({ path }) => path === mappingPath(device));
+    if (entry === undefined)
+      return [blockingIssue(`the mapping ${mapping.id} of ${key} has no entry for this node`, fix)];
+    if (entry.takenBy.length === 0) return [];
+    const users = listed(entry.takenBy.map((vmid) => `VM ${vmid}`));
+    return [blockingIssue(`the mapping ${mapping.id} of ${key} is in use by ${users}`, fix)];
+  });
+}
+
+/** Proxmox VE reads cloud-init snippets at each start, and lists them only for a token with Datastore.Allocate. */
+export function snippetIssues(
+  { vm }: ArchivedConfig,
+  acceptLoss: readonly string[],
+  { node, storages, snippets = [] }: RestoreTarget,
+): RestoreIssue[] {
+  if (acceptLoss.includes('cicustom')) return [];
+  return (vm?.snippets ?? []).flatMap((volid) => {
+    const isShared = storages.some(
+      ({ storage, shared, active }) => storage === storageOf(volid) && shared && active,
+    );
+    if (isShared || snippets.includes(volid)) return [];
+    return blockingIssue(
+      `its cloud-init snippet ${volid} is not on a shared storage of this node, and the copy does not start without it`,
+      `move the snippet to a shared storage, change cicustom and create a new backup; or copy it to ${node} and set failover.acceptLoss: [cicustom]`,
+    );
+  });
+}
+
+/** A start fails without its hookscript. The target's list proves that it is missing only if the token sees it on another node. */
+export function hookscriptIssues(
+  { hookscript }: ArchivedConfig,
+  { node, snippets, peers = [] }: RestoreTarget,
+): RestoreIssue[] {
+  if (hookscript === null || snippets?.includes(hookscript) !== false) return [];
+  return peers.some((peer) => peer.snippets?.includes(hookscript) === true)
+    ? [
+        blockingIssue(
+          `it lacks the hookscript ${hookscript}`,
+          `copy the script to ${node}, or move it to a shared storage`,
+        ),
+      ]
+    : [];
+}

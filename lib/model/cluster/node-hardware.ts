@@ -1,0 +1,31 @@
+/** What a node offers to VMs. Each field is read only if a VM needs it, and is undefined if it was not read. */
+import * as z from 'zod';
+
+export const PciDevice = z.object({
+  /** `0000:01:00.0` */
+  address: z.string(),
+  /** `0x030000` */
+  classCode: z.string(),
+  name: z.string().nullable(),
+});
+export type PciDevice = z.infer<typeof PciDevice>;
+
+export const NodeHardware = z.object({
+  /** The number of logical processors. */
+  cpus: z.number().optional(),
+  swapBytes: z.number().optional(),
+  /** The mappings with an entry for the node. `path`: `/mapping/pci/gpu`. `takenBy`: the running VMs that leave no device free. */
+  mappings: z.array(z.object({ path: z.string(), takenBy: z.array(z.number()) })).optional(),
+  /** The volume IDs of the snippets that the token can see. */
+  snippets: z.array(z.string()).optional(),
+  /** Read on the node of a VM that names a PCI address. */
+  pci: z.array(PciDevice).optional(),
+});
+export type NodeHardware = z.infer<typeof NodeHardware>;
+
+/** The addresses in a `hostpci` value or a mapping's entry, with their domain. One without a function means all functions. */
+export function pciAddresses(value: string): string[] {
+  const host = value.split(',').find((part) => part.startsWith('host=') || !part.includes('='));
+  const addresses = host?.replace('host=', '').toLowerCase().split(';') ?? [];
+  return addresses.filter((id) => id !== '').map((id) => (id.split(':').length > 2 ? id : `0000:${id}`));
+}

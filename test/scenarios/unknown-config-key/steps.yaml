@@ -1,0 +1,11 @@
+- cron
+- run audit
+- expect exit 0
+- expect said /Not verified\s+.*npu0/
+- expect audit app automatic
+- wait 20s
+- kill pve1
+- cron 3
+- expect running app on pve2
+- expect answers app
+- expect 1 calls of /POST .*qemu( |$)/

@@ -1,0 +1,15 @@
+- cron
+- expect finding pci-device
+- expect no finding pci-storage
+- run drill app
+- expect exit 0
+- expect audit app automatic
+- wait 20s
+- kill pve1
+- cron 3
+- expect running app on pve2
+- expect answers app
+- revive pve1
+- cron 3
+- run failback app --dry-run
+- expect said /--hostpci0 0000:01:00,pcie=1 --virtiofs0 photos/
