@@ -28,7 +28,13 @@ interface Row {
   readonly mountStorage?: Record<string, string>;
 }
 
+const PASSED = `${VM}\nscsi2: /dev/disk/by-id/ata-DATA,size=40G`;
+
 const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
+  ['the unpacked size of compressed data', { config: ZFS, backup: { ...FILE, unpackedBytes: 9 * GIB } }, 9],
+  ['a whole passed-through disk, before the backup exists', { config: PASSED }, 40],
+  ['a whole passed-through disk on a backup server', { config: PASSED, backup: PBS }, 40],
+  ['the archive that contains a passed-through disk', { config: PASSED, backup: FILE }, 3],
   ['the recorded use, not the compressed archive', { config: THIN, backup: FILE }, 8],
   ['the archive, if no use is recorded', { config: THIN, backup: FILE, used: null }, 3],
   ['the recorded use, before the backup exists', { config: THIN }, 8],
@@ -78,7 +84,7 @@ for (const [title, { config, backup = null, used = 8, storage, mountStorage = {}
     const need = requiredDiskBytes(
       { ...pool, type: 'lvmthin', ...storage },
       { restoreStorage: 'pool', mountStorage },
-      configFacts(configFromText(config), config === VM ? 'qemu' : 'lxc').config,
+      configFacts(configFromText(config), config.startsWith(VM) ? 'qemu' : 'lxc').config,
       { backup, rootUsed: used === null ? null : used * GIB },
     );
     assert.equal(need / GIB, gib);

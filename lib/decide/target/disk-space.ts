@@ -12,7 +12,7 @@ export interface RestoreContent {
   /** Bytes in use on a container's root disk when it last ran; null: unknown. Proxmox VE reports no other disk's use. */
   readonly rootUsed: number | null;
   /** Null: the backup is yet to be created. */
-  readonly backup: Pick<BackupView, 'volid' | 'size'> | null;
+  readonly backup: Pick<BackupView, 'volid' | 'size' | 'unpackedBytes'> | null;
 }
 
 /** The free space that must remain after a restore, for file system overhead and for the storage's other guests. */
@@ -26,6 +26,14 @@ export function abortThreshold(storage: Pick<StorageView, 'type' | 'total'>): nu
   return (freeSpaceReserve(storage) * 2) / 3;
 }
 
+/** The volumes that a restore creates. A VM's passed-through disk that is in the backup becomes one. */
+export function restoredVolumes(config: Pick<ArchivedConfig, 'mounts'> | null): Mount[] {
+  return (config?.mounts ?? []).flatMap((mount): Mount[] => {
+    if (mount.dumped === true) return [{ ...mount, kind: 'volume', backup: true }];
+    return mount.kind === 'volume' ? [mount] : [];
+  });
+}
+
 /** The least that the copy's disks take on one storage, in bytes. */
 export function requiredDiskBytes(
   storage: StorageView,
@@ -33,7 +41,7 @@ export function requiredDiskBytes(
   config: ArchivedConfig | null,
   content: RestoreContent,
 ): number {
-  const volumes = (config?.mounts ?? []).filter(({ kind }) => kind === 'volume');
+  const volumes = restoredVolumes(config);
   const isHere = ({ key }: Mount): boolean => storageForDisk(failover, key) === storage.storage;
   const isVm = config?.vm !== undefined;
   const saved = volumes.filter(({ backup }) => backup);
@@ -45,19 +53,25 @@ export function requiredDiskBytes(
   const used =
     root === undefined || !isHere(root) || root.source.endsWith('.subvol') ? null : content.rootUsed;
   const { backup } = content;
-  if (backup === null || !saved.every(isHere)) return used ?? 0;
-  if (!isPbsSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0);
+  // Nothing reports the use of a passed-through disk, and only an archive's size is a measure of it.
+  const passedBytes = volumeBytes({ mounts: saved.filter((disk) => disk.dumped && isHere(disk)) }) ?? 0;
+  if (backup === null || !saved.every(isHere)) return used ?? passedBytes;
+  const unpacked = saved.some(isOnZfs) && !isCompressing(storage) ? (backup.unpackedBytes ?? 0) : 0;
+  if (!isPbsSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0, unpacked);
   // A backup server lists a VM's nominal size, and a container's uncompressed data, including the holes of sparse files.
-  if (isVm) return 0;
+  if (isVm) return passedBytes;
   const isMeasured = used !== null && saved.length === 1 && !saved.some(isOnZfs);
-  const mayShrink = COMPRESSING_STORAGES.has(storage.type ?? '') || backup.size > maxContentBytes(saved);
+  const mayShrink = isCompressing(storage) || backup.size > maxContentBytes(saved);
   return isMeasured || mayShrink ? Math.min(used ?? 0, backup.size) : backup.size;
 }
 
-const COMPRESSING_STORAGES: ReadonlySet<string> = new Set(['zfspool', 'btrfs']);
+/** Whether the storage may compress its volumes. The API does not report whether it does. */
+export function isCompressing({ type }: Pick<StorageView, 'type'>): boolean {
+  return type === 'zfspool' || type === 'btrfs';
+}
 
 /** Whether the volume is a ZFS dataset, whose use is reported after compression. */
-function isOnZfs({ source }: Mount): boolean {
+export function isOnZfs({ source }: Mount): boolean {
   return source.includes(':subvol-');
 }
 

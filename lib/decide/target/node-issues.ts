@@ -12,7 +12,7 @@ import {
   type RestoreIssue,
   type RestoreTarget,
 } from './issue.ts';
-import { requiredDiskBytes, freeSpaceReserve } from './disk-space.ts';
+import { requiredDiskBytes, restoredVolumes, freeSpaceReserve } from './disk-space.ts';
 import { hookscriptIssues, mappingIssues, snippetIssues } from './device-issues.ts';
 import { hardwareIssues, vmMemoryIssues } from './hardware.ts';
 import { netIssues, uplinkIssues } from './net-issues.ts';
@@ -73,7 +73,7 @@ function storageIssues(
   { disk }: ResourceNeeds,
 ): RestoreIssue[] {
   const content = diskContent({ type });
-  const volumes = (archived?.mounts ?? []).filter(({ kind }) => kind === 'volume');
+  const volumes = restoredVolumes(archived);
   const used = new Map<string, Mount[]>([[failover.restoreStorage, []]]);
   for (const mount of volumes) addTo(used, storageForDisk(failover, mount.key), mount);
   return [...used].flatMap(([name, mounts]): RestoreIssue[] => {

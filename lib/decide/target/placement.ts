@@ -12,6 +12,7 @@ import type { Reservations } from '../../model/copies/pending-copy.ts';
 import { diskKey, memoryKey, diskNeedKey, usedMemoryKey } from './reservations.ts';
 import { guestIssues, restoreTarget, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { Blocker, RestoreIssue, RestorePrivileges } from './issue.ts';
+import { compressedVolumeIssues } from './compressed-volumes.ts';
 import { targetIssues } from './node-issues.ts';
 import { requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 import type { HomeTarget } from './home-target.ts';
@@ -183,7 +184,11 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
     cluster === input.current.cluster ? barred({ ...guest, vmid }, there) : barred(own, UNKNOWN_PRIVILEGES);
   const known = new Set(reported.map((issue) => issue.what));
   const rights = barred(own, there);
-  return [...rights.filter((issue) => !known.has(issue.what)), ...targetIssues(own, config, there, needs)];
+  return [
+    ...rights.filter((issue) => !known.has(issue.what)),
+    ...targetIssues(own, config, there, needs),
+    ...compressedVolumeIssues(own, config, there.storages, input.backup),
+  ];
 }
 
 function isHome({ cluster, node }: Target, { home }: PlacementInput): boolean {

@@ -4,7 +4,7 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import { detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { guestForCluster, guestForTarget } from '../copies/clusters-and-vmids.ts';
-import { requiredDiskBytes, type RestoreContent } from './disk-space.ts';
+import { requiredDiskBytes, restoredVolumes, type RestoreContent } from './disk-space.ts';
 import { storageForDisk } from './mounts.ts';
 import type { PlacementInput } from './placement.ts';
 import { diskNeedKey } from './reservations.ts';
@@ -14,8 +14,7 @@ export function resourceDemandOf(input: PlacementInput, { cluster, node }: Targe
   const { guest, current, memory, config, observation, reserved } = input;
   const { failover } = guestForTarget(guest, { cluster, node });
   const disks: Record<string, number> = {};
-  for (const { kind, key, bytes } of config?.mounts ?? []) {
-    if (kind !== 'volume') continue;
+  for (const { key, bytes } of restoredVolumes(config)) {
     const storage = storageForDisk(failover, key);
     disks[storage] = (disks[storage] ?? 0) + (bytes ?? 0);
   }

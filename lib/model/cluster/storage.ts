@@ -40,6 +40,8 @@ export const BackupView = z.object({
    */
   clock: z.object({ aheadMs: z.number(), isSure: z.boolean() }).optional(),
   size: z.number(),
+  /** The size of a container's archive before compression. Only the backup's log has it, which only `doctor` and `audit` read. */
+  unpackedBytes: z.number().optional(),
   notes: z.string(),
   protected: z.boolean(),
   /** PBS verification: `ok`, `failed`, or null when there is none. */

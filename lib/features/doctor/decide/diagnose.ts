@@ -22,6 +22,7 @@ import { checkBackupFrequency } from './backup-frequency.ts';
 import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { checkStoragesAndTargets, usableTargets } from './storages-and-targets.ts';
 import { checkReplicas } from './replicas.ts';
+import { unverifiedSizes } from './unpacked-sizes.ts';
 import { checkRestores } from './restores.ts';
 import { exposureText } from './node-return.ts';
 import { checkPrivileges } from './privileges.ts';
@@ -93,7 +94,11 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     }),
     findings,
     consequences: predictConsequences(inventory, facts, only),
-    notVerified: [...unverifiedSettings(context), ...unverifiedDependencies(context)],
+    notVerified: [
+      ...unverifiedSettings(context),
+      ...unverifiedDependencies(context),
+      ...unverifiedSizes(context),
+    ],
     blind: context.clusters.every((c) => c.view === null),
   };
 }

@@ -21,6 +21,8 @@ export interface LastBackupResult {
   /** The guest ran when the backup began. One that did not was not disturbed. */
   readonly ran: boolean;
   readonly ms: number;
+  /** For a container's archive: its file name, and its size before compression. */
+  readonly unpacked?: { readonly file: string; readonly bytes: number } | undefined;
   /** Size of the archive; null: it is on a backup server, which stores only differences. */
   readonly bytes: number | null;
 }

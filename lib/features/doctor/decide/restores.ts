@@ -4,6 +4,7 @@ import { storedKind, type GuestRef } from '../../../model/cluster/guest-kind.ts'
 import { diskUsedBy, memoryUsedBy } from '../../../model/cluster/guest-lookup.ts';
 import { guestIssues, restoreTarget } from '../../../decide/target/guest-issues.ts';
 import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
+import { compressedVolumeIssues } from '../../../decide/target/compressed-volumes.ts';
 import { targetIssues } from '../../../decide/target/node-issues.ts';
 import { requiredDiskBytes } from '../../../decide/target/disk-space.ts';
 import type { ResourceNeeds, RestoreIssue } from '../../../decide/target/issue.ts';
@@ -78,14 +79,12 @@ function checkTargetIssues(cluster: ClusterContext, context: GuestContext, about
       ...memory,
       disk: (storage) => requiredDiskBytes(storage, guest.failover, config, content),
     };
-    const issues = uniqueIssues(
-      targetIssues(
-        { ...withCurrentVmid({ ...context, guest }), sourceNode: context.at?.node },
-        config,
-        restoreTarget(view, node),
-        needs,
-      ),
-    );
+    const own = { ...withCurrentVmid({ ...context, guest }), sourceNode: context.at?.node };
+    const there = restoreTarget(view, node);
+    const issues = uniqueIssues([
+      ...targetIssues(own, config, there, needs),
+      ...compressedVolumeIssues(own, config, there.storages, content.backup),
+    ]);
     if (issues.some((issue) => issue.severity === 'blocks')) free -= 1;
     for (const issue of issues) {
       const known = byIssue.get(issue.what) ?? { issue, nodes: [] };

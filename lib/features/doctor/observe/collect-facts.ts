@@ -15,7 +15,7 @@ import { addFences } from '../../../observe/fences.ts';
 import { backupDirectories } from './backup-directories.ts';
 import { clusterView } from '../../../observe/view.ts';
 import { verifyStorageAccess } from './storage-access.ts';
-import { lastBackupResults } from './backup-results.ts';
+import { lastBackupResults, withUnpackedSizes } from './backup-results.ts';
 import { readRoutes, readRunningGuests } from './network.ts';
 import { dependenciesOf } from '../decide/dependencies.ts';
 import { checkRootShells } from './shells.ts';
@@ -90,6 +90,8 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
   // After the checks and the fences, so that this machine has learned their MAC addresses.
   const hosts = dependenciesOf(inventory, Object.fromEntries(clusters.flat())).map(({ host }) => host);
   const routes = await readRoutes(hosts, runtime);
+  const results = clusters.flat().flatMap(([, facts]) => facts.saved ?? []);
+  observation.backups = withUnpackedSizes(observation.backups, results);
   return {
     at: runtime.clock.now(),
     runner,

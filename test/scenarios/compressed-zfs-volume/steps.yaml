@@ -1,0 +1,15 @@
+- run audit
+- expect exit 0
+- expect said /may not fit into its disks/
+- run backup web
+- run backup dns
+- run audit
+- expect exit 3
+- expect said /pct resize 101 rootfs .2G/
+- expect not said /pct resize 102|may not fit/
+- cron
+- wait 20s
+- kill pve1
+- cron 6
+- expect running dns on pve2
+- expect nothing runs of web
