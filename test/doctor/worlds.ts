@@ -257,6 +257,26 @@ export const WORLDS: readonly Fault[] = [
       extra(p, 'files', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
     },
     'restore-blocked',
+    'restore-loses',
+    'only-runs',
+  ],
+  [
+    'pci-storage',
+    (p) => {
+      const pci = [
+        { id: '0000:01:00.0', class: '0x010601', name: 'ASM1166' },
+        { id: '0000:02:00.0', class: '0x030000', name: 'GP107' },
+      ];
+      const config = { hostpci0: '01:00.0', hostpci1: '0000:02:00,pcie=1' };
+      p.world = {
+        ...p.world,
+        nodes: p.world.nodes.map((node) => ({ ...node, pci })),
+        vms: [{ vmid: 201, node: 'pve1', hostname: 'files', running: true, config }],
+      };
+      extra(p, 'files', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
+    },
+    'pci-device',
+    'restore-blocked',
     'only-runs',
   ],
   ...GUESTS,
