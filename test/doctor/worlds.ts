@@ -252,11 +252,10 @@ export const WORLDS: readonly Fault[] = [
   [
     'backup-passed-disk',
     (p) => {
-      const config = { scsi1: '/dev/disk/by-id/ata-A,size=3726G' };
+      const config = { scsi1: '/dev/disk/by-id/ata-A,size=64M' };
       p.world = { ...p.world, vms: [{ vmid: 201, node: 'pve1', hostname: 'files', running: true, config }] };
       extra(p, 'files', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
     },
-    'restore-blocked',
     'restore-loses',
     'only-runs',
   ],
@@ -276,6 +275,7 @@ export const WORLDS: readonly Fault[] = [
       extra(p, 'files', 'vmid: 201\n    nodes: [pve2]\n    checks: [runs: true]');
     },
     'pci-device',
+    'backup-missing',
     'restore-blocked',
     'only-runs',
   ],
