@@ -72,12 +72,10 @@ export const WORLDS: readonly Fault[] = [
   ['canaries-one', (p) => yaml(p, /canaries:.*/, 'canaries: [tcp:10.0.0.1:53]')],
   [
     'canary-guest',
-    (p) =>
-      yaml(
-        p,
-        /canaries:.*/,
-        "canaries: [tcp:10.0.0.101:80, tcp:10.0.0.1:53, tcp:10.0.0.9:8007]\nnotify: { to: [{ ntfy: 'https://ntfy.sh/proxwarden-of-anna' }] }",
-      ),
+    (p) => {
+      yaml(p, /canaries:.*/, 'canaries: [tcp:10.0.0.101:80, tcp:10.0.0.1:53, tcp:10.0.0.9:8007]');
+      p.files['notify.yaml'] = 'notify: { to: [ntfy: https://ntfy.sh/proxwarden-of-anna] }\n';
+    },
   ],
   [
     'dependency-on-node',
