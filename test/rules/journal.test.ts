@@ -164,13 +164,13 @@ test('rule 6, journal first: what is told of a step is in the journal by then', 
   await bench.look();
   bench.pve.onWrite = (call) => void (call.startsWith('vzrestore') && bench.pve.fill('local'));
   const told: string[] = [];
-  const tell = (event: Event): void => {
+  const report = (event: Event): void => {
     if (event.kind !== 'step-started' && event.kind !== 'step-done' && event.kind !== 'step-failed') return;
     const step = bench.journal(event.operation).steps.find(({ name }) => name === event.step);
     assert.equal(step?.status, event.kind.slice('step-'.length), event.step);
     told.push(event.kind);
   };
-  Object.assign(bench.context, { reporter: { tell, end: () => Promise.resolve() } });
+  Object.assign(bench.context, { reporter: { report, end: () => Promise.resolve() } });
   await bench.act(PLANNED);
   assert.ok(told.includes('step-failed') && told.includes('step-done'));
 });
