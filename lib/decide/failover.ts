@@ -35,6 +35,8 @@ import {
   proofGate,
   backupGate,
 } from './failover-gates.ts';
+import { originOf, planBridges } from './target/bridges.ts';
+import { bridgeOf } from '../model/cluster/nets.ts';
 
 export interface FailoverOutcome {
   readonly gates: readonly Gate[];
@@ -174,15 +176,20 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     unreadable: nodesUnableToRead(input, current, backup.choice?.chosen ?? null),
     only: input.request?.to ?? input.target,
   };
+  // The config of a standby whose backup is gone is its own, and has the bridges of its node already.
+  const isOwnConfig =
+    standby !== null && config === detailOf(observation.clusters[standby.cluster], standby)?.config;
   const there: PlacementInput =
     standby === null
       ? where
       : {
           ...where,
           isMade: true,
+          ...(isOwnConfig ? { origin: [standby] } : {}),
           only: { cluster: standby.cluster, node: standby.node },
           config: config === null ? null : { ...config, mounts: [] },
         };
+  if (standby !== null) gates.push(...standbyBridgeGates(there, standby));
   const placement = choosePlacement(there);
   const [target] = placement.targets;
   const alternatives = (standby === null ? placement : choosePlacement(where)).targets.filter(
@@ -235,6 +242,18 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
       standby,
     }),
   };
+}
+
+/** Fails for a standby that was made before the inventory named other bridges for its node. */
+function standbyBridgeGates(
+  { guest, current, backup, config, origin }: PlacementInput,
+  standby: ObservedStandby,
+): Gate[] {
+  if (config === null || guest.bridges === undefined) return [];
+  const { nets } = planBridges(guest, config, origin ?? originOf(guest, current, backup), standby).config;
+  return nets
+    .filter(({ key, bridge }) => bridgeOf(standby.nets[key] ?? '') !== bridge)
+    .map(({ key, bridge }) => fail('standby', `its ${key} is not on bridge ${bridge ?? 'none'}`, null));
 }
 
 /** The current copy's config, as its node says. The backup that will be made of it has the same. */

@@ -13,7 +13,7 @@ import {
   defaultsUnknown,
   nearestSetting,
 } from './layers.ts';
-import { resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
+import { resolveBridges, resolveNodeStorages, resolveStandby, resolveTargets } from './targets.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -40,6 +40,7 @@ export function resolveGuests(
           ...(guest.nodes.some(({ cluster }) => cluster !== guest.cluster)
             ? shared.claims.shareOf(guest)
             : {}),
+          ...resolveBridges(guest, shared),
           elsewhere: resolveOtherClusters(
             guest,
             settingsLayers(part.input.cluster, name, input, part, shared),

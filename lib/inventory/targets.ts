@@ -96,6 +96,19 @@ export function resolveNodeStorages(
   return Object.keys(nodeStorages).length === 0 ? {} : { nodeStorages };
 }
 
+/** Collects `nodes.NODE.bridges` of all clusters in which the guest may be. */
+export function resolveBridges(
+  { cluster, nodes }: Pick<ProtectedGuest, 'cluster' | 'nodes'>,
+  { clusters }: GuestResolveContext,
+): Pick<ProtectedGuest, 'bridges'> {
+  const named = [...new Set([cluster, ...nodes.map((target) => target.cluster)])].flatMap((name) =>
+    Object.entries(clusters.mainFiles.get(name)?.input.nodes ?? {}).flatMap(([node, given]) =>
+      given?.bridges === undefined ? [] : [[`${name}/${node}`, given.bridges] as const],
+    ),
+  );
+  return named.length === 0 ? {} : { bridges: Object.fromEntries(named) };
+}
+
 function parseTarget(text: string, cluster: string): Target {
   return text.includes('/') ? parseNodeKey(text) : { cluster, node: text };
 }

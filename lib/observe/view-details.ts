@@ -94,6 +94,7 @@ export async function addPrivileges(view: ClusterView, { api, cluster, signal }:
     const versions = [view.version, ...view.nodes.map(({ version }) => version?.text)];
     const needsSysModify = versions.some((text) => Number.parseInt(text ?? '', 10) >= 9);
     view.maySysModify = !needsSysModify || granted['/']?.includes('Sys.Modify') === true;
+    if (granted['/vms']?.includes('VM.Config.Network') !== true) view.lacksNetworkPrivilege = true;
     view.mayNameDisks = granted['/vms']?.includes('VM.Config.Disk') ?? false;
     view.mappingGrants = Object.keys(granted).filter((path) => granted[path]?.includes('Mapping.Use'));
   } catch (error) {

@@ -117,7 +117,9 @@ test('stand-alone nodes: each its own lab, shared storages, and two copies are s
       ['pve2', 'on', true],
     ],
   );
-  const archive = lab.status().backups.find(({ vmid, volid }) => vmid === 101 && volid.startsWith('nas-pve1:'))?.volid ?? '';
+  const archive =
+    lab.status().backups.find(({ vmid, volid }) => vmid === 101 && volid.startsWith('nas-pve1:'))?.volid ??
+    '';
   const { output } = await clock.run(lab.pct('pve2', ['restore', '111', archive, '--storage', 'local']));
   assert.match(output, /restoring/);
   await clock.run(lab.startByHand(111, 'pve2'));

@@ -43,7 +43,14 @@ function build(drawn: Draw): RandomWorld {
     const ofKind = (wantsVm: boolean): Record<string, unknown>[] =>
       guestsOn(site)
         .filter(({ isVm }) => isVm === wantsVm)
-        .map(({ vmid, name, node, host }) => ({ vmid, name, node, storage: site.storage, onboot: false, serves: [`http ${host}:80`] }));
+        .map(({ vmid, name, node, host }) => ({
+          vmid,
+          name,
+          node,
+          storage: site.storage,
+          onboot: false,
+          serves: [`http ${host}:80`],
+        }));
     return {
       cluster: null,
       nodes: [site.node],

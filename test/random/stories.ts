@@ -62,10 +62,13 @@ function storyOf(world: RandomWorld, steps: readonly string[]): string[] {
 async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Sums> {
   const sums = { ...NONE };
   const result = await fc.check(
-    fc.asyncProperty(fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }), async ({ world, steps }) => {
-      const told = { ...(await playRandom(world, storyOf(world, steps))), runs: 1 };
-      for (const key of KEYS) sums[key] += told[key];
-    }),
+    fc.asyncProperty(
+      fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }),
+      async ({ world, steps }) => {
+        const told = { ...(await playRandom(world, storyOf(world, steps))), runs: 1 };
+        for (const key of KEYS) sums[key] += told[key];
+      },
+    ),
     { seed, numRuns: runs, ...(path === undefined ? {} : { path }) },
   );
   if (!result.failed || result.counterexample === null) return sums;

@@ -84,7 +84,9 @@ export class Truth {
       );
       // A rehearsal restores any container's backup to its own container.
       if (match === null || isDrillVmid(Number(match[1]))) continue;
-      const archive = this.#stage.labs.backups().find((b) => archiveOf(b.volid) === archiveOf(match[2] ?? ''));
+      const archive = this.#stage.labs
+        .backups()
+        .find((b) => archiveOf(b.volid) === archiveOf(match[2] ?? ''));
       if (archive === undefined) continue;
       const age = this.#stage.clock.now() - archive.at;
       // The vmid of a former standby has the same last digits, too.

@@ -32,6 +32,7 @@ export function pctArguments({
   description,
   tags,
   mounts,
+  nets,
   force = false,
 }: RestoreRequest): string[] {
   return [
@@ -46,7 +47,7 @@ export function pctArguments({
     '--description',
     description,
     ...(tags === null ? [] : ['--tags', tags.join(';')]),
-    ...Object.entries(mounts ?? {}).flatMap(([key, value]) => [`--${key}`, value]),
+    ...Object.entries({ ...mounts, ...nets }).flatMap(([key, value]) => [`--${key}`, value]),
   ];
 }
 

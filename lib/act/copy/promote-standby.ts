@@ -27,6 +27,7 @@ import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { markRestored } from '../../model/phase.ts';
+import { assertBridges } from './bridges.ts';
 
 /** Somebody may change the config at the same moment, but not again and again. */
 const TRIES = 3;
@@ -119,13 +120,14 @@ async function tryPromote(
       nets: standby.nets,
       digest: standby.digest,
     });
-    return null;
   } catch (error) {
     if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
     // A right is missing, or only administrators may set our tag, without which other runners would not find the copy.
     if (error.status === 403) throw unusableError(copy, error);
     return error;
   }
+  if (context.guest.bridges !== undefined) await assertBridges(context, api, copy, standby.nets);
+  return null;
 }
 
 function unusableError(copy: AttemptCopy, cause: PveError): StandbyUnusableError {

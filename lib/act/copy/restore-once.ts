@@ -8,7 +8,7 @@ import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
+import { vmidOfVolid, archiveOf } from '../../model/cluster/volid.ts';
 import { BlockedError, FailedError, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { isUnknownNode } from '../../pve/http/failure.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -22,6 +22,8 @@ import { copyNotes, copyTags } from './notes.ts';
 import { detachFromSource } from './detach.ts';
 import { buildRestoreCall } from './restore-call.ts';
 import { runTask } from '../operation/task.ts';
+import { originOf, planBridges } from '../../decide/target/bridges.ts';
+import { assertBridges, replacedNets } from './bridges.ts';
 
 /** The copy of an attempt. After an attempt whose copy was started, the next one takes the next epoch and vmid. */
 export interface AttemptCopy {
@@ -45,6 +47,13 @@ export async function restoreOnce(
   const api = await quorateApi(context, copy.cluster);
   const archived = await api.archivedConfig(copy.node, volid, { signal: context.signal });
   await recordBackupCompleteness(context, action, archived.config);
+  const origin = originOf(guest, action.from, { vmid: vmidOfVolid(volid) ?? guest.vmid, archived });
+  const nets = await replacedNets(
+    context,
+    api,
+    { ...copy, volid },
+    planBridges(guest, archived.config, origin, copy),
+  );
   const description = copyNotes(context, copy, action, { phase: 'restored', previous: archived.description });
   try {
     await runTask(context, record, {
@@ -59,7 +68,7 @@ export async function restoreOnce(
         record,
         copy,
         archived.config,
-        { vmid: copy.vmid, volid, description, tags: copyTags(archived.tags) },
+        { vmid: copy.vmid, volid, description, tags: copyTags(archived.tags), nets },
         async () => action.ownVmid !== undefined && replacesRetiredCopy(context, action.ownVmid),
       ),
     });
@@ -79,6 +88,7 @@ export async function restoreOnce(
     throw new FailedError(`${guestLabel(copy)} is not on ${copy.node} after its restore`);
   if (made.onboot)
     throw new FailedError(`${guestLabel(copy)} on ${copy.node} has onboot=1 after its restore`);
+  await assertBridges(context, api, copy, nets);
   await detachFromSource(context, api, made);
   markRestored(op);
   op.data.onboot ??= archived.onboot;

@@ -7,7 +7,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, FailoverRequest } from '../../model/decision.ts';
 import { choosePlacement } from '../../decide/target/placement.ts';
 import { targetLabel, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
-import { archiveOf } from '../../model/cluster/volid.ts';
+import { vmidOfVolid, archiveOf } from '../../model/cluster/volid.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import { prestartChecks } from '../../observe/check-timeouts.ts';
@@ -17,6 +17,7 @@ import type { AttemptCopy } from '../copy/restore-once.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { originOf } from '../../decide/target/bridges.ts';
 
 /**
  * Decides again from fresh reads. Throws Cancelled when nothing needs to be done any more, and BlockedError when a gate fails
@@ -119,7 +120,8 @@ export async function recheckTarget(
   const observation = await observeLists(context, copy.cluster);
   const api = await quorateApi(context, copy.cluster);
   const there = volidInCluster(guest, copy.cluster, volid);
-  const { config } = await api.archivedConfig(copy.node, there, { signal: context.signal });
+  const archived = await api.archivedConfig(copy.node, there, { signal: context.signal });
+  const { config } = archived;
   const { rejected } = choosePlacement({
     guest,
     current: action.from,
@@ -128,6 +130,7 @@ export async function recheckTarget(
     memory: config.memory,
     memoryUsed: action.takes?.memoryUsed ?? null,
     config,
+    origin: originOf(guest, action.from, { vmid: vmidOfVolid(volid) ?? guest.vmid, archived }),
     vmidIn: () => copy.vmid,
     ...reservationsOfOthers(context, { guest, observation, but: op.id }),
     only: { cluster: copy.cluster, node: copy.node },

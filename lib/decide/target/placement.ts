@@ -17,6 +17,7 @@ import { targetIssues } from './node-issues.ts';
 import { requiredBytesOn, resourceDemandOf, usedMemory } from './resource-demand.ts';
 import type { HomeTarget } from './home-target.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
+import { bridgeIssues, originOf, planBridges, type ConfigOrigin } from './bridges.ts';
 
 export interface PlacementInput {
   readonly guest: ProtectedGuest;
@@ -31,6 +32,8 @@ export interface PlacementInput {
   readonly diskUsed?: number | null | undefined;
   /** The config that will be restored; null: unknown. */
   readonly config: ArchivedConfig | null;
+  /** Where that config was written; undefined: where `backup` was made. */
+  readonly origin?: ConfigOrigin;
   /** The vmid that the copy would take in a cluster; null: none is free there. */
   readonly vmidIn: (cluster: string) => number | null;
   /** The retired copy with that vmid that is replaced; null or undefined: there is none. */
@@ -184,9 +187,14 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
     cluster === input.current.cluster ? barred({ ...guest, vmid }, there) : barred(own, UNKNOWN_PRIVILEGES);
   const known = new Set(reported.map((issue) => issue.what));
   const rights = barred(own, there);
+  const origin = input.origin ?? originOf(guest, input.current, input.backup);
+  const bridges = config === null ? null : planBridges(guest, config, origin, { cluster, node });
   return [
     ...rights.filter((issue) => !known.has(issue.what)),
-    ...targetIssues(own, config, there, needs),
+    ...(bridges === null || input.isMade === true
+      ? (bridges?.issues ?? [])
+      : bridgeIssues(guest, bridges, view)),
+    ...targetIssues(own, bridges?.config ?? null, there, needs),
     ...compressedVolumeIssues(own, config, there.storages, input.backup),
   ];
 }

@@ -7,7 +7,7 @@ import { parseEndpoint } from '../addresses.ts';
 import { canary } from './checks.ts';
 import { fence } from './fence.ts';
 import * as f from './fields.ts';
-import { shell } from './restore.ts';
+import { bridges, shell } from './restore.ts';
 import { tls } from '../tls.ts';
 import { heartbeat, notify } from './notify.ts';
 import { hooks, defaults, guest } from './guest.ts';
@@ -110,6 +110,12 @@ export const InventoryFile = f.strict({
             .describe(
               'Ways to make the node provably off, in order: one that reads back \u201coff\u201d counts, unless another one says \u201con\u201d.',
             ),
+          bridges: bridges
+            .optional()
+            .describe(
+              'The bridge of each network on this node, where nodes name their bridges differently. Default: a copy keeps the bridges of its backup.',
+            )
+            .meta({ written: [{ lan: 'vmbr1' }] }),
           orphans: z
             .enum(['tell', 'stop', 'reboot'])
             .optional()

@@ -74,6 +74,19 @@ export const restoreShape = {
     .meta({ written: [['mp1']] }),
 };
 
+/** The bridges of one node, by the name of their network. */
+export const bridges = z
+  .record(
+    f.text(/^[a-z][a-z0-9-]{0,31}$/, 'the name of a network (lower-case letters, digits, hyphens)', 'lan'),
+    f.text(/^[a-zA-Z][\w.-]{0,14}$/, 'the name of a bridge or vnet', 'vmbr1'),
+  )
+  .transform((named, context): Readonly<Record<string, string>> => {
+    const twice = Object.values(named).find((bridge, index, all) => all.indexOf(bridge) !== index);
+    return twice === undefined
+      ? named
+      : f.refuse(context, `gives ${twice} to two networks`, 'name each bridge once');
+  });
+
 const absolute = (what: string, example: string): z.ZodString =>
   f.text(/^\/[^\n\0]+$/, `the absolute path of ${what}`, example);
 

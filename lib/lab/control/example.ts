@@ -147,22 +147,21 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
     .map((guest) => ({ ...guest, onboot: alone === undefined }));
   const vm = placeOf('homeassistant', shape);
   const address = ownAddress(portBase, vm.host);
-  const vms: readonly VmSpec[] =
-    here(vm.home)
-      ? [
-          {
-            ...container('homeassistant', vm, 256),
-            onboot: alone === undefined,
-            agent: true,
-            bootSeconds: 8,
-            ...(address === null ? {} : { ip: `${address}/24` }),
-            services: [
-              http(ports.homeassistant),
-              ...(address === null ? [] : [{ ...http(8123), host: address }]),
-            ],
-          },
-        ]
-      : [];
+  const vms: readonly VmSpec[] = here(vm.home)
+    ? [
+        {
+          ...container('homeassistant', vm, 256),
+          onboot: alone === undefined,
+          agent: true,
+          bootSeconds: 8,
+          ...(address === null ? {} : { ip: `${address}/24` }),
+          services: [
+            http(ports.homeassistant),
+            ...(address === null ? [] : [{ ...http(8123), host: address }]),
+          ],
+        },
+      ]
+    : [];
   const backups = backupStorage(shape, alone);
   const storages: readonly StorageSpec[] = [
     {
@@ -172,17 +171,19 @@ export function exampleWorld(wanted: Wanted & { readonly alone?: string }): Worl
       content: ['rootdir', 'images', 'vztmpl'],
       sizeMiB: 20_480,
     },
-    ...(alone === undefined ? [backups] : nodeNames(shape).map((node) => backupStorage(shape, node))).map((id): StorageSpec => ({
-      id,
-      type: shape.pbs ? 'pbs' : 'dir',
-      path: `/mnt/pve/${id}`,
-      content: ['backup'],
-      shared: true,
-      sizeMiB: 102_400,
-      server: backupServerAddress(portBase) ?? HOST,
-      // Stand-alone nodes know nothing of each other, but see the same backups.
-      ...(alone === undefined ? {} : { export: id }),
-    })),
+    ...(alone === undefined ? [backups] : nodeNames(shape).map((node) => backupStorage(shape, node))).map(
+      (id): StorageSpec => ({
+        id,
+        type: shape.pbs ? 'pbs' : 'dir',
+        path: `/mnt/pve/${id}`,
+        content: ['backup'],
+        shared: true,
+        sizeMiB: 102_400,
+        server: backupServerAddress(portBase) ?? HOST,
+        // Stand-alone nodes know nothing of each other, but see the same backups.
+        ...(alone === undefined ? {} : { export: id }),
+      }),
+    ),
   ];
   return {
     cluster: alone === undefined ? 'home' : null,
@@ -214,11 +215,7 @@ export function backupStorage({ pbs }: Topology, alone: string | undefined): str
   return `${pbs ? 'pbs' : 'nas'}${alone === undefined ? '' : `-${alone}`}`;
 }
 
-function container(
-  hostname: string,
-  { vmid, host, home: node }: Place,
-  diskMiB: number,
-): ContainerSpec {
+function container(hostname: string, { vmid, host, home: node }: Place, diskMiB: number): ContainerSpec {
   return {
     vmid,
     node,

@@ -1,4 +1,4 @@
-/** Changes a container's network cards, as its config writes them (`net0` and so on), to cut a copy off. Pure. */
+/** Changes a container's network cards, as its config writes them (`net0` and so on), to cut a copy off or to connect it. Pure. */
 
 export type Nets = Readonly<Record<string, string>>;
 
@@ -20,14 +20,27 @@ export function withoutMacs(nets: Nets): Record<string, string> {
   );
 }
 
+/** Connects cards to other bridges. `bridges`: by the card's key. */
+export function withBridges(nets: Nets, bridges: Readonly<Record<string, string>>): Record<string, string> {
+  return mapNetOptions(nets, (parts, key) =>
+    parts.map((part) =>
+      part.startsWith('bridge=') && key in bridges ? `bridge=${bridges[key] ?? ''}` : part,
+    ),
+  );
+}
+
+export function bridgeOf(net: string): string | null {
+  return /(?:^|,)bridge=([^,]+)/.exec(net)?.[1] ?? null;
+}
+
 /** The first card that is not cut off; null: all are. */
 export function firstConnectedNet(nets: Nets): string | null {
   return Object.entries(nets).find(([, value]) => !value.split(',').includes('link_down=1'))?.[0] ?? null;
 }
 
-function mapNetOptions(nets: Nets, by: (parts: string[]) => string[]): Record<string, string> {
+function mapNetOptions(nets: Nets, by: (parts: string[], key: string) => string[]): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(nets).map(([key, value]) => [key, by(value.split(',')).join(',')]),
+    Object.entries(nets).map(([key, value]) => [key, by(value.split(','), key).join(',')]),
   );
 }
 

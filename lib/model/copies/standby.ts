@@ -29,7 +29,8 @@ export const Standby = z.object({
   /** When the standby's restore was asked for, epoch ms. */
   at: z.number(),
   /**
-   * The `netN` lines that the copy gets when it takes over, as the backup has them. They are kept here since the
+   * The `netN` lines that the copy gets when it takes over, as the backup has them, on the bridges of its node.
+   * They are kept here since the
    * backup may be gone by then.
    */
   nets: z.record(z.string(), z.string()),

@@ -202,6 +202,8 @@ export interface ProtectedGuest {
     /** Times a failing service on a living node is restarted in place before it is moved: 0 or 1. */
     readonly restart: number;
   };
+  /** By `CLUSTER/NODE`, the bridge of each named network there; undefined: no node of its clusters names any. */
+  readonly bridges?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
   /** Its place among the guests of all clusters that have its vmid; undefined: it has no other cluster, or no such guest. */
   readonly vmidShare?: { readonly index: number; readonly count: number } | undefined;
   /** By cluster, for each other cluster that `nodes` names. */

@@ -123,6 +123,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
     verifyMs: z.number(),
     restart: z.int(),
   }),
+  bridges: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   vmidShare: z.object({ index: z.int(), count: z.int() }).optional(),
   // Journals of an earlier version know no other clusters.
   elsewhere: z

@@ -5,6 +5,7 @@ import { archiveOf } from '../../../lib/model/cluster/volid.ts';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/util/units.ts';
 import type { Stage } from './stage.ts';
+import { bridgeOf } from '../../../lib/model/cluster/nets.ts';
 
 type Check = (stage: Stage, ...groups: string[]) => void | Promise<void>;
 
@@ -44,6 +45,20 @@ const checks: readonly (readonly [RegExp, Check])[] = [
   [
     /^disk of (\d+) on (\S+)$/,
     async (s, vmid, storage) => assert.equal((await rootDiskOf(s, vmid)).split(':')[0], storage),
+  ],
+  [
+    /^bridge of (\d+@\S+) (\S+)$/,
+    async (s, which, bridge) => {
+      const found = guest(s, which);
+      assert.ok(found !== undefined, `there is no guest ${which}`);
+      const body = await s.run(
+        s.labs.of(found.node).admin('GET', guestPath(found.node, found, 'config'), []),
+      );
+      assert.equal(
+        bridgeOf(z.object({ data: z.object({ net0: z.string() }) }).parse(JSON.parse(body)).data.net0),
+        bridge,
+      );
+    },
   ],
   [/^no vmid (\d+(?:@\S+)?)$/, (s, which) => assert.equal(guest(s, which), undefined)],
   [/^vmid (\d+) on (\S+)$/, (s, vmid, node) => assert.equal(guest(s, `${vmid}@${node}`)?.node, node)],

@@ -46,7 +46,8 @@ export async function startOf(stage: Stage, name = ''): Promise<void> {
 /** Proxmox's own job begins to back up all copies of a container, including stopped ones. */
 export async function saveOf({ labs }: Stage, name = ''): Promise<void> {
   for (const { node, vmid } of copiesOf(labs, name))
-    await labs.of(node)
+    await labs
+      .of(node)
       .admin('POST', `/nodes/${node}/vzdump`, [
         `vmid=${vmid}`,
         'storage=nas',

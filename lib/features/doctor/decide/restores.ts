@@ -13,6 +13,8 @@ import { finding, type ClusterContext, type GuestContext, type DoctorContext } f
 import { checkPciDevices } from './pci-devices.ts';
 import { usableTargets } from './storages-and-targets.ts';
 import { listed } from '../../../util/text.ts';
+import { bridgeIssues, originOf, planBridges } from '../../../decide/target/bridges.ts';
+import { isNodeOnline } from '../../../model/cluster/node-online.ts';
 
 export function checkRestores(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) =>
@@ -23,7 +25,7 @@ export function checkRestores(context: DoctorContext): DoctorFinding[] {
         const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
         return [
           ...checkGuestIssues(cluster, guest, about),
-          ...checkTargetIssues(cluster, guest, about),
+          ...checkTargetIssues(context, guest, about),
           ...checkPciDevices(cluster, guest, about),
         ];
       }),
@@ -55,35 +57,48 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
 }
 
 /** Issues of single nodes. If some nodes can take the container, those that can't are only a warning. */
-function checkTargetIssues(cluster: ClusterContext, context: GuestContext, about: Subject): DoctorFinding[] {
-  const { view } = cluster;
-  const places = usableTargets(context, cluster).filter(
-    ({ node }) => view?.nodes.find((n) => n.name === node)?.online === true,
+function checkTargetIssues(
+  { clusters }: DoctorContext,
+  context: GuestContext,
+  about: Subject,
+): DoctorFinding[] {
+  const { at } = context;
+  const view = clusters.find(({ name }) => name === at?.cluster)?.view ?? null;
+  const places = clusters.flatMap((cluster) =>
+    usableTargets(context, cluster).flatMap((target) =>
+      cluster.view !== null && isNodeOnline(cluster.view, target.node)
+        ? [{ target, there: cluster.view }]
+        : [],
+    ),
   );
-  if (view === null || places.length === 0) return [];
+  if (at === null) return [];
+  const origin = originOf(context.guest, at, context.choice?.chosen ?? context.backups[0] ?? null);
   const [config = null] = configsOf(context);
   const content = {
-    rootUsed: context.at === null ? null : diskUsedBy(view, context.at),
+    rootUsed: view === null ? null : diskUsedBy(view, at),
     backup: context.choice?.chosen ?? null,
   };
   const memory: Omit<ResourceNeeds, 'disk'> = {
     memory: config?.memory ?? context.detail?.memMax ?? null,
-    memoryUsed: context.at === null ? null : memoryUsedBy(view, context.at),
+    memoryUsed: view === null ? null : memoryUsedBy(view, at),
   };
   const byIssue = new Map<string, { issue: RestoreIssue; nodes: string[] }>();
   let free = places.length;
-  for (const target of places) {
+  for (const { target, there } of places) {
     const { node } = target;
     const guest = guestForTarget(context.guest, target);
     const needs: ResourceNeeds = {
       ...memory,
       disk: (storage) => requiredDiskBytes(storage, guest.failover, config, content),
     };
-    const own = { ...withCurrentVmid({ ...context, guest }), sourceNode: context.at?.node };
-    const there = restoreTarget(view, node);
+    const sourceNode = at.cluster === target.cluster ? at.node : undefined;
+    const own = { ...withCurrentVmid({ ...context, guest }), sourceNode };
+    const onNode = restoreTarget(there, node);
+    const bridges = config === null ? null : planBridges(guest, config, origin, target);
     const issues = uniqueIssues([
-      ...targetIssues(own, config, there, needs),
-      ...compressedVolumeIssues(own, config, there.storages, content.backup),
+      ...(bridges === null ? [] : bridgeIssues(guest, bridges, there)),
+      ...targetIssues(own, bridges?.config ?? null, onNode, needs),
+      ...compressedVolumeIssues(own, config, onNode.storages, content.backup),
     ]);
     if (issues.some((issue) => issue.severity === 'blocks')) free -= 1;
     for (const issue of issues) {

@@ -11,7 +11,7 @@ import { BlockedError, FailedError, LockedError, withSubject } from '../../../ut
 import type { Copy } from '../../../model/decision.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
-import type { Nets } from '../../../model/cluster/nets.ts';
+import { withBridges, type Nets } from '../../../model/cluster/nets.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
@@ -19,6 +19,7 @@ import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/opera
 import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
 import { findCurrentCopy, refuseOutdated, usableBackup } from '../../../act/operation/current-copy.ts';
 import { observeGuestFresh } from '../../../act/operation/observe-fresh.ts';
+import { originOf, planBridges } from '../../../decide/target/bridges.ts';
 
 export interface SideCopySource {
   readonly observation: Observation;
@@ -69,7 +70,7 @@ export interface SideCopyPlacement {
   readonly copy: AttemptCopy;
   /** The backup's volid in the copy's cluster. */
   readonly volid: string;
-  /** The network cards in the backup's config. */
+  /** The network cards in the backup's config, on the bridges of the copy's node. */
   readonly nets: Nets;
 }
 
@@ -132,6 +133,7 @@ export async function placeSideCopy(
   const api = context.apis.get(to.cluster);
   if (api === undefined) throw new FailedError(`cluster ${to.cluster} is not in the inventory any more`);
   const volid = volidInCluster(guest, to.cluster, backup.volid);
-  const nets = await api.nets(to.node, { volid }, { signal: context.signal });
+  const { changes } = planBridges(guest, config, originOf(guest, current, backup), to);
+  const nets = withBridges(await api.nets(to.node, { volid }, { signal: context.signal }), changes);
   return { copy: { ...to, vmid, ...storedKind(current), epoch: 0 }, volid, nets };
 }

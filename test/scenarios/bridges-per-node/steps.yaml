@@ -1,0 +1,24 @@
+- cron
+- expect audit web by-hand
+- expect no finding restore-blocked
+- run drill db
+- expect exit 0
+- expect 1 calls of /POST .nodes.pve2.lxc .*bridge=vmbr1/
+- wait 20s
+- kill pve1
+- cron 3
+- run fence confirm attic/pve1
+- cron
+- expect answers web
+- expect answers db
+- expect bridge of 201@pve2 vmbr1
+- expect bridge of 101@pve2 vmbr1
+- revive pve1
+- wait 40s
+- cron 2
+- run failback web
+- run failback db
+- expect running web on pve1
+- expect running db on pve1
+- expect bridge of 2000201@pve1 vmbr0
+- expect bridge of 2000101@pve1 vmbr0

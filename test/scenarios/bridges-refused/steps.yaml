@@ -1,0 +1,14 @@
+- cron
+- expect audit web stays-down
+- expect finding restore-blocked
+- run failover web --planned
+- expect exit 4
+- expect said /names no bridge/
+- inventory named.yaml
+- expect audit web stays-down
+- expect finding restore-blocked
+- run failover web --planned
+- expect exit 4
+- expect said /lacks VM.Config.Network/
+- expect no calls
+- expect running web on pve1

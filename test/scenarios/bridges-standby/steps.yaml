@@ -1,0 +1,15 @@
+- cron 3
+- expect bridge of 999100201@pve2 vmbr0
+- expect bridge of 999100101@pve2 vmbr0
+- inventory corrected.yaml
+- run backup web
+- run standby refresh web
+- wait 20s
+- kill pve1
+- cron 3
+- run fence confirm attic/pve1
+- cron
+- expect recorded web as 999200201 on pve2
+- expect bridge of 999200201@pve2 vmbr1
+- expect recorded db as 101 on pve2
+- expect bridge of 101@pve2 vmbr1
