@@ -52,6 +52,31 @@ test('a second stand-alone node and the first one may take each other’s guests
   );
 });
 
+test('each stand-alone node restores the other’s guests to a storage that it has', async (t) => {
+  const dir = tempFolder(t);
+  for (const [name, storage] of Object.entries({ pve1: 'fast', pve2: 'tank' })) {
+    const { endpoint, pins } = await cluster(t, (world) => ({
+      ...world,
+      cluster: null,
+      nodes: world.nodes.filter((node) => node.name === name),
+      storages: world.storages.map((spec) => (spec.id === 'local' ? { ...spec, id: storage } : spec)),
+      containers: world.containers
+        .filter(({ node }) => node === name)
+        .map((guest) => ({ ...guest, storage })),
+    }));
+    await init(
+      setting(
+        dir,
+        { endpoint: [endpoint(name)], fingerprint: pins[name] },
+        name === 'pve1' ? undefined : person(''),
+      ),
+    );
+  }
+  const { web, db } = loadInventory(dir, { env: {} }).guests;
+  assert.deepEqual([web?.failover.restoreStorage, web?.elsewhere['pve2']?.restoreStorage], ['fast', 'tank']);
+  assert.deepEqual([db?.failover.restoreStorage, db?.elsewhere['pve1']?.restoreStorage], ['tank', 'fast']);
+});
+
 test('alone on its node, a guest of either kind needs another node', async (t) => {
   const { endpoint, pins } = await cluster(t, (world) => ({
     ...world,

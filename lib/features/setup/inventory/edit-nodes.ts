@@ -1,7 +1,7 @@
-/** Writes into the text of its inventory file where an observed container may go, in place of `mode: observe`. Pure. */
+/** Writes into the text of an inventory file where its guests may go, and which storages they get there. Pure. */
 import { isMap, isPair, isScalar, parseDocument } from 'yaml';
 
-/** The new text; null if the entry is none of that kind: it names nodes already, or is an alias. */
+/** Replaces `mode: observe`. Returns the new text; null if the entry is none of that kind: it names nodes already, or is an alias. */
 export function withTargetNodes(text: string, guest: string, nodes: readonly string[]): string | null {
   const document = parseDocument(text);
   const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';
@@ -12,4 +12,22 @@ export function withTargetNodes(text: string, guest: string, nodes: readonly str
   const [from, to] = [mode.key.range?.[0], mode.value.range?.[1]];
   if (from === undefined || to === undefined) return null;
   return `${text.slice(0, from)}nodes: [ ${nodes.join(', ')} ]${text.slice(to)}`;
+}
+
+/**
+ * Adds `restoreStorageIn` to the defaults, for those of `storages` (by cluster) that differ from their `restoreStorage`.
+ * Defaults that name none, or have that key already, stay as they are.
+ */
+export function withRemoteStorages(text: string, storages: Readonly<Record<string, string>>): string {
+  const failover: unknown = parseDocument(text).getIn(['defaults', 'failover'], true);
+  if (!isMap(failover) || failover.has('restoreStorageIn')) return text;
+  const key = failover.items.find((pair) => isScalar(pair.key) && pair.key.value === 'restoreStorage')?.key;
+  const start = isScalar(key) ? key.range?.[0] : undefined;
+  const differing = Object.entries(storages).filter(
+    ([, storage]) => storage !== failover.get('restoreStorage'),
+  );
+  if (start === undefined || differing.length === 0) return text;
+  const indent = text.slice(text.lastIndexOf('\n', start) + 1, start);
+  const entry = `restoreStorageIn: { ${differing.map(([cluster, storage]) => `${cluster}: ${storage}`).join(', ')} }`;
+  return `${text.slice(0, start)}${entry}${failover.flow === true ? ', ' : `\n${indent}`}${text.slice(start)}`;
 }

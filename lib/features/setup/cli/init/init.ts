@@ -18,7 +18,12 @@ import { isLoginRefused, isSecondFactor } from '../../../../pve/http/tickets.ts'
 import { plainText } from '../../../../util/text.ts';
 import { INTERRUPTED } from '../../../../cli/terminal/prompt.ts';
 import { ROOT_PAM } from '../root-password.ts';
-import { findStandaloneNodes, offerNewNode, type StandaloneNode } from './standalone-nodes.ts';
+import {
+  restoreStoragesOf,
+  findStandaloneNodes,
+  offerNewNode,
+  type StandaloneNode,
+} from './standalone-nodes.ts';
 import { offerBackupJob } from './backup-job.ts';
 import { chooseEndpoints, type ChosenEndpoints } from './endpoints.ts';
 import {
@@ -35,6 +40,7 @@ import { chooseTokenStorage } from './token.ts';
 import { writeTokenFile, type TokenFile } from './token-file.ts';
 import { establishTrust, type EndpointTrust } from './trust.ts';
 import type { InitContext, InitFlags } from './types.ts';
+import { withRemoteStorages } from '../../inventory/edit-nodes.ts';
 
 export interface InitResult {
   readonly draft: Draft;
@@ -99,7 +105,7 @@ async function runInit(context: InitContext): Promise<InitResult> {
   const others = names.cluster === null ? await findStandaloneNodes(existing, context) : [];
   const about = { cluster, used, names, endpoints, existing, login, others };
   const { draft, tokenFile, madeFile } = await surveyAndDraft(about, trust, context);
-  const text = draftText(draft);
+  const text = withRemoteStorages(draftText(draft), restoreStoragesOf(others, existing));
   const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true };
   if (flags.dryRun) return { ...result, tokenFile: null };
   // If a token was made in the cluster, it is only useful together with the file.
@@ -113,7 +119,7 @@ async function runInit(context: InitContext): Promise<InitResult> {
   }
   const [node] = draft.nodes;
   if (existing !== null && node !== undefined)
-    await offerNewNode(others, `${cluster}/${node}`, existing, context);
+    await offerNewNode(others, { cluster, node, storage: draft.restoreStorage.storage }, existing, context);
   return { ...result, tokenFile: tokenFile?.path ?? madeFile };
 }
 

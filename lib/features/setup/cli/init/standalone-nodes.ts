@@ -1,8 +1,8 @@
 /** Lets stand-alone nodes take each other's guests. No cluster says that they belong together, so `init` does, from the second one on. */
 import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
-import { withTargetNodes } from '../../inventory/edit-nodes.ts';
-import type { Cluster, Inventory } from '../../../../model/inventory/inventory.ts';
+import { withRemoteStorages, withTargetNodes } from '../../inventory/edit-nodes.ts';
+import type { Cluster, Inventory, Target } from '../../../../model/inventory/inventory.ts';
 import { listed } from '../../../../util/text.ts';
 import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { connectCluster } from '../../../../cli/connect.ts';
@@ -44,13 +44,30 @@ export async function findStandaloneNodes(
   return found;
 }
 
+/** By cluster, the storage to which each node restores its own guests. Its token has the privileges for that one. */
+export function restoreStoragesOf(
+  others: readonly StandaloneNode[],
+  inventory: Inventory | null,
+): Record<string, string> {
+  const guests = Object.values(inventory?.guests ?? {}).filter(
+    ({ failover }) => failover.restoreStorage !== '',
+  );
+  return Object.fromEntries(
+    others.flatMap(({ cluster: { name } }) => {
+      const storage = guests.find(({ cluster }) => cluster === name)?.failover.restoreStorage;
+      return storage === undefined ? [] : [[name, storage]];
+    }),
+  );
+}
+
 /** Offers to let the new node take the guests that have been only observed, since no other node was there. */
 export async function offerNewNode(
   others: readonly StandaloneNode[],
-  place: string,
+  added: Target & { readonly storage: string },
   { guests }: Inventory,
   { asker, flags, log }: InitContext,
 ): Promise<void> {
+  const place = `${added.cluster}/${added.node}`;
   for (const { cluster, node } of others) {
     const texts = new Map<string, string>();
     const names: string[] = [];
@@ -71,7 +88,12 @@ export async function offerNewNode(
     );
     const isWanted = flags.yes || (asker !== null && (await askYesNo(asker, 'Write it there?', true)));
     if (isWanted) {
-      for (const [file, text] of texts) writeOutputFile(file, text, 'nothing in it was changed');
+      for (const [file, text] of texts)
+        writeOutputFile(
+          file,
+          withRemoteStorages(text, { [added.cluster]: added.storage }),
+          'nothing in it was changed',
+        );
       log(`${files} says so now.`);
     } else log(`In place of \`mode: observe\` write there: nodes: [ ${place}, ${node} ]`);
   }
