@@ -7,6 +7,7 @@ import { InputError } from '../../lib/util/errors.ts';
 import { uninstallFromCluster } from '../../lib/features/setup/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import type { BackupSpec, BackupJobSpec, StorageSpec, VmSpec, WorldSpec } from '../../lib/lab/spec.ts';
+import type { HostRoute } from '../../lib/model/runtime.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
@@ -37,11 +38,16 @@ function daily(days: number, ...vmids: number[]): BackupSpec[] {
 async function afterInit(
   t: TestContext,
   world: Partial<WorldSpec>,
-  { flags = { yes: true }, answers }: { flags?: Partial<InitFlags>; answers?: string[] } = {},
+  {
+    flags = { yes: true },
+    answers,
+    route,
+  }: { flags?: Partial<InitFlags>; answers?: string[]; route?: HostRoute } = {},
 ) {
   const { root, sit, passwordFile } = await rootStage(t, (before) => ({ ...before, ...world }));
   const asker = answers === undefined ? null : person(...answers);
   const context = sit('first', { passwordFile, ...flags }, asker);
+  if (route !== undefined) context.invocation.runtime.route = () => Promise.resolve(route);
   await init(context);
   return {
     context,
@@ -106,6 +112,21 @@ for (const [what, nas] of Object.entries({
       [NIGHTLY.vmids],
     );
   });
+
+test('the guest that serves the backup storage is neither backed up into itself nor protected', async (t) => {
+  const vault = { ...VM, hostname: 'vault', mac: 'BC:24:11:00:00:60' };
+  const world = { jobs: [], vms: [vault], storages: storages({ server: 'nas.invalid' }) };
+  for (const isServer of [true, false]) {
+    const mac = isServer ? vault.mac : null;
+    const route: HostRoute = { address: null, mac, nameServers: [], gateway: null };
+    const { jobs, context } = await afterInit(t, world, { route });
+    assert.deepEqual(
+      jobs.map(({ excluded }) => excluded),
+      [isServer ? [vault.vmid] : []],
+    );
+    assert.equal('vault' in loadInventory(context.dir, { env: {} }).guests, !isServer);
+  }
+});
 
 test('a job keeps only as many backups as fit, and leaves out a guest of which two do not', async (t) => {
   const world = (sizeMiB: number) => ({

@@ -23,7 +23,7 @@ export interface ClusterNames {
   readonly nodes: readonly { readonly name: string; readonly ip: string | null; readonly online: boolean }[];
 }
 
-interface StorageServer {
+export interface StorageServer {
   readonly storage: string;
   readonly type: string;
   readonly server: string;

@@ -8,7 +8,7 @@ import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted, plainText } from '../../../util/text.ts';
-import type { Machine } from '../decide/locate.ts';
+import { identityOf, locate, type Machine } from '../decide/locate.ts';
 
 const MAX_PARALLEL_REQUESTS = 8;
 
@@ -29,6 +29,15 @@ export async function readRoutes(
   };
   await Promise.all(hosts.map(visit));
   return Object.fromEntries(routes);
+}
+
+/** The one among `machines` that has this name or address; null: none is known to. */
+export async function machineAt<T extends Pick<Machine, 'addresses' | 'macs'>>(
+  host: string,
+  machines: readonly T[],
+  runtime: Pick<Runtime, 'route'>,
+): Promise<T | null> {
+  return locate(machines, identityOf(host, await runtime.route?.(host)));
 }
 
 /** The running guests of online nodes, without test copies. `unread`: a sentence about the configs that could not be read. */

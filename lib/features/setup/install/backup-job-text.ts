@@ -83,6 +83,8 @@ function leftOutLines(
 ): string[] {
   const start = `${guest.name} gets no backup job`;
   const disks = passthroughDisks(guest.vmid, guest.mounts);
+  if (why === 'backup-server')
+    return [`${start}, because it is the server of ${storage.storage}. Back it up to another storage.`];
   if (why === 'unread') return [`${start}, because its size is unknown: ${guest.problem ?? ''}`];
   if (disks !== null)
     return [

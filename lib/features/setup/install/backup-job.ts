@@ -46,6 +46,8 @@ export interface BackupJobFacts {
   /** The storage on which failovers look for backups. */
   readonly storage: StorageDefinition;
   readonly storages: readonly StorageView[];
+  /** The guest that is the server of `storage`; undefined: none is known to be. */
+  readonly serverVmid?: number | undefined;
 }
 
 export interface PlannedBackupJob {
@@ -71,7 +73,7 @@ export interface BackupJobPlan {
   readonly free: number | null;
   readonly leftOut: readonly {
     readonly guest: BackupJobGuest;
-    readonly why: 'unread' | 'passed-disk' | 'too-large';
+    readonly why: 'backup-server' | 'unread' | 'passed-disk' | 'too-large';
   }[];
 }
 
@@ -102,10 +104,13 @@ export function planBackupJob(facts: BackupJobFacts): BackupJobPlan {
   const free = spaces.length === 0 ? null : Math.min(...spaces);
   const fits = ({ total }: PlannedBackupJob): boolean =>
     free === null || total <= free * MAX_FREE_SPACE_SHARE;
-  const isUnread = (guest: BackupJobGuest): boolean => guest.problem !== null;
-  const hasPassedDisk = (guest: BackupJobGuest): boolean => guest.mounts.some(({ dumped }) => dumped);
+  const obstacleOf = (guest: BackupJobGuest): BackupJobPlan['leftOut'][number]['why'] | null => {
+    if (guest.vmid === facts.serverVmid) return 'backup-server';
+    if (guest.problem !== null) return 'unread';
+    return guest.mounts.some(({ dumped }) => dumped) ? 'passed-disk' : null;
+  };
   const bySize = facts.guests
-    .filter((guest) => !isUnread(guest) && !hasPassedDisk(guest))
+    .filter((guest) => obstacleOf(guest) === null)
     .toSorted((a, b) => bytesPerRun([a], storages) - bytesPerRun([b], storages));
   // Guests of the inventory get the space first, and small ones before large ones.
   const ranked = [...bySize.filter(({ wants }) => wants), ...bySize.filter(({ wants }) => !wants)];
@@ -120,7 +125,7 @@ export function planBackupJob(facts: BackupJobFacts): BackupJobPlan {
       .filter((guest) => !chosen.includes(guest))
       .map((guest) => ({
         guest,
-        why: isUnread(guest) ? 'unread' : hasPassedDisk(guest) ? 'passed-disk' : 'too-large',
+        why: obstacleOf(guest) ?? 'too-large',
       })),
   };
 }

@@ -14,7 +14,8 @@ import type { GuestView, ProbeResult } from '../../../model/cluster/observation.
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { ConfigFacts } from '../../../pve/replies/parse.ts';
-import type { ClusterNames } from '../../../pve/resources/survey.ts';
+import { machineAt } from '../../doctor/observe/network.ts';
+import type { ClusterNames, StorageServer } from '../../../pve/resources/survey.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import { counted, plainText } from '../../../util/text.ts';
 import { proposeChecks } from './ports.ts';
@@ -27,7 +28,7 @@ const GATEWAYS_MAX = 3;
 
 export interface SurveyDeps {
   readonly api: PveReads;
-  readonly runtime: Pick<Runtime, 'probe'>;
+  readonly runtime: Pick<Runtime, 'probe' | 'route'>;
   readonly signal: AbortSignal;
   /** Further ports to look at; null: none at all are looked at. */
   readonly ports: readonly number[] | null;
@@ -57,14 +58,19 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   const running = included.filter((guest) => guest.running);
   if (deps.ports !== null && running.length > 0)
     deps.progress(`looking at some well-known ports of ${counted(running.length, guestNoun(running))} …`);
-  const canaries = await findCanaries(included, storages, deps, problems);
+  const servers = (
+    (await optional(() => api.survey.storageServers({ signal }), problems, signal)) ?? []
+  ).filter((server) =>
+    storages.some(({ storage, content }) => storage === server.storage && content.includes('backup')),
+  );
+  const canaries = await findCanaries(included, servers, deps);
   return {
     cluster: names.cluster,
     nodes: names.nodes,
     lacksThirdVote: device === null,
     storages,
     jobs: await optional(() => api.inspect.backupJobs({ signal }), problems, signal),
-    guests: await withChecks(read, deps),
+    guests: await withChecks(await withServedStorages(read, servers, deps), deps),
     vmids: guests.map(({ vmid }) => vmid),
     canaries,
     problems,
@@ -142,6 +148,7 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
       storage: mainStorageOf(facts.config),
       ...reported,
       addresses: [...new Set([...fixed, ...reported.addresses])],
+      macs: facts.macs,
       dynamic,
       gateways: networks.flatMap(({ gateways }) => gateways),
       obstacles: guestIssues(
@@ -195,6 +202,21 @@ async function agentAddresses(
   }
 }
 
+async function withServedStorages(
+  guests: readonly SurveyedGuest[],
+  servers: readonly StorageServer[],
+  { runtime }: SurveyDeps,
+): Promise<SurveyedGuest[]> {
+  const running = guests.filter((guest) => guest.running).map((guest) => ({ macs: [], ...guest }));
+  const hosts = await Promise.all(servers.map(({ server }) => machineAt(server, running, runtime)));
+  return guests.map((guest) => {
+    const serves = servers
+      .filter((_, index) => hosts[index]?.vmid === guest.vmid)
+      .map(({ storage }) => storage);
+    return serves.length === 0 ? guest : { ...guest, serves };
+  });
+}
+
 async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): Promise<SurveyedGuest[]> {
   const { ports, runtime, signal } = deps;
   if (ports === null) return [...guests];
@@ -219,9 +241,8 @@ const STORAGE_PORTS: Readonly<Record<string, number>> = { pbs: 8007, nfs: 2049, 
 /** Proposes canaries, which answer as long as the runner's own network works: the guests' gateways, and the hosts of the backups. */
 async function findCanaries(
   guests: readonly SurveyedGuest[],
-  storages: readonly { storage: string; content: readonly string[] }[],
+  servers: readonly StorageServer[],
   deps: SurveyDeps,
-  problems: string[],
 ): Promise<DraftCanary[]> {
   const wanted = new Map<string, { spec: ProbeSpec; note: string }>();
   // A guest may be down itself, so it can't be a canary.
@@ -235,17 +256,10 @@ async function findCanaries(
       spec: { kind: 'ping', host, label: `ping ${host}`, ...common },
       note: 'gateway of the guests',
     });
-  const forBackups = new Set(storages.filter((s) => s.content.includes('backup')).map((s) => s.storage));
-  const servers = await optional(
-    () => deps.api.survey.storageServers({ signal: deps.signal }),
-    problems,
-    deps.signal,
-  );
-  for (const { storage, type, server } of servers ?? []) {
+  for (const { storage, type, server } of servers) {
     const port = STORAGE_PORTS[type];
     const host = parseHost(server);
-    if (port === undefined || host === undefined || guestAddresses.has(host) || !forBackups.has(storage))
-      continue;
+    if (port === undefined || host === undefined || guestAddresses.has(host)) continue;
     const written = `tcp:${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
     wanted.set(written, {
       spec: { kind: 'tcp', host, port, label: written, ...common },

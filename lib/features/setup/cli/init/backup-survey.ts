@@ -25,6 +25,7 @@ import { DEFAULT_MAX_AGE_MS, type Inventory } from '../../../../model/inventory/
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../../model/cluster/storage.ts';
 import { backupDirectories } from '../../../doctor/observe/backup-directories.ts';
+import { machineAt, readGuestAddresses } from '../../../doctor/observe/network.ts';
 import type { PveReads } from '../../../../pve/api.ts';
 import type { CallOptions } from '../../../../pve/http/transport.ts';
 import { plainText } from '../../../../util/text.ts';
@@ -106,10 +107,17 @@ export async function surveyForBackupJob(
     return refuse(
       `${foreign} belongs to another guest with the same vmid, and a job would prune it. If another node writes there, give each node its own directory or namespace. If that guest was deleted, protect or remove its backups. Then run \`proxwarden init\` again.`,
     );
-  return { uncovered, node, facts: { guests, jobs, storage, storages } };
+  const { server } = storage.location;
+  const running = guests.filter(({ isRunning }) => isRunning);
+  const serverVmid = server === undefined ? undefined : (await machineAt(server, running, runtime))?.vmid;
+  return { uncovered, node, facts: { guests, jobs, storage, storages, serverVmid } };
 }
 
-type GuestWithMacs = BackupJobGuest & { readonly macs: readonly string[] };
+type GuestWithMacs = BackupJobGuest & {
+  readonly macs: readonly string[];
+  readonly addresses: readonly string[];
+  readonly isRunning: boolean;
+};
 
 async function readGuest(
   api: PveReads,
@@ -121,6 +129,7 @@ async function readGuest(
   const entry = request.guests.find(({ vmid }) => vmid === guest.vmid);
   const known = {
     ...guest,
+    isRunning: guest.status === 'running',
     name: entry?.name ?? guestLabel(guest),
     wants: entry && (entry.backup ?? ({ maxAgeMs: DEFAULT_MAX_AGE_MS, mode: 'auto' } as const)),
     backups: backups.filter(
@@ -129,11 +138,12 @@ async function readGuest(
     ),
   };
   try {
-    const { macs, config } = (await api.survey.config(guest.node, guest, options)).facts;
-    return { ...known, macs, mounts: config.mounts, problem: null };
+    const { facts } = await api.survey.config(guest.node, guest, options);
+    const addresses = await readGuestAddresses(api, guest, facts, options);
+    return { ...known, macs: facts.macs, addresses, mounts: facts.config.mounts, problem: null };
   } catch (error) {
     rethrowUnlessRequestFailed(error, options.signal);
-    return { ...known, macs: [], mounts: [], problem: plainText(messageOf(error), 200) };
+    return { ...known, macs: [], addresses: [], mounts: [], problem: plainText(messageOf(error), 200) };
   }
 }
 

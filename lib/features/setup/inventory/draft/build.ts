@@ -35,7 +35,7 @@ export function buildDraft(
   surveyed: SurveyedCluster,
   { taken, others = [], ...options }: DraftOptions,
 ): Draft {
-  const { containers, leftOut } = chooseGuests(surveyed, taken, others);
+  const { containers, leftOut } = chooseGuests(surveyed, taken, others, options.backupStorage.storage);
   return {
     ...options,
     standalone: surveyed.cluster === null,
@@ -61,9 +61,15 @@ function chooseGuests(
   surveyed: SurveyedCluster,
   names: readonly string[],
   others: readonly string[],
+  backupStorage: string,
 ): Pick<Draft, 'containers' | 'leftOut'> {
+  const whyNot = (guest: SurveyedGuest): string | null =>
+    exclusionReason(guest) ??
+    (guest.serves?.includes(backupStorage) === true
+      ? `it is the server of ${backupStorage}, so it cannot be restored from there; add it manually with another backup.storage`
+      : null);
   const sorted = surveyed.guests.toSorted((a, b) => a.vmid - b.vmid);
-  const included = sorted.filter((guest) => exclusionReason(guest) === null);
+  const included = sorted.filter((guest) => whyNot(guest) === null);
   const nameOf = chooseGuestNames(included, names);
   const pools = explicitVmidPools(
     included.map(({ vmid }) => vmid),
@@ -76,7 +82,7 @@ function chooseGuests(
   return {
     containers: included.map((guest) => draftGuest(guest, { nameOf, pools, nodes, others })),
     leftOut: sorted.flatMap((guest) => {
-      const why = exclusionReason(guest);
+      const why = whyNot(guest);
       return why === null ? [] : [`${guest.vmid} ${plainText(guest.hostname)}: ${why}`];
     }),
   };

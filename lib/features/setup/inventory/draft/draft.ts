@@ -107,6 +107,9 @@ export interface SurveyedGuest {
   /** The storage of its root disk, or of a VM's largest disk. */
   readonly storage?: string | undefined;
   readonly addresses: readonly string[];
+  readonly macs?: readonly string[];
+  /** The backup storages whose server it is. */
+  readonly serves?: readonly string[];
   /** An address of the guest comes from DHCP or the like. */
   readonly dynamic: boolean;
   readonly gateways: readonly string[];
