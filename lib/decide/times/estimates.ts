@@ -13,6 +13,9 @@ const OVERHEAD_MS = 1_000;
 const INSTANT_RESPONSE_MS = 1_000;
 /** How many of the newest operations of a kind are averaged: they say more than older ones, and a single one is no average. */
 const SAMPLES = 3;
+/** Below this size, a task's time is mostly overhead. It predicts only archives up to `MAX_SCALE` times as large. */
+const MIN_RATE_BYTES = 100_000_000;
+const MAX_SCALE = 4;
 
 /** A task whose length depends on an archive. */
 export interface ArchiveTask {
@@ -49,7 +52,7 @@ export interface DurationEstimator {
    */
   verify(guest: string, type?: GuestKind): number | null;
   /**
-   * Null: nothing has ever been restored here. `bytes`: those of the backup; null: as many as in the container's last one.
+   * Null: no restore here was large enough to predict this one. `bytes`: those of the backup; null: as many as in the container's last one.
    * `onlyRuns`: nobody waits for an answer of it, so those of others say nothing.
    */
   wayBack(action: FailoverAction, bytes: number | null, onlyRuns?: boolean): RecoveryEstimate | null;
@@ -78,11 +81,23 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
   const starts = inOrder.flatMap(startTimings);
   const slow = answers.filter(({ ms }) => ms >= INSTANT_RESPONSE_MS);
 
+  function bytesOf({
+    container,
+    verb,
+    bytes,
+  }: Pick<ArchiveTask, 'container' | 'verb' | 'bytes'>): number | null {
+    return (
+      bytes ??
+      samples[verb].findLast((s) => s.container === container)?.bytes ??
+      lastArchiveBytes(inOrder, container)
+    );
+  }
+
   function task(work: ArchiveTask): number | null {
-    const all = samples[work.verb];
-    const own = all.filter((s) => s.container === work.container);
-    const bytes = work.bytes ?? own.at(-1)?.bytes ?? lastArchiveBytes(inOrder, work.container);
+    const bytes = bytesOf(work);
     if (bytes === null) return null;
+    const all = samples[work.verb].filter((s) => predicts(s, bytes));
+    const own = all.filter((s) => s.container === work.container);
     const sameKind = all.filter((s) => s.type === (work.type ?? 'lxc'));
     const others = sameKind.length === 0 ? all : sameKind;
     const there = others.filter((s) => s.storage === work.storage);
@@ -112,7 +127,8 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
     wayBack(action, bytes, onlyRuns = false) {
       const { container, from, sourceAlive, volid, target, takes, standby } = action;
       if (standby !== undefined) return { restoreMs: 0, ...startOf(action, onlyRuns) };
-      if (samples.restore.length === 0) return null;
+      const size = bytesOf({ container, verb: 'restore', bytes });
+      if (size === null || !samples.restore.some((s) => predicts(s, size))) return null;
       const work = { container, type: from.type, storage: takes?.backups ?? '', bytes };
       const restoreMs = task({ ...work, verb: 'restore', node: target.node });
       const dumpMs = sourceAlive && volid === null ? task({ ...work, verb: 'dump', node: from.node }) : 0;
@@ -120,6 +136,10 @@ export function createEstimator(operations: readonly Operation[]): DurationEstim
       return { restoreMs: dumpMs + restoreMs, ...startOf(action, onlyRuns) };
     },
   };
+}
+
+function predicts(sample: Sample, bytes: number): boolean {
+  return sample.bytes >= MIN_RATE_BYTES || bytes <= sample.bytes * MAX_SCALE;
 }
 
 /** The container's last time, else that of any guest of its kind. */

@@ -59,6 +59,15 @@ test('the newest three of a kind, by their bytes', () => {
   assert.equal(Math.round((createEstimator(rates).task(WORK) ?? 0) / 1_000), 11);
 });
 
+test('the restore of a tiny archive is not scaled up', () => {
+  const tiny = restored('dns', 2.5, { bytes: MB });
+  const times = createEstimator([tiny]);
+  assert.equal(times.wayBack(ACTION, 1_000 * MB), null);
+  assert.equal(times.task(WORK), createEstimator([]).task(WORK));
+  assert.equal(times.wayBack(ACTION, MB)?.restoreMs, 1_400);
+  assert.equal(createEstimator([restored('web', 100), tiny]).wayBack(ACTION, 1_000 * MB)?.restoreMs, 11_000);
+});
+
 test('a vzdump’s size is known from the last one', () => {
   const dump = { ...WORK, verb: 'dump', bytes: null } as const;
   assert.equal(createEstimator([]).task(dump), null);

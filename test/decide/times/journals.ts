@@ -16,10 +16,9 @@ export function operation({ container }: { container: string }): Operation {
 export function restored(
   container: string,
   rate: number,
-  place: { node?: string; storage?: string } = {},
+  place: { node?: string; storage?: string; bytes?: number } = {},
 ): Operation {
-  const bytes = 1_000 * MB;
-  const { node = 'pve2', storage = 'nas' } = place;
+  const { node = 'pve2', storage = 'nas', bytes = 1_000 * MB } = place;
   return {
     ...operation({ container }),
     steps: [
