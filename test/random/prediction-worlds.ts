@@ -30,32 +30,40 @@ const nodeDraw = fc.record({
   hasMappings: mostly(2, true, false),
   storageType: mostly(2, 'dir', 'lvmthin', 'lvm', 'zfspool'),
   storageMiB: mostly(5, 102_400, 1500),
-  fence: mostly<Parameters<typeof fenceOf>[1]>(6, 'plug', 'plug-and-word', 'word', 'none'),
+  fence: mostly<Parameters<typeof fenceOf>[1]>(10, 'plug', 'plug-and-word', 'plug-and-word', 'word', 'none'),
 });
 
 const guestDraw = fc.record({
   isVm: fc.boolean(),
   home: mostly(2, 0, 1),
   configs: fc.array(fc.nat(), { maxLength: 2 }),
-  acceptsLoss: fc.boolean(),
+  acceptsLoss: mostly(3, true, false),
   /** In hours; null: it has no backup. */
-  backupAge: mostly<number | null>(8, 4, 40, null),
+  backupAge: mostly<number | null>(12, 4, 40, null),
   diskMiB: mostly(3, 100, 1000),
   hasOneTarget: mostly(2, false, true),
   auto: mostly(7, true, false),
   hasStandby: mostly(5, false, true),
 });
 
+/** One obstacle is enough to keep a guest down, so each is rare. Otherwise few promises would be tested. */
 const worldDraw = fc.record({
-  size: mostly(3, 'three nodes', 'two nodes and a QDevice', 'two nodes'),
+  size: mostly(6, 'three nodes', 'two nodes and a QDevice', 'two nodes and a QDevice', 'two nodes'),
   nodes: fc.array(nodeDraw, { minLength: 3, maxLength: 3 }),
   guests: fc.array(guestDraw, { minLength: 2, maxLength: 3 }),
   backupType: fc.constantFrom('nfs', 'pbs'),
   hasShell: mostly(2, false, true),
-  mayBlockAutostart: mostly(7, true, false),
-  dependency: fc.option(
-    fc.record({ kind: fc.constantFrom(...DEPENDENCIES), home: mostly(2, 0, 1), isProtected: fc.boolean() }),
-    { freq: 2 },
+  mayBlockAutostart: mostly(15, true, false),
+  dependency: fc.oneof(
+    { weight: 2, arbitrary: fc.constant(null) },
+    {
+      weight: 1,
+      arbitrary: fc.record({
+        kind: fc.constantFrom(...DEPENDENCIES),
+        home: mostly(2, 0, 1),
+        isProtected: fc.boolean(),
+      }),
+    },
   ),
 });
 
@@ -158,9 +166,16 @@ function build(draw: WorldDraw): PredictionWorld {
   // The log of a backup shows how much a compressed ZFS volume contains, and the backups in a world's file have no log.
   const zfsNodes = nodes.flatMap(({ name, storageType }) => (storageType === 'zfspool' ? [name] : []));
   const prepared = guests.flatMap(({ isVm, spec, backup }) =>
-    !isVm && backup !== null && zfsNodes.includes(spec.node) ? [`back up ${spec.vmid} on ${backup.storage}`, 'wait 1m'] : [],
+    !isVm && backup !== null && zfsNodes.includes(spec.node)
+      ? [`back up ${spec.vmid} on ${backup.storage}`, 'wait 1m']
+      : [],
   );
-  return { world, inventory, prepared, homes: new Map(protectedGuests.map(({ spec }) => [spec.name, spec.node])) };
+  return {
+    world,
+    inventory,
+    prepared,
+    homes: new Map(protectedGuests.map(({ spec }) => [spec.name, spec.node])),
+  };
 }
 
 function storageOf(node: string): string {
@@ -186,6 +201,7 @@ function guestOf(draw: WorldDraw['guests'][number], index: number, nodes: readon
       node,
       storage: storageOf(node),
       diskMiB: draw.diskMiB,
+      usedMiB: draw.diskMiB / 2,
       serves: [`http ${host}:80`],
       config,
     },
@@ -213,7 +229,7 @@ function utilityOf({ dependency }: WorldDraw, nodes: readonly string[]): Guest[]
   return [
     {
       isVm: false,
-      spec: { vmid, name, node, storage: storageOf(node), serves: [`tcp ${host}:80`] },
+      spec: { vmid, name, node, storage: storageOf(node), usedMiB: 50, serves: [`tcp ${host}:80`] },
       backup: { age: '4h', storage: 'files' },
       entry: dependency.isProtected ? entry : null,
     },
