@@ -1,4 +1,6 @@
-/** Makes a run of check-and-failover: resume → reconcile → check → decide → failover. Cron starts one every minute. */
+/**
+ * Performs one run of check-and-failover: resume → reconcile → check → decide → failover. Cron runs it every minute.
+ */
 import { inventoryGate, maintenanceGate, pauseGate } from '../decide/suspensions.ts';
 import { decide, sharedAssess } from '../decide/decide.ts';
 import { withoutSurvivorGuests } from '../decide/nodes/two-node.ts';
@@ -37,7 +39,7 @@ import { rememberReplicas } from './run/remember-replicas.ts';
 import { saveConfigs } from './run/save-configs.ts';
 import { checkPairs } from './fence/check-pairs.ts';
 
-/** What a clean-up at the end of a run has to respect. */
+/** The restrictions on the cleanup at the end of a run. */
 export interface CleanUpScope {
   readonly observation: Observation;
   /** Whether a pause, a maintenance or an outdated view forbids changes to this guest. */
@@ -50,11 +52,11 @@ export interface RunOptions {
   readonly cleanUp: (context: ActContext, scope: CleanUpScope) => Promise<void>;
   readonly dryRun: boolean;
   readonly only: ReadonlySet<string> | undefined;
-  /** Hands an operation to a process that outlives this one; undefined: this process carries it out. */
+  /** Hands an operation over to a process that outlives this one; undefined: this process executes it. */
   readonly handOver?: ((op: Operation) => void) | undefined;
   /** How often this command checks the services, ms; undefined: once. */
   readonly everyMs?: number | undefined;
-  /** When all services answered between the last run and this one, epoch ms. */
+  /** When all services passed their checks between the previous run and this one, in epoch ms. */
   readonly answeredAt?: number | null | undefined;
 }
 
@@ -68,12 +70,12 @@ export interface RunResult {
     readonly container: string;
     readonly outcome: OperationOutcome;
   }[];
-  /** Findings that need a person. */
+  /** Findings that require operator action. */
   readonly findings: readonly ReconcileFinding[];
   readonly problems: readonly PollProblem[];
 }
 
-/** Makes one run. Rejects only if the run can't say anything at all. */
+/** Performs one run. Rejects only if the run can produce no result at all. */
 export async function runOnce(context: ActContext, options: RunOptions): Promise<RunResult> {
   const outcomes: RunResult['outcomes'][number][] = [];
   const failures: PollProblem[] = [];
@@ -91,10 +93,10 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     );
   };
 
-  // Checked before anything is looked at: without quorum, the state could not be written, and others have to act.
+  // Check before polling: without quorum this host cannot write the state, and another host must act.
   if (!options.dryRun) context.state.assertWritable();
   const { cut, problems, ...hands } = busyGuests(context);
-  // Resumed operations must not delay the checks of other containers, so their ends are awaited at the end of the run.
+  // Resumed operations must not delay the checks of other guests, so they are awaited at the end of the run.
   const resumed = Promise.allSettled(options.dryRun ? [] : cut.map((op) => resume(context, op, execute)));
   const poll = pollAndAct(context, options, { ...hands, count: true }, execute);
   const [seen] = await Promise.allSettled([poll]);
@@ -104,11 +106,11 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     rejected.map(({ reason }): unknown => reason),
   );
   const [broken] = rejected;
-  // The error of an interrupted operation says more than that of an interrupted look.
+  // The error of an interrupted operation is more informative than that of an interrupted poll.
   if (broken !== undefined) throw broken.reason;
   if (seen.status === 'rejected') throw seen.reason;
-  // Some containers had to wait for an operation that this run has resumed. The run looks once more, since the next one may be
-  // long in coming.
+  // Some guests were queued behind an operation that this run resumed. Poll again, because the next run may be a long
+  // time away.
   const waited = outcomes.length > 0 && seen.value.decisions.some(isQueued);
   const last = waited
     ? await pollAndAct(context, options, { ...busyGuests(context), count: false }, execute)
@@ -119,11 +121,11 @@ export async function runOnce(context: ActContext, options: RunOptions): Promise
     await saveConfigs(context, last.observation);
     await rememberReplicas(context, last.observation);
     await checkJobCoverage(context, new Set(visible));
-    // Uses the first look: a second one, if there was one, was made after the actions.
+    // Read the journals again: the poll's actions may have started or ended operations.
     const later = busyGuests(context);
     const { observation } = last;
     const isHeld = (name: string): boolean => suspensionOf(context, observation, name) !== null;
-    // While a substitute stands in for a broken inventory, nothing is deleted.
+    // Delete nothing while a fallback replaces an invalid inventory.
     const mayDelete = context.inventory.standIn === undefined;
     if (mayDelete && options.only === undefined)
       await removeRedundantCopies(context, (name) => later.busy.has(name) || isHeld(name));
@@ -150,10 +152,10 @@ function isQueued({ kind, gates }: Decision): boolean {
   return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);
 }
 
-/** Carries an operation out, or hands it over. Then there is nothing to wait for. */
+/** Executes an operation, or hands it over and returns undefined, because there is nothing to await. */
 type Executor = (op: Operation) => Promise<void> | undefined;
 
-/** The operations that are under way, and whether this look counts. */
+/** The running operations, and whether this poll counts toward the check thresholds. */
 type PollContext = Pick<ReturnType<typeof busyGuests>, 'busy' | 'pendingCopies'> & {
   readonly count: boolean;
 };
@@ -204,7 +206,7 @@ async function pollAndAct(
   return { observation, decisions, findings: left };
 }
 
-/** The brake that keeps a run from cleaning up after a container. */
+/** The gate that keeps a run from cleaning up after a guest; null if there is none. */
 function suspensionOf(
   { inventory, state, runtime }: ActContext,
   observation: Observation,
@@ -221,7 +223,7 @@ function suspensionOf(
   );
 }
 
-/** Blocks a container that has been failed over too often until `ack`, even after the day is over. */
+/** Puts a guest that failed over too often into the error state, which lasts until `ack`, even after the day ends. */
 async function latchFlapping({ state, runtime }: ActContext, decisions: readonly Decision[]): Promise<void> {
   const flapping = decisions.flatMap(({ container, gates, current }) =>
     gates
@@ -242,7 +244,7 @@ async function latchFlapping({ state, runtime }: ActContext, decisions: readonly
   });
 }
 
-/** Tells people the decisions in every run, but stores them as events only when they change. */
+/** Reports the decisions in every run, but stores them as events only when they change. */
 async function reportDecisions(
   context: ActContext,
   decisions: readonly Decision[],

@@ -11,7 +11,7 @@ export function exitCodeOf(result: RunResult): ExitCode {
   if (result.problems.some(({ kind }) => kind === 'fault')) return EXIT.failed;
   if (outcomes.includes('failed') || outcomes.includes('error')) return EXIT.failed;
   const kinds = result.decisions.map((d) => d.kind);
-  // A restart in place that did not help needs no person yet, since failures are counted on.
+  // A restart in place that did not help requires no action yet, because failed checks are still being counted.
   const stopped = result.outcomes.some((o) => o.kind === 'failover' && o.outcome.status === 'cancelled');
   const needsAction =
     guestsInErrorState(result.state, result.decisions).length > 0 ||
@@ -23,18 +23,18 @@ export function exitCodeOf(result: RunResult): ExitCode {
       (d) => !result.outcomes.some((o) => o.container === d.container && o.outcome.status === 'done'),
     ),
   );
-  // All services answer, but a cluster can't be seen, so nobody there would be failed over.
+  // All checks pass, but a cluster is unreachable, so none of its guests could be failed over.
   return code === EXIT.ok && result.problems.length > 0 ? EXIT.inconclusive : code;
 }
 
-/** Containers that an earlier failure leaves unprotected until somebody types `ack`, however healthy they are. */
+/** Guests that an earlier failure leaves unprotected until an operator runs `ack`, even if they are healthy. */
 export function guestsInErrorState(state: State, decisions: readonly Decision[]): string[] {
   return decisions.map((d) => d.container).filter((name) => state.containers[name]?.error != null);
 }
 
-/** The code is 3 with unhealthy containers that aren't in maintenance, 5 when something is inconclusive, else 0. */
+/** Returns 5 if a guest's health is inconclusive, 3 if a guest is unhealthy, else 0. Ignores guests in maintenance. */
 export function verdictExitCode(decisions: readonly Decision[]): ExitCode {
-  // A container in maintenance is down because somebody is at work on it.
+  // A guest in maintenance is down on purpose.
   const verdicts = decisions
     .filter(({ gates }) => !gates.some(({ gate, ok }) => gate === 'maintenance' && !ok))
     .map((d) => d.verdict.kind);

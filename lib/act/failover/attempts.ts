@@ -1,4 +1,4 @@
-/** Makes the attempts of a failover, one target after the other, and decides about copies that do not answer. */
+/** Runs the attempts of a failover, one target at a time, and handles copies that fail their checks. */
 import { guestLabel, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
 import { vmidInOtherCluster } from '../../decide/copies/next-copy.ts';
 import { vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
@@ -49,7 +49,7 @@ export function attemptSteps(
     ];
   return [
     {
-      // Both ways have the same step name, so that an earlier version that goes on with this journal finds the copy made.
+      // Both paths share one step name, so that an earlier version resuming this journal sees that the copy exists.
       name: `restore${suffix}`,
       run: async (c, r) =>
         standby
@@ -61,14 +61,14 @@ export function attemptSteps(
   ];
 }
 
-/** Checks the next target once more. It was good at the decision, but others may have taken its room since. */
+/** Rechecks the next target. It was suitable at decision time, but other guests may have used up its capacity since. */
 function recheckTargetStep(copy: AttemptCopy, action: FailoverAction, attempt: number): Step {
   return {
     name: `target #${attempt + 1}`,
     async run(context) {
       const { op, apis, signal } = context;
       const { cluster, node } = action.from;
-      // The start gate would refuse the copy, but only after another restore.
+      // The start gate would refuse the copy too, but only after another restore.
       const mayReturn = !action.sourceAlive && !hasRequestedStart(op);
       if (mayReturn && (await apis.get(cluster)?.nodeAnswers(node, { signal, timeoutMs: 1_000 })) === true)
         throw new CancelledError(`${node} is back online, with newer data than the backup`);
@@ -87,15 +87,15 @@ export function copyOfAttempt(
   return { ...target, vmid, ...storedKind(action.from), epoch };
 }
 
-/** The copy of an operation that has not yet asked any copy to start. An undo removes it. */
+/** The copy of an operation that has not yet requested any start. A rollback removes this copy. */
 export function firstCopy(action: FailoverAction, op: Operation): AttemptCopy {
   return copyOfAttempt(action, op.attempt, op.data.vmid ?? action.vmid, epochOf(action, op));
 }
 
 /**
- * The epoch of the next copy. A standby has a vmid of its own, so Proxmox does not refuse the vmid of a copy that another
- * runner restores from the same container. So the standby's epoch is above that of such a copy: the other runner finds a later
- * copy before its start, and gives way. Later attempts count on from there.
+ * The epoch of the next copy. A standby has its own vmid, so Proxmox VE sees no conflict with a copy that another
+ * ProxWarden host restores for the same guest. The standby therefore takes a higher epoch than such a copy: the other
+ * host finds a newer copy before it starts its own, and yields. Later attempts count up from there.
  */
 function epochOf(action: FailoverAction, op: Operation): number {
   const { started } = op.data;
@@ -104,8 +104,8 @@ function epochOf(action: FailoverAction, op: Operation): number {
 }
 
 /**
- * The copy of the present attempt. In another cluster its vmid depends on the free ones, so it is chosen once and journalled; a
- * resumed operation finds the copy by it. Throws FailedError when no vmid is left there.
+ * The copy of the current attempt. In another cluster its vmid depends on which vmids are free, so it is chosen once
+ * and journaled, and a resumed operation finds the copy by it. Throws FailedError if that cluster has no free vmid.
  */
 async function nextCopy(context: OperationContext, action: FailoverAction): Promise<AttemptCopy> {
   const { op, guest, signal } = context;
@@ -131,13 +131,13 @@ async function nextCopy(context: OperationContext, action: FailoverAction): Prom
 /** The copy that is in service from now on. */
 export interface ActiveCopy {
   readonly copy: AttemptCopy;
-  /** The copy's answer, if it is not the one that its checks want; null: the checks pass. */
+  /** The copy's response if it is not what the checks expect; null: the checks pass. */
   readonly otherwise: string | null;
 }
 
 /**
- * Tries the targets in order. Returns the copy that answers, or how the failover ended. If no copy answers, a source that was
- * stopped is started again; if there is no such source, the last copy is left running.
+ * Tries the targets in order. Returns the copy that responds, or the outcome of the failover. If no copy responds, a
+ * source that this failover stopped is restarted. Without such a source, the last copy is left running.
  */
 export async function runAttempts(
   context: OperationContext,
@@ -158,9 +158,9 @@ export async function runAttempts(
     }
     if (error instanceof UnexpectedResponseError) return { copy, otherwise: error.message };
     const started = op.data.startAsked;
-    // That start may still arrive, and then nothing else may run, so the next runs go on with this copy.
+    // The start request may still arrive, and then no other copy may be running. Later runs keep to this copy.
     if (started && error instanceof BlockedError) return { status: 'failed', text: error.message };
-    // A started copy is kept, and with it the vmid that the next copy would need.
+    // A started copy is kept, and so occupies the vmid that the next copy would need.
     const kept = action.retire === 'config-moved' && started;
     const last = kept || blocksEveryTarget(error) || op.attempt + 1 === most;
     const mayRun =
@@ -191,7 +191,7 @@ export async function runAttempts(
   }
   const text = allFailedText(context, action);
   if (canRollBack) return rollBack(context, action, new FailedError(text), firstCopy(action, op));
-  // If the target has died, that says nothing about the copy.
+  // A failed target node is no evidence that the copy is faulty.
   return copiesAbandonedBy(context).length > 0
     ? { status: 'failed', text }
     : { status: 'error', whileAlive: true, text };
@@ -206,7 +206,7 @@ function allFailedText({ op }: OperationContext, { from }: FailoverAction, last?
   return `all targets failed: ${tried}${aside}`;
 }
 
-/** Whether a copy runs, as its node says. false also if the node can't be read. */
+/** Whether the copy's node reports it as running. Also false if the node cannot be read. */
 async function isCopyRunning(
   { apis, signal }: OperationContext,
   { cluster, node, vmid }: AttemptCopy,
@@ -219,7 +219,7 @@ async function isCopyRunning(
   }
 }
 
-/** Makes the present attempt. Returns its error, which may be from before a cut; null: the copy answers. */
+/** Runs the current attempt. Returns its error, which may predate an interruption, or null if the copy is healthy. */
 async function runAttempt(
   context: OperationContext,
   copy: AttemptCopy,
@@ -244,10 +244,10 @@ async function runAttempt(
   }
 }
 
-/** If a copy was started this much longer ago than its verification takes, it may have served people meanwhile. */
+/** A copy that has run this much longer than its verification time may have served clients. */
 const UNATTENDED_MS = 10 * 60_000;
 
-/** How long a copy has run unverified while no runner was there to see it; null: not long. */
+/** How long a copy has run unverified with no ProxWarden host watching; null if that time is within the limit. */
 function unverifiedRuntimeMs({ op, guest, runtime }: OperationContext, copy: AttemptCopy): number | null {
   const start = op.steps.find((s) => isTask(s.task, 'start') && s.task.vmid === copy.vmid);
   if (!op.data.startAsked || start?.task == null) return null;
@@ -255,15 +255,15 @@ function unverifiedRuntimeMs({ op, guest, runtime }: OperationContext, copy: Att
   return ms > guest.failover.verifyMs + UNATTENDED_MS ? ms : null;
 }
 
-/** Whether the start is forbidden on every node. Then a restore on another target would be in vain. */
+/** Whether the start is forbidden on every node, which makes a restore on another target pointless. */
 function blocksEveryTarget(error: unknown): boolean {
   return error instanceof BlockedError || error instanceof CancelledError;
 }
 
 /**
- * Ends a failed attempt. A copy that was not started is destroyed, so that its vmid is free again. A copy that was started is
- * stopped and kept, since it may hold data; the next attempt takes the next epoch. One write of the journal says that the copy
- * is out of the way and that the attempt is over; otherwise an attempt that is over would be repeated after a cut.
+ * Ends a failed attempt. A copy that was not started is destroyed, which frees its vmid. A started copy is stopped and
+ * kept, because it may contain new data, and the next attempt takes the next epoch. A single journal write records both
+ * the copy's withdrawal and the end of the attempt. Otherwise an interruption could repeat a finished attempt.
  */
 async function endAttempt(
   context: OperationContext,
@@ -282,14 +282,14 @@ async function endAttempt(
       return message;
     },
   });
-  // A journal of an earlier version has only the step.
+  // A journal written by an earlier version records only the step, not the end of the attempt.
   if (phaseOf(op) === 'attempt-failed') over();
-  // The copy's node has died, and the next copy may start only when this one is proven not to run.
+  // The copy's node has failed, and the next copy may start only when this one is proven not to be running.
   if (!last && isAbandoned(context, copy) && mayPowerOff(context, copy))
     await fenceTarget(context, copy, suffix);
 }
 
-/** Powers off a silent target. The gate of the next start decides whether that is proof enough, so a failure here ends nothing. */
+/** Fences an unresponsive target. A failure is not fatal: the next start gate decides whether the proof suffices. */
 async function fenceTarget(
   context: OperationContext,
   { cluster, node }: AttemptCopy,

@@ -1,4 +1,4 @@
-/** Begins operations, and goes on with those that were cut. */
+/** Starts operations and resumes interrupted ones. */
 import type { Decision } from '../../model/decision.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import {
@@ -31,18 +31,18 @@ import { createOperation } from '../operation/create.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import { QueuedError, acquiresSlotLater, whyQueued } from '../operation/restore-slot.ts';
 
-/** A resumed operation older than this ends as `error`, since too much may have changed; but not one that has succeeded. */
+/** An older operation ends as `error` when resumed, because too much may have changed, unless it has succeeded. */
 const RESUME_LIMIT_MS = 2 * 3_600_000;
 
-/** A decision to carry out. */
+/** A decision to execute. */
 export interface BeginOptions {
   readonly guest: ProtectedGuest;
   readonly decision: Decision;
 }
 
 /**
- * Journals a new operation for a decision that acts. Throws LockedError when the container has one already, and QueuedError when
- * it has to wait.
+ * Journals a new operation for a decision that requires one. Throws LockedError if the guest already has an operation,
+ * and QueuedError if the new one has to wait.
  */
 export async function beginOperation(
   context: ActContext,
@@ -92,7 +92,7 @@ export async function beginOperation(
   return op;
 }
 
-/** Takes over an operation whose owner is dead, or goes on with our own. Throws LockedError when its owner lives. */
+/** Claims an operation whose owner has exited, or one of our own. Throws LockedError if the owner is still running. */
 export async function takeOverOperation(context: ActContext, op: Operation): Promise<void> {
   await waitForOwnerHeartbeat(context, op);
   if (!context.operations.claim(op))
@@ -109,13 +109,16 @@ export async function takeOverOperation(context: ActContext, op: Operation): Pro
   });
 }
 
-/** The names of the steps, for a progress display; none for an operation that is given up. */
+/** The step names for a progress display; empty for an operation that is abandoned instead of resumed. */
 function stepsOf(op: Operation): string[] {
   if (op.kind === 'failover') return failoverStepNames(actionOf(op));
   return op.kind === 'start' || op.kind === 'restart' ? inPlaceSteps(op.kind) : [];
 }
 
-/** Carries an operation to its end, and records that. When the signal aborts, the operation stays in the journal and is resumed later. */
+/**
+ * Runs an operation to completion and records the outcome. If the signal aborts, the operation stays in the journal and
+ * is resumed later.
+ */
 export async function executeOperation(context: ActContext, op: Operation): Promise<OperationOutcome> {
   const operation: OperationContext = { ...context, op, guest: guestFromJournal(op) };
   const begunAt = context.runtime.clock.now();
@@ -175,8 +178,8 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
     case 'restart':
       break;
   }
-  // A copy whose service has answered is a success, however late the remaining steps are done (rule 8). None of them starts
-  // anything.
+  // A copy that passed its checks is a success, however late the remaining steps run (rule 8). None of them starts a
+  // guest.
   const succeeded = op.kind === 'failover' && op.data.verifiedAt !== null;
   if (operationAgeMs(op, runtime.clock.now()) > RESUME_LIMIT_MS && !succeeded) {
     await abandonCopy(context);
@@ -188,14 +191,14 @@ async function run(context: OperationContext): Promise<OperationOutcome> {
   return op.kind === 'failover' ? runFailover(context, actionOf(op)) : runInPlace(context, op.kind);
 }
 
-/** Throws the error that an outcome means for the process; nothing for `done`. */
+/** Throws the error that corresponds to an outcome, unless the outcome is `done`. */
 export function assertDone(op: Operation, outcome: OperationOutcome): void {
   const text = `${op.container}: ${op.id} ${outcome.status}: ${outcome.text}`;
   if (outcome.status === 'error')
     throw new FailedError(text, {
       hint: `\`proxwarden status ${op.container}\`; when it is mended, \`proxwarden ack ${op.container}\``,
     });
-  // The operation was undone after a failure, so the person did not get the requested result.
+  // A rollback after a failure counts as failed: the operator did not get the requested result.
   if (outcome.status === 'failed' || (outcome.status === 'cancelled' && op.data.undoing?.kind === 'failed'))
     throw new FailedError(text, { hint: `\`proxwarden status ${op.container}\`` });
   if (outcome.status === 'cancelled') throw new BlockedError(text);

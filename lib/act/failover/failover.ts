@@ -1,7 +1,7 @@
 /**
- * Runs a failover, step by step (lib/README.md, “From a failed check to a failover”), with the identity `new-vmid` or
- * `same-vmid` (move-config.ts). Every step is journalled first and safe to run again. A failover that can't be finished is
- * undone, as long as the copy's start has not been asked for.
+ * Runs a failover step by step (lib/README.md, “From a failed check to a failover”), with the identity `new-vmid` or
+ * `same-vmid` (move-config.ts). Every step is journaled first and is idempotent. A failover that cannot finish is
+ * rolled back, as long as the copy's start has not been requested.
  */
 import { newerReplicaText, rememberedReplicas } from '../../decide/backups/replicas.ts';
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
@@ -41,7 +41,7 @@ import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { hasBegun, isPastSafeRollback } from '../../model/phase.ts';
 
-/** The steps before the copy, in order. `onProven` is called with whether the source's node is proven off (P3). */
+/** The steps before the copy is created, in order. `onProven` receives whether the source's node is fenced (P3). */
 function preparationSteps(
   action: FailoverAction,
   onProven: (isOff: boolean) => void = () => undefined,
@@ -53,14 +53,14 @@ function preparationSteps(
   if (action.stopsOlder !== undefined) steps.push(...keepStoppedSteps(action.stopsOlder, action.from));
   const sameVmid = action.retire === 'config-moved';
   if (sameVmid) steps.push({ name: 'check config', run: (c) => checkConfigMovable(c, action) });
-  // Guards come before any stop: without them neither the copy nor the stopped source would be allowed to start.
+  // Autostart blocks precede any stop: without them neither the copy nor the stopped source would be allowed to start.
   const guard: Step[] =
     action.from.epoch > 0 ? [{ name: 'guard older copies', run: (c) => guardSuperseded(c) }] : [];
   const { lowerVotes: alone } = action;
   if (alone === undefined) steps.push(...guard);
   for (const place of action.fence)
     steps.push({ name: `fence ${place}`, run: (c) => fenceNode(c, c.guest, parseNodeKey(place)) });
-  // The votes come first: before that nothing can be written, not even guards.
+  // Lower the votes first: without quorum nothing can be written, not even autostart blocks.
   if (alone !== undefined)
     steps.push({ name: 'lower expected votes', run: (c) => lowerVotes(c, action.from, alone) }, ...guard);
   if (action.sourceAlive)
@@ -86,8 +86,8 @@ function preparationSteps(
   };
   const retired: Step = { name: 'retire', run: (c) => retire(c, action) };
   const moved: Step = { name: 'move config', run: (c) => moveConfig(c, action) };
-  // On a living node the proof (P2) includes onboot=0, which the step `retire` sets, so that comes first. For a dead node the
-  // proof comes first. Moving a config has a proof of its own.
+  // On an online node the proof (P2, stopped) requires onboot=0, so `retire`, which sets it, comes first. For a failed
+  // node the proof comes first. Moving a config includes its own proof.
   if (sameVmid) steps.push(protect, ...(action.sourceAlive ? [retired] : []), moved);
   else steps.push(...(action.sourceAlive ? [protect, retired, prove] : [prove, protect, retired]));
   return steps;
@@ -100,7 +100,7 @@ export function failoverStepNames(action: FailoverAction): string[] {
   return [...preparationSteps(action), ...steps, ...finalSteps(copy)].map((s) => s.name);
 }
 
-/** Runs the failover of `context.op` from the point that its journal has reached. Rejects only when the signal aborts, or on a bug. */
+/** Runs the failover of `context.op` from where its journal left off. Rejects only on an abort or a bug. */
 export async function runFailover(
   context: OperationContext,
   action: FailoverAction,
@@ -110,12 +110,13 @@ export async function runFailover(
   if (op.data.undoing !== null)
     return rollBack(context, action, causeToError(op.data.undoing), firstCopy(action, op));
   resetPreflight(op);
-  // If the cluster's word alone (P1) is not enough, these steps end only when the dead node is proven off.
+  // If the cluster's offline report (P1) is not enough, these steps succeed only once the failed node is proven off.
   let isOff = !action.sourceAlive && requiredLevel(context.guest.failover) > 1;
   try {
     await waitForBackupSlot(context, action, () => preflight(context, action));
     for (const step of preparationSteps(action, (proven) => (isOff ||= proven))) {
-      // Checked after journalling: a brake that was put on meanwhile ends the operation only if it has not cost anything yet.
+      // Checked after journaling: a new pause or maintenance cancels the operation only while a rollback is still
+      // harmless.
       if (!isPastSafeRollback(op)) assertNotSuspended(context);
       await runStep(context, step);
     }
@@ -162,7 +163,7 @@ function replicaNotes({ state }: OperationContext, { from, backupAt }: FailoverA
   return text === null ? [] : [text];
 }
 
-/** Throws Cancelled when everything has been paused, or the container put in maintenance. */
+/** Throws CancelledError if ProxWarden is paused or the guest is in maintenance. */
 function assertNotSuspended({ op, state, runtime }: OperationContext): void {
   const suspension = suspensionGate(state.read(), op, runtime.clock.now());
   if (suspension !== null)
@@ -171,15 +172,17 @@ function assertNotSuspended({ op, state, runtime }: OperationContext): void {
     );
 }
 
-/** Makes a resumed operation that has neither stopped nor restored anything check again whether it is still wanted and possible. */
+/**
+ * Makes a resumed operation repeat its preflight and proof, unless it has already stopped, moved or restored a guest.
+ */
 function resetPreflight(op: Operation): void {
   if (op.data.weStopped || op.data.moved !== null || hasBegun(op, 'restore')) return;
   op.steps = op.steps.filter((s) => s.name !== 'preflight' && s.name !== 'prove');
 }
 
 /**
- * Counts the failover for the limits. Before this point nothing has been moved, however often it was tried. Throws BlockedError
- * when other failovers, decided on when there was room for all of them, have used up the hour.
+ * Counts the failover toward the limits. Earlier tries do not count, because they moved nothing. Throws BlockedError if
+ * other failovers, decided while the limit still allowed each of them, have used up the hourly limit.
  */
 async function countForLimits(
   { op, state, runtime, inventory }: OperationContext,
@@ -200,7 +203,7 @@ async function countForLimits(
   await state.update((s) => {
     const record = s.containers[op.container] ?? emptyGuestState();
     const withinDay = failoversWithinDay(record, now);
-    // The failover was counted before a cut.
+    // The failover was already counted before an interruption.
     if (withinDay.includes(op.createdAt)) return;
     const counts = countFailover(s, limit, own);
     others = counts === null ? failoversWithinHour(s, now) : 0;
@@ -237,7 +240,7 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
   op.data.guard = { sid: haSid(from), group: guardName(version, from) };
   operations.save(op);
   const message = await guardOriginal(context, api, from);
-  // Another runner that restores a copy meanwhile gives way to the standby, and would remove the guard.
+  // Another host that is restoring a copy yields to the standby, and would then remove the autostart block.
   if (action.standby !== undefined) await takeOverGuard(context, api, from, op.id);
   return message;
 }
@@ -250,7 +253,7 @@ export async function abandonCopy(context: OperationContext): Promise<void> {
   if (attempt !== null && !isAbandoned(context, attempt)) await recordAttempt(context, attempt);
 }
 
-/** The action of a journal; every failover has one. */
+/** The action in a journal. Every failover has one. */
 export function actionOf(op: Operation): FailoverAction {
   if (op.action === null) throw new FailedError(`operation ${op.id} has no action in its journal`);
   return op.action;

@@ -1,4 +1,4 @@
-/** Starts a container again on its node, if it stopped by itself or its service hangs. This is tried once; then a failover follows. */
+/** Restarts a guest on its node if it stopped unexpectedly or its service hangs. Tried once, before a failover. */
 import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { fullStorageText } from '../../decide/health/stalled-vm.ts';
@@ -27,7 +27,7 @@ export function inPlaceSteps(kind: 'start' | 'restart'): string[] {
   return kind === 'restart' ? ['stop', 'start', 'verify'] : ['start', 'verify'];
 }
 
-/** Starts (or stops and starts) the current incarnation. A failed start is not an `error` yet, and failures are counted on. */
+/** Starts or restarts the current copy. A failed start is not yet an `error`: failed checks continue to be counted. */
 export async function runInPlace(
   context: OperationContext,
   kind: 'start' | 'restart',
@@ -46,8 +46,8 @@ export async function runInPlace(
     await waitForHigherPriority(context);
     await waitForDependencies(context);
   }
-  // Until the first step is journalled, a brake ends the operation. After that, a container that was stopped is started again
-  // first.
+  // A pause or maintenance cancels the operation only until its first step is journaled. After that, a guest that was
+  // stopped must be started again first.
   const suspension =
     phaseOf(op) !== 'preparing'
       ? null
@@ -96,8 +96,7 @@ async function stopToRestart(context: OperationContext, record: StepRecord, at: 
 }
 
 /**
- * Whether a virtual machine has stopped because its disk has no room. It has lost nothing yet, and a restart would find no room
- * either.
+ * Whether a VM is paused because its storage is full. It has lost no data yet, and a restart would not free any space.
  */
 async function isStalled(
   context: OperationContext,
@@ -109,7 +108,7 @@ async function isStalled(
   return (await api.guestDetail(node, vmid, { signal: context.signal })).standstill === 'no-room';
 }
 
-/** Resumes a virtual machine, which then repeats its failed writes. Throws FailedError when there is still no room for them. */
+/** Resumes a VM, which then retries its failed writes. Throws FailedError if the storage is still full. */
 async function resumeVm(context: OperationContext, record: StepRecord, at: Copy): Promise<string> {
   const { runtime, signal } = context;
   const { cluster, node, vmid, type } = at;

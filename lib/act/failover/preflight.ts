@@ -1,4 +1,4 @@
-/** Checks right before an operation does anything whether it is still wanted, and still possible. */
+/** Checks, just before an operation changes anything, that it is still needed and still possible. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { decide } from '../../decide/decide.ts';
 import { withoutOwnCount } from '../../decide/limits.ts';
@@ -20,8 +20,8 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { originOf } from '../../decide/target/bridges.ts';
 
 /**
- * Decides again from fresh reads. Throws Cancelled when nothing needs to be done any more, and BlockedError when a gate fails
- * now or the situation has changed since the decision.
+ * Repeats the decision on fresh data. Throws CancelledError if the failover is no longer needed, and BlockedError if a
+ * gate now fails or the situation has changed since the decision.
  */
 export async function preflight(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, guest, runtime, state } = context;
@@ -42,7 +42,7 @@ export async function preflight(context: OperationContext, action: FailoverActio
     busy: new Map(),
     pendingCopies: pendingCopies.filter((copy) => copy.operation !== op.id),
     request: requestOf(action, now),
-    // The target was chosen together with others of the same run, of which some may not have begun yet.
+    // Keep the target: it was chosen jointly with other failovers of the same run, which may not have started yet.
     target: action.target,
     brakesOff: isPastSafeRollback(op),
   });
@@ -76,7 +76,7 @@ function startChecksEarly(
   }
 }
 
-/** The request that leads to this action again; undefined: nobody asked for it. */
+/** The request that reproduces this action; undefined for an automatic failover. */
 function requestOf(action: FailoverAction, now: number): FailoverRequest | undefined {
   if (action.mode === 'automatic') return undefined;
   const backup =
@@ -102,13 +102,13 @@ function actionDifference(now: FailoverAction, then: FailoverAction, home: strin
     return `the backup would be ${now.volid ?? 'a fresh one'}, not ${then.volid ?? 'a fresh one'}`;
   const [to, before] = [targetLabel(now.target, home), targetLabel(then.target, home)];
   if (to !== before) return `the target would be ${to}, not ${before}`;
-  // A node that was to be fenced may be off by now, since an earlier failover has fenced it.
+  // A shorter fence list is fine: an earlier failover may have fenced the node already.
   const more = now.fence.filter((node) => !then.fence.includes(node));
   if (more.length > 0) return `it would fence ${more.join(', ')}, too`;
   return null;
 }
 
-/** Checks that another target than the first can still take the copy. Throws FailedError with the reason. */
+/** Checks that an alternative target can still take the copy. Throws FailedError with the reason. */
 export async function recheckTarget(
   context: OperationContext,
   action: FailoverAction,
@@ -140,7 +140,7 @@ export async function recheckTarget(
   return `${copy.node} can take it`;
 }
 
-/** Reads only the lists of a cluster, to count its free room. Services are not asked again. */
+/** Reads only a cluster's resource lists, to compute its free capacity. Runs no service checks. */
 async function observeLists(
   { apis, inventory, runtime, signal, silences }: OperationContext,
   name: string,

@@ -3,7 +3,9 @@ import { messageOf, DeferredError } from '../../util/errors.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { lostQuorum, NoQuorumError, type OperationContext } from '../operation/steps.ts';
 
-/** Throws DeferredError if the guest's cluster has no quorum. `failure`: the error of a step, which may already say so. */
+/**
+ * Throws DeferredError if the guest's cluster has no quorum. `failure`: a step's error, which may already show that.
+ */
 export async function pauseWithoutQuorum(
   context: OperationContext,
   action: FailoverAction,

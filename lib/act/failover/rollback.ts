@@ -1,6 +1,6 @@
 /**
- * Undoes a failover. The original wins as long as the copy's start has not been asked for, and again when every started copy
- * has been given up.
+ * Rolls back a failover. The original takes precedence until the copy's start is requested, and again once every
+ * started copy has been abandoned.
  */
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
@@ -47,9 +47,9 @@ import type { StepNote } from '../../model/step-note.ts';
 import { beginRollback, hasBegun, stepsAt } from '../../model/phase.ts';
 
 /**
- * Puts everything back, and says how the operation has ended. `copy`: a copy that was perhaps restored but never asked to
- * start, or one that was given up and is out of the way already, unless its node is silent. Throws DeferredError when a stopped source
- * may not be started again as long as that copy's node is silent.
+ * Reverts every change and returns the outcome. `copy` may have been restored but its start was never requested, or it
+ * was abandoned and is already withdrawn, unless its node is not responding. Throws DeferredError if a stopped source
+ * must not be restarted while that node is not responding.
  */
 export async function rollBack(
   context: OperationContext,
@@ -58,13 +58,13 @@ export async function rollBack(
   copy: AttemptCopy,
 ): Promise<OperationOutcome> {
   const { op } = context;
-  // The present attempt has a vmid until its copy has been removed.
+  // The current attempt has a vmid until its copy has been removed.
   const begun = hasBegun(op, 'restore') && (op.data.started.length === 0 || op.data.vmid !== null);
   beginRollback(op, errorToCause(cause));
   const retired = action.sourceAlive && hasBegun(op, 'retire');
   let unproven: readonly Copy[] = [];
   let proven: readonly Copy[] = [];
-  // `needed` is called when its step comes, since it depends on what became of the copy.
+  // `needed` is evaluated just before its step, because it depends on what happened to the copy.
   const steps: readonly (Step & { readonly needed: () => boolean | Promise<boolean> })[] = [
     {
       name: 'undo: copy',
@@ -133,7 +133,7 @@ export async function rollBack(
   // If the source's own node has failed meanwhile, the operation ends, so that a failover can follow.
   if ((stays instanceof BlockedError || stays instanceof NoQuorumError) && obstacle !== undefined)
     throw deferredError(context, action, stays, recoverNodeAdvice(context, obstacle));
-  // The fence was to raise the proof. The source is started now, so the proof was good enough.
+  // The fence only served to raise the proof level. The source has started, so the proof was sufficient.
   failures.delete('undo: fence');
   if (failures.size > 0)
     return {
@@ -142,7 +142,7 @@ export async function rollBack(
     };
   const { from } = action;
   const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} runs on ${from.node} again` : ''}`;
-  // A copy whose node has failed says nothing about the checks.
+  // A copy whose node failed is no evidence that the checks are wrong.
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return { status: 'error', whileAlive: true, text: `${text}: ${failsEverywhereAdvice(context)}` };
@@ -150,14 +150,14 @@ export async function rollBack(
   return { status: 'cancelled', text, next: cause instanceof ProxwardenError ? cause.hint : undefined };
 }
 
-/** Advice when the same service fails on every node: the copies have their data and their check in common. */
+/** Advice for a service that fails on every node. All copies share the same data and the same checks. */
 function failsEverywhereAdvice({ guest: { name, checks } }: OperationContext): string {
   return `no copy has answered either, so see first whether the ${checks.length === 1 ? 'check is' : 'checks are'} right (\`proxwarden check ${name}\`)`;
 }
 
 /**
- * Destroys a copy that was never asked to start, and stops and keeps one that was. If that is impossible, because its node is
- * silent or its restore was cut short, the copy is remembered, so that later runs take it into account.
+ * Destroys a copy whose start was never requested; otherwise stops and keeps it. If that is impossible, because its
+ * node is not responding or its restore was interrupted, records the copy so that later runs take it into account.
  */
 export async function withdrawCopy(
   context: OperationContext,
@@ -175,7 +175,7 @@ export async function withdrawCopy(
     if (there !== null && restore !== null && attempt !== null) {
       if (restore === 'interrupted' && isBareVm(there) && !hasOwnVmid(context, copy))
         return await removePartialVm(context, record, copy);
-      // The half-restored copy has the vmid, so the original can't have it back before a person has removed that copy.
+      // The partial copy occupies the vmid, so the original cannot have it back until an operator removes the copy.
       if (op.data.moved !== null) throw partialCopyError(context, copy);
       await recordAttempt(context, { ...attempt, unstarted: true });
       return `${guestLabel(copy)} stays on ${copy.node}: its restore was cut short${there.lock === null ? '' : ', and it is locked'}`;
@@ -190,21 +190,21 @@ export async function withdrawCopy(
     await pauseWithoutQuorum(context, action, error);
     if (!isUnreachableError(error)) throw error;
     if (attempt === null) return `nothing was restored on ${copy.node}`;
-    // Here, too, nothing else can be done before that node is back.
+    // The config was moved, so the rollback cannot continue until that node recovers.
     if (op.data.moved !== null) throw deferredError(context, action, error, `bring ${copy.node} back`);
     await recordAttempt(context, attempt);
     return `${guestLabel(copy)} stays for now, since ${copy.node} does not answer (${messageOf(error)}); ProxWarden removes it when that node is back`;
   }
 }
 
-/** Whether nothing was heard of the copy's node, or of its whole cluster. */
+/** Whether the copy's node, or its whole cluster, did not respond. */
 function isUnreachableError(error: unknown): error is PveError | NoQuorumError {
   return error instanceof NoQuorumError || (error instanceof PveError && error.outcome !== 'refused');
 }
 
 /**
- * Whether a silent target may be powered off. As for a failover, fencing has to be automatic, and its proof has to be worth
- * more than the node's silence.
+ * Whether an unresponsive target may be powered off. As for a failover, fencing must be automatic, and the required
+ * proof must be stronger than the node being unreachable.
  */
 export function mayPowerOff({ guest, inventory }: OperationContext, at: Target): boolean {
   return (
@@ -214,7 +214,7 @@ export function mayPowerOff({ guest, inventory }: OperationContext, at: Target):
   );
 }
 
-/** Powers off a target that does not answer. One that answers says itself what runs there. Throws as `fenceNode` does. */
+/** Fences a target unless it responds, in which case its API shows what runs there. Throws like `fenceNode`. */
 export async function fenceUnreachableTarget(
   context: OperationContext,
   { cluster, node }: Target,
@@ -228,7 +228,7 @@ function recoverNodeAdvice({ inventory }: OperationContext, { cluster, node }: T
   return `bring ${node} back, or ${powerOffAdvice(inventory, `${cluster}/${node}`)}`;
 }
 
-/** `todo`: the next step for a person. */
+/** `todo`: the operator's next step. */
 function deferredError(
   { op }: OperationContext,
   { from }: FailoverAction,
@@ -259,7 +259,7 @@ async function rollBackGuard(
   action: FailoverAction,
   copy: AttemptCopy,
 ): Promise<string> {
-  // Another runner has found our guard, relies on it, and is making or running the copy.
+  // Another ProxWarden host may have found our autostart block and rely on it for the copy that it restores or runs.
   const isOwn = copiesAbandonedBy(context).some(
     (left) => isSameLocation(left, copy) && left.unstarted === true,
   );
@@ -272,8 +272,8 @@ async function rollBackGuard(
   const isRemoved = await removeGuard(context, api, action.from, context.op.id);
   const message = await restoreOnbootByShell(context, record, api, action.from);
   if (message !== null) return message;
-  // The source is started even if there is no guard left to remove: the runner that removed it may have been killed before the
-  // start.
+  // Start the source even if no autostart block was left to remove: the process that removed it may have been killed
+  // before the start.
   const started = action.sourceAlive ? null : await startUnguarded(context, record, api, action.from);
   return `${isRemoved ? 'the guard is removed' : 'there is no guard to remove'}${started === null ? '' : `; ${started}`}`;
 }

@@ -1,4 +1,4 @@
-/** Takes a person's word that a node is off. Before it is noted, ProxWarden checks that it can be that node. */
+/** Records an operator's confirmation that a node is off, after checking that the node shows no sign of running. */
 import { BlockedError, InputError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { formatUntil } from '../../util/units.ts';
@@ -22,7 +22,7 @@ export interface FenceConfirmation extends NodeRef {
 
 export type ConfirmContext = Pick<ActContext, 'inventory' | 'runtime' | 'state' | 'apis' | 'signal'>;
 
-/** Finds a node by its name. Throws InputError when there is none, or when several clusters have one. */
+/** Finds a node by name. Throws InputError if no cluster, or more than one, has such a node. */
 export function resolveNode(inventory: Inventory, named: string): NodeRef {
   const found = Object.values(inventory.clusters).flatMap((cluster) =>
     Object.keys(cluster.nodes)
@@ -42,8 +42,8 @@ export function resolveNode(inventory: Inventory, named: string): NodeRef {
 }
 
 /**
- * Notes the word of `by`. `despitePower`: a plug or BMC that says "on" is wrong. Throws InputError if the inventory accepts no
- * such word, and BlockedError when the node answers, or a fence of it says that it is on.
+ * Records the confirmation of `by`. `despitePower` overrides a plug or BMC that reports "on". Throws InputError if the
+ * inventory allows no manual fence, and BlockedError if the node responds or one of its fences reports power on.
  */
 export async function confirmNodeOff(
   context: ConfirmContext,
@@ -71,7 +71,7 @@ export async function confirmNodeOff(
   return { cluster, node, at, by, validUntil: at + manual.validMs, notes };
 }
 
-/** The remaining steps when another node has gone down together with this one, after a fence of either. */
+/** The operator's remaining steps if fencing one of two nodes took both down. */
 function wrongPlugAdvice(before: readonly string[], left: readonly string[]): string[] {
   if (before.length === 0) return [];
   return left.length > 0
@@ -81,7 +81,7 @@ function wrongPlugAdvice(before: readonly string[], left: readonly string[]): st
     : ['their fences count again once `proxwarden rehearse` has seen each of them take its own node down'];
 }
 
-/** Makes sure that the node does not answer, in case of a slip in its name. Returns what could not be asked. */
+/** Verifies that the node does not respond, in case its name was mistyped. Returns what could not be checked. */
 async function assertNotResponding(
   { apis, signal }: ConfirmContext,
   { cluster, node }: NodeRef,
@@ -126,7 +126,7 @@ async function assertNotPoweredOn(context: ConfirmContext, place: NodeRef): Prom
   });
 }
 
-/** Writes the word for people: `noted: …`. */
+/** Formats a confirmation for display: `noted: …`. */
 export function confirmationText({ by, node, at, validUntil, notes }: FenceConfirmation): string {
   return [
     `noted: ${by} says that ${node} is off; it holds for ${formatUntil(validUntil, at)}, and only while ${node} is silent`,

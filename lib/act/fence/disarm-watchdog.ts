@@ -1,7 +1,7 @@
 /**
- * Closes the watchdog of a living node that an HA entry has armed, perhaps that of a guard (PROXMOX.md, “Keep a dead node’s
- * container from starting”). It stays armed for ten minutes after the entry has gone, and with two nodes it resets the one that
- * is left.
+ * Disarms the watchdog of an online node that an HA entry has armed, possibly an autostart block (PROXMOX.md, “Keep a
+ * dead node’s container from starting”). The watchdog stays armed for ten minutes after the entry is removed, and in a
+ * two-node cluster it resets the surviving node.
  */
 import { reportsArmed } from '../../decide/nodes/watchdog.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -11,7 +11,7 @@ import { pollForEffect } from '../operation/read-back.ts';
 import { runShellCommand } from '../operation/shell.ts';
 import { quorateApi } from '../operation/steps.ts';
 
-/** Nodes with an armed watchdog that would lose quorum when another node dies: those of two nodes without a third vote. */
+/** Nodes with an armed watchdog that would lose quorum if another node failed: two-node clusters without a QDevice. */
 export async function armedNodes(
   { apis, inventory, signal }: ActContext,
   cluster: string,
@@ -23,8 +23,8 @@ export async function armedNodes(
 }
 
 /**
- * Lets a root shell close the watchdog of a node, if all nodes are online and the HA manager has nothing to look after there.
- * Returns why it stays armed; null: it is closed.
+ * Disarms a node's watchdog through a root shell, if all nodes are online and the HA manager has no resources there.
+ * Returns why it stays armed, or null if it is disarmed.
  */
 export async function disarmWatchdog(
   context: ActContext,

@@ -1,4 +1,4 @@
-/** Powers a node off, and believes that only after a status read confirms it. Rule 5 is checked right before. */
+/** Powers a node off, and trusts the result only once a status read confirms it. Checks rule 5 just beforehand. */
 import { nodeInMaintenance } from '../../decide/suspensions.ts';
 import { whyNotFence } from '../../decide/nodes/may-fence.ts';
 import { fenceDoubt } from '../../decide/nodes/wrong-plug.ts';
@@ -19,9 +19,9 @@ import { isPaired, peerKey } from '../../decide/nodes/pair.ts';
 const SLOW_MS = 1_000;
 
 /**
- * Powers `node` off with the first driver that then reads "off" while no other driver contradicts it. Idempotent: a node that
- * reads off is left alone, and of several failovers from it only one gives the order. Throws BlockedError when rule 5 forbids
- * it, or when no driver gets the node off.
+ * Powers `node` off with the first driver that then reports "off" and that no other driver contradicts. Idempotent: a
+ * node that already reports off is left alone, and only one of several failovers from the node sends the command.
+ * Throws BlockedError if rule 5 forbids the fence, or if no driver powers the node off.
  */
 export async function fenceNode(context: ActContext, guest: ProtectedGuest, at: Target): Promise<string> {
   const { inventory, runtime } = context;
@@ -40,7 +40,7 @@ export async function fenceNode(context: ActContext, guest: ProtectedGuest, at: 
     allowed: () => assertMayFence(context, guest, at),
   });
   if (off !== null) {
-    // The order may be ours, from a run that was killed before it could read the result back.
+    // The command may have been ours, from a run that was killed before it could read back the result.
     if (hasUnconfirmedCommand(context.state.read(), place)) await recordPoweredOff(context, place);
     return off;
   }
@@ -62,7 +62,7 @@ async function powerOff(
   const place = `${cluster}/${node}`;
   const failures: string[] = [];
   for (const [index, driver] of drivers.entries()) {
-    // During the wait for an earlier driver, the node may have come back, or another one may have vanished.
+    // While an earlier driver was tried, the node may have recovered, or another node may have gone offline.
     if (index > 0) {
       await assertMayFence(context, guest, at);
       await state.update((s) => {
@@ -103,7 +103,7 @@ async function powerOff(
   );
 }
 
-/** Whether an order was given in this outage whose result nobody has read back. */
+/** Whether a power-off command was sent during this outage and its result was never read back. */
 function hasUnconfirmedCommand({ fenced, lastSeenOnline }: State, place: string): boolean {
   const last = fenced[place];
   return last !== undefined && last.offAt === undefined && (lastSeenOnline[place] ?? 0) <= last.at;
@@ -119,8 +119,8 @@ async function recordPoweredOff({ state, runtime }: ActContext, place: string): 
 }
 
 /**
- * Checks whether rule 5 allows the fence now, and whether somebody is at work on the node. Returns the other nodes that are
- * online. Throws BlockedError.
+ * Checks that rule 5 allows the fence now and that the node is not in maintenance. Returns the other online nodes.
+ * Throws BlockedError.
  */
 async function assertMayFence(
   context: ActContext,

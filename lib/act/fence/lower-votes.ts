@@ -1,4 +1,4 @@
-/** Makes the last of two nodes writable. This is done only while the other one is proven off, by fresh reads. */
+/** Makes the survivor of a two-node cluster writable, but only while fresh reads prove that the other node is off. */
 import { whyNotContinueAlone } from '../../decide/nodes/two-node.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { proofText } from '../../decide/proof/proof-text.ts';
@@ -10,16 +10,16 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
-/** On genuine clusters this takes a second. */
+/** On real clusters this takes one second. */
 const WRITABLE_WITHIN_MS = 30_000;
 const POLL_MS = 500;
-/** The level of a fence's read-back, or of a person's word. */
+/** The proof level of a fence's read-back or an operator's confirmation. */
 const PROVEN_OFF = 3;
 
 /**
- * Runs `pvecm expected 1` on `node`. Idempotent: if the node has quorum, whoever gave it, nothing is done. Proxmox VE expects
- * both votes again when the other node is back. Throws BlockedError when the other node is not proven off, or this one has
- * booted since.
+ * Runs `pvecm expected 1` on `node`. Idempotent: does nothing if the node has quorum, for whatever reason. Proxmox VE
+ * expects both votes again when the other node rejoins. Throws BlockedError if the other node is not proven off, or if
+ * this node has rebooted since the decision.
  */
 export async function lowerVotes(
   context: OperationContext,
@@ -63,7 +63,7 @@ export async function lowerVotes(
       order: { kind: 'lower-votes', bootedAt },
     });
   } catch (error) {
-    // A lost answer says nothing; it counts whether there is quorum.
+    // A lost response proves nothing. What matters is whether the node gets quorum.
     if (!(error instanceof PveError) || error.outcome !== 'unknown') throw error;
   }
   await waitForQuorum(context, api, node);

@@ -1,4 +1,6 @@
-/** Lets a person power a node off or on. Nothing automatic uses this, and nothing else ever powers a node on (rule 5). */
+/**
+ * Lets an operator power a node off or on. No automatic action uses this, and no other code powers a node on (rule 5).
+ */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { FailedError, InputError, StateError } from '../../util/errors.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -27,16 +29,16 @@ import type { WitnessReport } from '../../model/cluster/pair.ts';
 /** An orderly shutdown waits up to three minutes for the guests (PROXMOX.md, “Power”). */
 const SHUT_DOWN_WITHIN_MS = 240_000;
 const POLL_MS = 1_000;
-/** A node that has just lost its power may still seem to answer. */
+/** A node that has just lost power may still appear to respond. */
 const OFFLINE_WITHIN_MS = 15_000;
 
 interface PowerRequest {
   readonly place: NodeRef;
-  /** The word that was typed after --yes. */
+  /** The argument of --yes. */
   readonly yes: string | undefined;
   /** Uses only this driver. */
   readonly driver: string | undefined;
-  /** Only says what would be done. */
+  /** Only reports what would be done. */
   readonly dryRun: boolean;
   /** Powers on a node although it would get quorum with outdated configs. */
   readonly force?: boolean;
@@ -44,13 +46,13 @@ interface PowerRequest {
 
 interface Candidate extends PowerSwitch {
   readonly config: FenceConfig;
-  /** A device reports its "off", so that this is a proof. */
+  /** A device reports the power state, so its "off" is proof. */
   readonly proves: boolean;
 }
 
 /**
- * Powers a node off with the first driver that succeeds. Throws InputError until the node's name has been typed once more, and
- * lists what would go down; FailedError when no driver succeeds.
+ * Powers a node off with the first driver that succeeds. Unless --yes repeats the node's name, throws an InputError
+ * that lists what would go down. Throws FailedError if no driver succeeds.
  */
 export async function powerOffManually(context: ActContext, request: PowerRequest): Promise<string> {
   const { place } = request;
@@ -189,7 +191,7 @@ function selectDrivers(
       }));
     if (api === undefined) return [];
     if (config.driver === 'pve') {
-      // The node itself could not answer any more, so another endpoint is asked.
+      // The node stops responding when it shuts down, so use another node's endpoint.
       const other = view?.endpoints.find((e) => e.ok && e.quorate && e.node !== node) ?? null;
       if (other !== null) api.useEndpoint(other.endpoint);
       return [{ ...createPveFence(api, node), config, proves: false }];
@@ -218,7 +220,7 @@ function witnessOf(context: ActContext, cluster: PairedCluster, view: ClusterVie
   return { place: peerKey(cluster), ask: () => askWitness(context, cluster, url) };
 }
 
-/** Notes the fence on disk before it is ordered: if another node vanishes now, it was the wrong plug. */
+/** Records the fence on disk before the command is sent: if another node goes offline now, it was the wrong plug. */
 async function recordFenceAttempt(
   { state, runtime }: ActContext,
   place: NodeRef,
@@ -233,8 +235,8 @@ async function recordFenceAttempt(
 }
 
 /**
- * Waits until the node is silent, as a node without power is. Then this fence is known to take down this very node. Returns
- * further remarks. Throws FailedError when the node goes on answering.
+ * Waits until the node stops responding, which verifies that this fence powers off the right node. Returns a remark to
+ * append to the result. Throws FailedError if the node keeps responding.
  */
 async function waitUntilOffline(
   context: ActContext,
@@ -253,7 +255,7 @@ async function waitUntilOffline(
     if (other !== undefined) api.useEndpoint(other.endpoint);
     const own = views.some((view) => view.ok && view.node === node);
     if (!own && (other === undefined || !(await api.nodeAnswers(node, { signal })))) {
-      // If nobody answers any more, the plug may be that of a switch.
+      // If no node responds any more, the plug may be that of a network switch.
       const report = await witness?.ask();
       if (report !== undefined && report.result !== 'unreachable')
         throw new FailedError(
@@ -281,8 +283,8 @@ async function waitUntilOffline(
 }
 
 /**
- * Notes that the node was switched, so that people are reminded of a node that is off until it has power again. The node has
- * been switched, even if this can't be written.
+ * Records the power change, so that operators are reminded of a powered-off node until it has power again. A failed
+ * write is ignored, because the power has been switched either way.
  */
 async function recordPowerChange(
   { state, runtime }: ActContext,

@@ -1,4 +1,4 @@
-/** Reads every fence of some nodes, for people, including the fences that only serve people. Reads only. */
+/** Reads every fence of the given nodes for display, including fences that only operators use. Read-only. */
 import type { ClusterView, FenceStatus } from '../../model/cluster/observation.ts';
 import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import { isArmed, readWatchdog } from '../../decide/nodes/watchdog.ts';
@@ -24,7 +24,7 @@ export interface FenceRow extends NodeRef {
   readonly problem: string | null;
 }
 
-/** Makes a row for each driver, in the inventory's order, and one for a person's word if there is one. */
+/** Returns one row per driver, in inventory order, and one for an operator's confirmation if there is one. */
 export async function fenceRows(context: ConfirmContext, places: readonly NodeRef[]): Promise<FenceRow[]> {
   const clusters = [...new Set(places.map((place) => place.cluster))];
   const views = new Map(
@@ -115,7 +115,7 @@ async function rowsOf(
   }
 }
 
-/** The privilege that the token lacks to shut the node down; null: none, or nobody could be asked. */
+/** Describes the privilege that the token lacks to shut the node down; null if it has it, or if the request failed. */
 async function missingShutdownPrivilege(
   api: PveApi,
   node: string,

@@ -1,6 +1,7 @@
 /**
- * Lets a node's own API shut it down in order, while it answers. Only people use this, since rule 5 powers no node off that
- * answers. Its "off" is no proof either: a silent API says nothing about the machine behind it.
+ * Shuts a responding node down cleanly through its own API. Only operators use this driver, because rule 5 forbids
+ * automatically fencing a node that responds. It never proves "off": the machine behind an unresponsive API may still
+ * be running.
  */
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../../pve/api.ts';

@@ -1,6 +1,6 @@
 /**
- * Gives quorum again to the last of two nodes after its reboot, if the other node has certainly been off ever since
- * (decide/regain-quorum.ts). Nothing starts there before.
+ * Restores quorum on the survivor of a two-node cluster after it reboots, if the other node is known to have been off
+ * throughout (decide/regain-quorum.ts). No guest starts there until then.
  */
 import { missingPeerOf, observedPeerPower, trackPeerOff } from '../../decide/regain-quorum.ts';
 import { maxPollGapMs } from '../../decide/nodes/unreachable-since.ts';
@@ -16,7 +16,10 @@ import { shellOf } from '../operation/shell.ts';
 import { operationsRelyingOnFence } from './dependent-operations.ts';
 import { waitForQuorum } from './lower-votes.ts';
 
-/** Notes after every counted look whether the other node has been off since the last quorum. `before`: the state before this look. */
+/**
+ * Records, after every counted poll, whether the other node has been off since the cluster last had quorum. `before`:
+ * the state before this poll.
+ */
 export async function recordPeerPower(
   { inventory, runtime, state }: ActContext,
   { at: now, clusters }: Observation,
@@ -41,7 +44,7 @@ export async function recordPeerPower(
   }
 }
 
-/** Gives quorum where the look has found that this is allowed. People are told first. */
+/** Forces quorum wherever the poll found that it is allowed. Reports the action first. */
 export async function regainQuorum(context: ActContext, { clusters }: Observation): Promise<void> {
   for (const view of Object.values(clusters)) {
     const { cluster, bootedAlone } = view;
@@ -69,7 +72,7 @@ async function forceQuorum(
     );
   const api = apis.get(cluster);
   const shell = shellOf(context, cluster, 'lowerVotes: after-fence');
-  // Somebody may have switched the other node on since the look.
+  // The other node may have been powered on since the poll.
   const drivers = fenceDrivers(fencesOf(inventory, { cluster, node: other }), runtime);
   if (api === undefined || findOffReading(await readAllPower(drivers, runtime, signal)) === null)
     throw new FailedError(`${node} gets no quorum: the plug of ${other} does not say off any more`);
@@ -84,7 +87,7 @@ async function forceQuorum(
   report(context, 'info', `${node} has quorum without ${other}, and starts its guests`);
 }
 
-/** Notes on disk that quorum is asked for, before that is done. People are told once. */
+/** Records the quorum request on disk before it is sent, and reports it once. */
 async function recordQuorumRequest(context: ActContext, cluster: string, text: string): Promise<void> {
   const { runtime, state } = context;
   if (state.read().clusters[cluster]?.otherOff?.asked !== undefined) return;

@@ -1,6 +1,6 @@
 /**
- * Makes one fence of a dead node serve all failovers from it: while one of them is at it, in this process or another, the
- * others wait.
+ * Shares one fence attempt among all failovers from a failed node. While one of them fences, in this process or
+ * another, the others wait.
  */
 import { BlockedError } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -9,7 +9,7 @@ import type { ActContext } from '../operation/context.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 
 const POLL_MS = 1_000;
-/** The longest time that a driver takes. If the failover that began the try has not ended it by then, its runner is dead. */
+/** The longest time that a driver takes. If an attempt has not ended by then, the process that started it is gone. */
 const ATTEMPT_TIMEOUT_MS = 120_000;
 /** Fences of a node that are less than this apart belong to one run. */
 const ROUND_MS = 50_000;
@@ -20,16 +20,16 @@ interface FenceAttempt {
   /** `cluster/node`. */
   readonly place: string;
   readonly drivers: number;
-  /** Returns a sentence when the node reads off. */
+  /** Returns a message if the node's fence reports off. */
   readonly isOff: () => Promise<string | null>;
   /** Returns the other nodes that are online. Throws when rule 5 forbids the fence. */
   readonly allowed: () => Promise<readonly string[]>;
 }
 
 /**
- * Resolves to null when this failover has to give the order (the state notes that, and `endFenceAttempt` must be called), or to a
- * sentence when the node is off. Throws BlockedError when rule 5 forbids it, or when the failover that it waited for did not
- * get the node off.
+ * Resolves to null if this failover must send the power-off command (the state records that, and the caller must call
+ * `endFenceAttempt`), or to a message if the node is off. Throws BlockedError if rule 5 forbids the fence, or if the
+ * failover that this one waited for failed to power the node off.
  */
 export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string | null> {
   const { context, guest, place } = attempt;
@@ -41,7 +41,7 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
     const other = currentAttemptOwner(state.read().fenced[place], guest.name, runtime.clock.now());
     if (other === null) {
       const record = state.read().fenced[place];
-      // A runner that has died has left its note, but has proven nothing.
+      // A crashed process leaves `trying` set, which does not show that the fence failed.
       if (waitedFor !== null && record?.failed !== undefined && record.trying === undefined)
         throw new BlockedError(
           `${place} is still on after the failover of ${waitedFor} has tried to power it off: it is not tried again at once`,
@@ -53,12 +53,12 @@ export async function beginFenceAttempt(attempt: FenceAttempt): Promise<string |
   }
 }
 
-/** Says what a person can do when no fence gets a node off. The fences may go on saying that it has power. */
+/** Advice for the operator when no fence powers a node off. The fences may keep reporting power on. */
 export function manualFenceAdvice(place: string): string {
   return `pull its power cord, then type \`proxwarden fence confirm ${place} --despite-power\``;
 }
 
-/** Ends the try, so that the other failovers go on. */
+/** Ends the attempt, so that the waiting failovers continue. */
 export async function endFenceAttempt(
   { state }: ActContext,
   guest: ProtectedGuest,
@@ -70,7 +70,7 @@ export async function endFenceAttempt(
   });
 }
 
-/** Notes the try, unless another failover has just begun one. */
+/** Records the attempt, unless another failover has just started one. */
 async function claim(
   { context, guest, place, drivers }: FenceAttempt,
   othersOnline: readonly string[],
@@ -86,7 +86,7 @@ async function claim(
     );
     ours = !isWitnessAtRisk && currentAttemptOwner(last, guest.name, now) === null;
     if (!ours) return;
-    // Each container of that node may try; together they count as one try.
+    // Each guest of the node may try; together they count as one attempt.
     const again = last !== undefined && (s.lastSeenOnline[place] ?? 0) <= last.at ? (last.failed ?? 0) : 0;
     s.fenced[place] = {
       at: now,
@@ -98,7 +98,7 @@ async function claim(
   return ours;
 }
 
-/** The container whose failover is trying now; null: there is none. A time far ahead was written before the clock was set back. */
+/** The guest whose failover is fencing now, or null. Ignores a record dated far ahead: the clock was set back since. */
 function currentAttemptOwner(
   record: State['fenced'][string] | undefined,
   own: string,

@@ -1,6 +1,6 @@
 /**
- * Powers a node off through its root shell, for people, when its API is dead but the node lives. A node that can be reached is
- * on; one that can't be reached may be on or off, so this is never a proof.
+ * Lets an operator power off a running node through its root shell when its API is down. A reachable node is on, but an
+ * unreachable one may be on or off, so this driver never provides proof.
  */
 import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ShellConfig } from '../../model/inventory/inventory.ts';

@@ -1,9 +1,9 @@
-/** Orders a switch of a node's power, and reads back the result, whatever the device answered. */
+/** Sends a power command and reads back the result, whatever the device responded. */
 import { messageOf } from '../../util/errors.ts';
 import type { FenceDriver, PowerRead } from '../../fence/switch.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** Time for a plug's relay, or a BMC that waits a little. */
+/** Allows for a plug's relay, or a BMC that delays the command. */
 const SWITCHED_WITHIN_MS = 30_000;
 const POLL_MS = 1_000;
 
@@ -13,7 +13,7 @@ interface PowerCommand {
   readonly withinMs?: number;
 }
 
-/** `trouble`: why the device did not accept the order; null: it did. Rejects only when the signal aborts. */
+/** `trouble`: why the device did not accept the command, or null if it did. Rejects only when the signal aborts. */
 export async function switchPower(
   { runtime: { clock }, signal }: Pick<ActContext, 'runtime' | 'signal'>,
   driver: Pick<FenceDriver, 'status'>,
@@ -26,7 +26,8 @@ export async function switchPower(
     if (signal?.aborted === true) throw error;
     trouble = messageOf(error);
   }
-  // If the answer was lost, the order may have been carried out, so the state is read once. A slow device gets all of its time.
+  // If the response was lost, the command may have run, so read the status once. After an accepted command, a slow
+  // device gets the full timeout.
   const until = clock.now() + (trouble === null ? withinMs : 0);
   let read = await driver.status(signal);
   while (!isDone(read.power) && clock.now() < until) {

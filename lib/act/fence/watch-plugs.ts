@@ -46,12 +46,12 @@ async function misreports(
     try {
       return (await apis.get(target.cluster)?.nodeAnswers(target.node, { signal })) === true;
     } catch (error) {
-      // A question that could not be asked is no response. The next poll asks again.
+      // A failed request does not count as a response. The next poll retries.
       rethrowUnlessRequestFailed(error, signal);
       return false;
     }
   };
-  // The first question spares the wait if the node has just lost its power.
+  // Checking for a response first avoids the delay if the node has just lost power.
   if (!(await readsOff()) || !(await responds())) return false;
   await runtime.clock.sleep(CONFIRM_DELAY_MS, signal);
   return (await responds()) && (await readsOff());

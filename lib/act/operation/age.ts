@@ -1,13 +1,13 @@
 /**
- * Calculates how old an operation is. One that is too old is given up, since too much may have changed; time in which it only
- * waits does not count.
+ * Calculates the age of an operation, excluding time spent waiting. An operation that is too old is abandoned, because
+ * too much may have changed.
  */
 import type { Operation } from '../../model/operation.ts';
 
-/** If runs are further apart than this, they have not seen whether the operation still had to wait. */
+/** If runs are further apart than this, it is unknown whether the operation had to wait for the whole gap. */
 const GAP_MS = 15 * 60_000;
 
-/** Notes that the operation has only waited since the last note, or since this run went on with it (`begunAt`). */
+/** Records that the operation has only waited since the last such record, or since this run resumed it (`begunAt`). */
 export function recordWait({ steps, data }: Waiting, begunAt: number, now: number): void {
   const { ms, at } = data.waited ?? { ms: waitedBetweenMs(steps, 0, begunAt), at: begunAt };
   const since = Math.max(Math.min(now - at, GAP_MS), waitedBetweenMs(steps, at, now));
@@ -28,7 +28,7 @@ interface Waiting {
   readonly data: Pick<Operation['data'], 'waited'>;
 }
 
-/** The time (ms) between two moments in which steps waited for a turn, for another backup, or for other containers. */
+/** The time (ms) between `from` and `until` that steps spent waiting for a slot, another backup or other guests. */
 function waitedBetweenMs(steps: Operation['steps'], from: number, until: number): number {
   return steps
     .filter(({ name }) => name.startsWith('wait for '))

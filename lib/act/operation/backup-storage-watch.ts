@@ -1,6 +1,6 @@
 /**
- * Reports that the storage from which a restore reads has fallen silent. The task's log doesn't say so: the client of a backup
- * server waits silently for some 13 minutes, and then the restore goes on by itself, or fails.
+ * Reports when the backup storage of a running restore stops responding. The task log does not show it: the backup
+ * server's client waits without output for about 13 minutes, and then the restore continues or fails.
  */
 import type { OperationContext } from './steps.ts';
 
@@ -8,7 +8,7 @@ import type { OperationContext } from './steps.ts';
 const POLL_INTERVAL_MS = 20_000;
 const REPORT_AFTER_MS = 60_000;
 
-/** Returns a function to call now and then while the restore runs. It returns at once, and never throws. */
+/** Returns a function to call periodically during the restore. That function returns immediately and never throws. */
 export function watchBackupStorage(
   { apis, runtime, reporter, op, signal }: OperationContext,
   { cluster, node, storage }: { readonly cluster: string; readonly node: string; readonly storage: string },
@@ -16,7 +16,7 @@ export function watchBackupStorage(
   const { clock } = runtime;
   let polledAt = clock.now();
   let isAsking = false;
-  /** Since when the storage has been silent; null: it answers. */
+  /** When the storage stopped responding; null while it responds. */
   let silentSince: number | null = null;
   let isReported = false;
   const warn = (text: string): void =>

@@ -1,4 +1,4 @@
-/** Removes several things one by one, in one journalled operation. If one removal fails, the others go on. */
+/** Removes several items one by one, in one journaled operation. A failed removal does not stop the others. */
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ActContext } from './context.ts';
@@ -8,7 +8,7 @@ import { runStep, type Step } from './steps.ts';
 export interface RemovalBatch {
   readonly kind: 'cleanup' | 'prune';
   readonly reason: string;
-  /** The whole operation in a few words, for people. */
+  /** A short description of the operation, for display. */
   readonly what: string;
   readonly verb: 'delete' | 'remove';
   /** A step that has to come before all removals. */
@@ -20,11 +20,14 @@ export interface RemovalBatch {
 export interface RemovalResult {
   /** Names, in the order of their removal. */
   readonly removed: readonly string[];
-  /** Sentences, one for each that could not be removed. */
+  /** One message for each item that could not be removed. */
   readonly failures: readonly string[];
 }
 
-/** Throws errors that keep the operation from beginning at all, and those that only end this process's part (outcome.ts). */
+/**
+ * Throws errors that prevent the operation from starting, and those that only interrupt it in this process
+ * (outcome.ts).
+ */
 export async function removeEach(
   context: ActContext,
   guest: ProtectedGuest,

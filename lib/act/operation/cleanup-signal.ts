@@ -6,13 +6,13 @@ import { createTimeoutCache } from '../../observe/timeout-cache.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
 
-/** Enough time to stop and delete a large container on a busy node. */
+/** Enough time to stop and delete a large guest on a busy node. */
 const LIMIT_MS = 30 * 60_000;
 
 /**
- * Runs `work` with a signal of its own, which aborts after `limitMs`. The command's signal may have been aborted, and
- * everything that listens to it gives up at once, above all the looks that a start needs. A second Ctrl-C ends the process, and
- * the next run goes on. Rejects as `work` does, and with FailedError when its time is up.
+ * Runs `work` with a separate signal that aborts after `limitMs`. The command's signal may already be aborted, which
+ * would fail everything that uses it, especially the polls that a start requires. A second Ctrl-C ends the process, and
+ * the next run resumes the cleanup. Rejects like `work`, and with FailedError on timeout.
  */
 export async function withCleanupSignal<T>(
   context: OperationContext,
@@ -22,7 +22,7 @@ export async function withCleanupSignal<T>(
   const { clock } = context.runtime;
   try {
     return await withDeadline(clock, limitMs, undefined, async (signal) => {
-      // Every request and every probe in flight listens to this signal.
+      // Every request and check in flight listens to this signal.
       setMaxListeners(0, signal);
       const silences = createTimeoutCache(clock, signal);
       try {

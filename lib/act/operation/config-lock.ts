@@ -1,18 +1,18 @@
 /**
- * Waits for the lock of a guest's config file. Every start, stop, shutdown or change holds it, and so does Proxmox VE's own
- * cleanup after the stop of a virtual machine, for half a minute if that runs again by then. A request during that time is
- * refused after ten seconds, and nothing has been done.
+ * Waits for the lock on a guest's config file. Every start, stop, shutdown or change holds it. So does Proxmox VE's
+ * cleanup after a VM stops, for 30 seconds if the VM is running again by then. A request during that time is refused
+ * after ten seconds and has no effect.
  */
 import { PveError } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 
-/** A shutdown that somebody asks for in the web interface has a minute. */
+/** A shutdown requested in the web interface may take one minute. */
 const LOCK_TIMEOUT_MS = 75_000;
 const RETRY_MS = 1_000;
 
 /**
- * Repeats `ask` while it is refused because of that lock, for up to 75 s. Then it throws the error of `ask`, as it does at once
- * for any other error.
+ * Retries `request` for up to 75 s while it is refused because of that lock, then throws its error. Any other error is
+ * thrown immediately.
  */
 export async function retryWhileConfigLocked<T>(
   { runtime, signal }: Pick<ActContext, 'runtime' | 'signal'>,

@@ -7,7 +7,7 @@ import type { StateStore } from '../../state/store.ts';
 import type { Reporter } from '../../model/events.ts';
 import type { SlotSignal } from './slot-signal.ts';
 
-/** The tools of all code that changes the world. */
+/** The dependencies of all code that makes changes. */
 export interface ActContext {
   readonly runtime: Runtime;
   readonly inventory: Inventory;
@@ -17,6 +17,6 @@ export interface ActContext {
   readonly reporter: Reporter;
   readonly turns: SlotSignal;
   readonly signal: AbortSignal | undefined;
-  /** Silences that are remembered from one look to the next. Default: each look finds them anew. */
+  /** Timeouts remembered between polls. By default, each poll waits for them again. */
   readonly silences?: TimeoutCache | undefined;
 }

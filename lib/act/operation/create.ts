@@ -10,8 +10,8 @@ type OperationFields = Pick<Operation, 'kind' | 'reason' | 'action'> & {
 };
 
 /**
- * Journals a new operation of a container. Throws LockedError or BlockedError when the container has one already. `admit` gets
- * the running operations while no other can begin, and its errors are thrown, too.
+ * Journals a new operation for a guest. Throws LockedError or BlockedError if the guest already has one. `admit`
+ * receives the running operations while no other can start, and its errors propagate.
  */
 export function createOperation(
   { operations, runtime, inventory, state }: ActContext,

@@ -1,4 +1,4 @@
-/** Finds the current copy of a container for a person's request, and the backup to use. */
+/** Finds a guest's current copy, and the backup to use, for a manual command. */
 import { copiesOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
@@ -10,7 +10,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { ActContext } from './context.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 
-/** Throws InconclusiveError when the container's cluster can't be seen now, FailedError when the container is not there. */
+/** Throws InconclusiveError if the guest's cluster is unreachable, and FailedError if the guest is not in it. */
 export function findCurrentCopy(
   { state }: Pick<ActContext, 'state'>,
   guest: ProtectedGuest,
@@ -44,7 +44,9 @@ export function refuseOutdated(
     throw new BlockedError(...withSubject(name, gate.evidence, { hint: gate.flip ?? undefined }));
 }
 
-/** The backup that a person has named, whatever its age, else the one that a failover would use. Throws FailedError. */
+/**
+ * The backup that the operator named, whatever its age, or else the one that a failover would use. Throws FailedError.
+ */
 export function usableBackup(
   { runtime, state }: Pick<ActContext, 'runtime' | 'state'>,
   {

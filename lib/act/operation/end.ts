@@ -1,4 +1,4 @@
-/** Writes the end of an operation into the state: where the container lives now, and whether the next runs may go on. */
+/** Records an operation's outcome in the state: where the guest is now, and whether later runs may act on it. */
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { stoppedCopyKey } from '../../decide/health/manual-stop.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
@@ -10,16 +10,16 @@ import { endOperation, hasBegun } from '../../model/phase.ts';
 import type { OperationOutcome } from './outcome.ts';
 import { type OperationContext } from './steps.ts';
 
-/** Kinds of operations that end well only when the service answers. */
+/** The kinds of operation that succeed only if the service passes its checks. */
 const VERIFIED_KINDS: ReadonlySet<Operation['kind']> = new Set(['failover', 'start', 'restart']);
 
-/** Notes how an operation has ended, first in the state, and tells people. */
+/** Records an operation's outcome, first in the state and then in the journal, and reports it. */
 export async function finishOperation(context: OperationContext, outcome: OperationOutcome): Promise<void> {
   const { op, operations, state, runtime, reporter } = context;
   const now = runtime.clock.now();
   endOperation(op, outcome.status, now);
   await state.update((s) => {
-    // If the failover of a dead node's container failed, the container has not been moved, so it is tried again.
+    // A failed failover from an offline node has not moved the guest. Do not count it, so that it can be retried.
     if ((op.status === 'cancelled' || op.status === 'failed') && !op.data.weStopped)
       Object.assign(s, withoutOwnCount(s, op.container, op.createdAt));
     s.containers[op.container] = recordAfterOutcome(s.containers[op.container] ?? emptyGuestState(), {
@@ -42,7 +42,7 @@ export async function finishOperation(context: OperationContext, outcome: Operat
   });
 }
 
-/** Notes at once that the service answers, since the backup of its copy may still take hours. */
+/** Records immediately that the service is up, because the backup of its copy may take hours. */
 export async function recordServiceUp(
   { op, state, runtime, reporter }: OperationContext,
   text: string,
@@ -60,7 +60,7 @@ export async function recordServiceUp(
   reporter.report({ kind: 'answers', operation: op.id, container: op.container, text, outageMs, lostMs });
 }
 
-/** Whether a failover has failed, or has cost something (a stop, a restore) but changed nothing. */
+/** Whether a failover failed, or incurred a stop or a restore without moving the guest. */
 function wasUnsuccessful(op: Operation): boolean {
   const { kind, status, data } = op;
   return (
@@ -90,10 +90,10 @@ function recordAfterOutcome(
   if (copy !== null && status === 'done')
     Object.assign(record, {
       lastFailoverAt: now,
-      // This success settles earlier errors.
+      // Success clears earlier errors.
       error: null,
       undone: null,
-      // The person who stopped the original wants its copy to stay stopped, too.
+      // An operator stopped the original, so its copy must stay stopped too.
       ...(op.action?.stopped === 'by-hand' ? { stoppedCopy: stoppedCopyKey(copy) } : {}),
     });
   if (status === 'done' && VERIFIED_KINDS.has(op.kind) && op.action?.stopped === undefined)
@@ -101,7 +101,7 @@ function recordAfterOutcome(
   return record;
 }
 
-/** The verdict after a success. The checks have just passed, so the table need not wait for the next run. */
+/** The health after a success. The checks have just passed, so the status table need not wait for the next run. */
 function healthyVerdict({ data }: Operation, now: number): Pick<GuestState, 'verdict' | 'lastHealthyAt'> {
   return { verdict: { kind: 'healthy', reason: 'it answers' }, lastHealthyAt: data.verifiedAt ?? now };
 }
@@ -114,12 +114,12 @@ function recordForNewCopy({ identity }: GuestState, copy: Copy | null): Partial<
     successes: 0,
     firstFailureAt: null,
     restartedAt: null,
-    // The copy has the same MACs. They are noted until the next run reads its own config, in case its node dies first.
+    // The copy has the same MACs. Keep them until the next run reads the copy's config, in case its node fails first.
     identity: identity === null ? null : { ...identity, cluster: copy.cluster, vmid: copy.vmid, readAt: 0 },
   };
 }
 
-/** The container's place after a failover: the last copy that was asked to start, or the one that it has gone back to. */
+/** The guest's location after a failover: the last copy whose start was requested, or the copy that it reverted to. */
 function resultingCopy({ kind, id, action, data, createdAt }: Operation): Copy | null {
   const { target, live, back } = data;
   if (kind !== 'failover' || action === null) return null;

@@ -21,7 +21,7 @@ const RETRY_MS = 1_000;
 const READ_TIMEOUT_MS = 10_000;
 /** A storage whose status is unreadable for this long is reported. */
 const UNREADABLE_REPORT_MS = 10_000;
-/** LVM reports a pool's use in steps of this share. */
+/** LVM reports a pool's usage in increments of this fraction. */
 const PRECISION = 0.0001;
 /** The errors with which mkfs, tar, vma and the backup client fail to write to a full thin pool. */
 const WRITE_FAILED =

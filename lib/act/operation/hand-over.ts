@@ -1,4 +1,4 @@
-/** Notices when operations that get a process of their own make no progress, since something ends that process, too, each time. */
+/** Detects handed-over operations that make no progress because their detached process is killed every time. */
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 
@@ -6,8 +6,8 @@ import type { ActContext } from './context.ts';
 const MAX_STALLED_HANDOVERS = 2;
 
 /**
- * Notes in the journal that the operation is handed over now. false: earlier processes were ended before they made any
- * progress, so this run has to carry it out itself. Throws StateError.
+ * Journals that the operation is being handed over. Returns false if earlier processes were killed before making
+ * progress, in which case this run must execute the operation itself. Throws StateError.
  */
 export function recordHandOver({ operations, reporter }: ActContext, op: Operation): boolean {
   const done = op.steps.filter((step) => step.status === 'done').length;
@@ -26,7 +26,7 @@ export function recordHandOver({ operations, reporter }: ActContext, op: Operati
   return false;
 }
 
-/** Notes that the operation's process has ended by itself, and was not cut off. Throws StateError. */
+/** Records that the operation's process exited normally and was not killed. Throws StateError. */
 export function clearHandOver({ operations }: ActContext, op: Operation): void {
   if (op.handedOver === undefined) return;
   delete op.handedOver;

@@ -1,18 +1,18 @@
-/** Renews the lease of an operation for as long as something of it goes on. */
+/** Renews an operation's lease while the operation is running. */
 import { LockedError, StateError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { ActContext } from './context.ts';
 import { waitingFor } from '../../util/waits.ts';
 
-/** More than two heartbeats: a living owner has renewed its lease by then. */
+/** More than two heartbeat intervals: a running owner has renewed its lease by then. */
 const WATCH_MS = 75_000;
 
-/** Well within the time that is given to an owner that can't be seen (state/lock/owner.ts). */
+/** Well within the lease timeout for an owner whose process cannot be inspected (state/lock/owner.ts). */
 const HEARTBEAT_MS = 30_000;
 
 /**
- * Runs `work`, and renews the lease meanwhile, even during long waits for a task, a hook or a fence. If a heartbeat can't be
- * written, it is tried again: requests to the cluster are journalled first anyway, and fail by themselves.
+ * Runs `work` and renews the lease meanwhile, even during long waits for a task, a hook or a fence. A failed heartbeat
+ * write is only retried: requests to the cluster are journaled first, so they fail anyway if writes fail.
  */
 export async function withHeartbeat<T>(
   { op, operations, runtime }: Pick<ActContext, 'operations' | 'runtime'> & { readonly op: Operation },
@@ -44,8 +44,8 @@ export async function withHeartbeat<T>(
 }
 
 /**
- * Waits before an operation is taken over from an owner that can't be seen and seems to have fallen silent. A living owner
- * writes a heartbeat in that time, whatever its clock and ours say. `claim` then looks for it.
+ * Waits before taking over an operation from a remote owner whose lease appears to have expired. A running owner writes
+ * a heartbeat during the wait, whatever the skew between its clock and ours. `claim` then checks for it.
  */
 export async function waitForOwnerHeartbeat(
   { operations, runtime, signal }: ActContext,
@@ -55,5 +55,5 @@ export async function waitForOwnerHeartbeat(
     await waitingFor(`a sign of life from the runner of ${op.id}`, runtime.clock.sleep(WATCH_MS, signal));
 }
 
-/** All aborts share this error, since abort() without a reason makes a new one each time. */
+/** All aborts share this error, because abort() without a reason allocates a new one each time. */
 const DONE = new Error('its work is done');

@@ -1,4 +1,6 @@
-/** Runs hooks: a person's own executables around a failover. They get an argument array, no shell, and inherit nothing. */
+/**
+ * Runs hooks, the operator's executables, around a failover: with an argument array, no shell and nothing inherited.
+ */
 import { FailedError } from '../../util/errors.ts';
 import { whyUnsafeToRun } from '../../inventory/programs.ts';
 import type { Hook } from '../../model/inventory/references.ts';
@@ -8,9 +10,9 @@ import type { OperationContext } from './steps.ts';
 import type { StepNote } from '../../model/step-note.ts';
 
 /**
- * Runs the hooks of one kind in order. They get the facts of the operation in the environment and as JSON on stdin. Throws
- * FailedError at the first hook that does not end with 0. After a cut the step's hooks run again; a hook can recognise that by
- * the operation id in PROXWARDEN_OPERATION.
+ * Runs the hooks of one kind in order, passing the operation's details in the environment and as JSON on stdin. Throws
+ * FailedError at the first hook that does not exit with 0. After an interruption the step's hooks run again, which a
+ * hook can detect by the operation ID in PROXWARDEN_OPERATION.
  */
 export async function runHooks(
   context: OperationContext,
@@ -49,7 +51,7 @@ export async function runHooks(
       signal,
     });
     if (result.exitCode === 0) continue;
-    // Secrets are masked before the text is cut short, since half a secret would not be recognised.
+    // Redact before truncating, because a truncated secret would not be recognized.
     const message = plainText(redact(result.stderr.trim() || result.stdout.trim()).split('\n')[0] ?? '', 200);
     throw new FailedError(
       `hook ${hook.path} ${result.failure ?? `ended with ${result.exitCode ?? 'a signal'}`}${message === '' ? '' : `: ${message}`}`,

@@ -4,7 +4,9 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { StoredGuest } from '../../model/inventory/protected-guest-schema.ts';
 
-/** The container's entry from the time when the operation began. Throws StateError: a journal without it is useless. */
+/**
+ * The guest's entry as of the start of the operation. Throws StateError if it is missing: the journal is then unusable.
+ */
 export function guestFromJournal(op: Operation): ProtectedGuest {
   const entry = StoredGuest.safeParse(op.entry);
   if (entry.success) return entry.data;

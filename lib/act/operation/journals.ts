@@ -1,4 +1,7 @@
-/** Opens the journals of tests, standbys and rehearsals. They lie beside those of failovers, so that no earlier version finds them. */
+/**
+ * Opens the journals of drills, standbys and rehearsals. They are in separate directories next to the failover
+ * journals, so that earlier versions do not find them.
+ */
 import { FailedError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
@@ -16,7 +19,7 @@ export function standbyJournals(context: JournalContext): OperationStore {
   return openJournals(context, 'standbys');
 }
 
-/** How long operations take, by all journals of failovers, tests and standbys. Throws StateError. */
+/** Estimates durations from all journals of failovers, drills and standbys. Throws StateError. */
 export function estimatorFromJournals(context: JournalContext): DurationEstimator {
   return createEstimator(
     (['operations', 'drills', 'standbys'] as const).flatMap(
@@ -32,12 +35,12 @@ function openJournals(
   return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder });
 }
 
-/** Journals of rehearsals. No run resumes them as it resumes failovers. */
+/** The journals of rehearsals. Unlike failovers, rehearsals are never resumed by a run. */
 export function rehearsalJournals({ state, runtime }: Pick<ActContext, 'state' | 'runtime'>): OperationStore {
   return openOperations(state.dir, { clock: runtime.clock, ...runtime.runner, folder: 'rehearsals' });
 }
 
-/** All operations under way: failovers, tests, standbys and rehearsals. */
+/** All running operations: failovers, drills, standbys and rehearsals. */
 export function allRunningOperations(
   context: Pick<ActContext, 'state' | 'runtime' | 'operations'>,
 ): readonly Operation[] {
@@ -49,7 +52,7 @@ export function allRunningOperations(
   ].flatMap((store) => store.running());
 }
 
-/** The data of a rehearsal, with everything that has to be put back. Every journal of one has it. */
+/** A rehearsal's data, including everything that must be reverted. Every rehearsal journal has it. */
 export function rehearsalDataOf({ id, data }: Operation): Rehearsal {
   if (data.rehearsal === undefined) throw new FailedError(`the journal of ${id} is not that of a rehearsal`);
   return data.rehearsal;

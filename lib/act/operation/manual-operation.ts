@@ -1,6 +1,6 @@
 /**
- * Handles operations that a person begins and interrupts (backup, restore). PVE goes on with a task even if nobody waits for
- * it. The task is stopped if that is safe; else it goes on, the journal says so, and the next run waits for its end.
+ * Handles manual operations (backup, restore) and their interruption. PVE continues a task even if no client waits for
+ * it. The task is stopped if that is safe. Otherwise the journal records it as running, and the next run waits for it.
  */
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
@@ -16,7 +16,9 @@ import { quorateApi, runStep, type OperationContext, type Step } from './steps.t
 import type { OperationOutcome } from './outcome.ts';
 import { adoptTask, awaitTask } from './task.ts';
 
-/** Journals an operation by hand, and tells what it will do. Throws LockedError or BlockedError when the container has one. */
+/**
+ * Journals a manual operation and reports its steps. Throws LockedError or BlockedError if the guest already has one.
+ */
 export function beginManualOperation(
   context: ActContext,
   guest: ProtectedGuest,
@@ -35,7 +37,7 @@ export function beginManualOperation(
   return { ...context, op, guest };
 }
 
-/** Notes how an operation by hand has ended, and tells people. */
+/** Records and reports the outcome of a manual operation. */
 export function endManualOperation(
   { op, operations, runtime, reporter }: OperationContext,
   status: OperationOutcome['status'],
@@ -53,22 +55,22 @@ export function endManualOperation(
   });
 }
 
-/** The step that was cut, and the task that PVE may still be carrying out for it. */
+/** The interrupted step, and its PVE task, which may still be running. */
 function interruptedStep({ op }: OperationContext): { record: StepRecord; task: TaskRecord } | null {
   const record = op.steps.findLast((s) => s.status === 'started');
   const task = record?.task ?? null;
   return record === undefined || task === null || task.exitstatus !== null ? null : { record, task };
 }
 
-/** Names the task that PVE is still carrying out for an interrupted operation, as a sentence; null: there is none. */
+/** Describes the PVE task that is still running for an interrupted operation; null if there is none. */
 export function runningTaskText(context: OperationContext): string | null {
   const cut = interruptedStep(context);
   return cut === null ? null : `the ${taskName(cut.task)} goes on meanwhile`;
 }
 
 /**
- * After an interruption, leaves the task to the next run, which adopts it. Throws FailedError, which names the task and says
- * how to stop it.
+ * After an interruption, leaves the task for the next run to adopt. Throws a FailedError that names the task and
+ * explains how to stop it.
  */
 export function leaveToNextRun(context: OperationContext): never {
   const { op, operations } = context;
@@ -86,10 +88,10 @@ export function leaveToNextRun(context: OperationContext): never {
 }
 
 /**
- * After an interruption, stops the task of the cut step and waits for its end. Only for a vzdump that leaves its container
- * running: its worker frees the lock and removes the unfinished archive (recorded for `suspend`; `snapshot` is unmeasured;
- * after mode `stop` the container would have to be started again, which is not left to a worker that is being killed). Returns
- * the step's result when its task had ended well before. Else throws FailedError.
+ * Stops the task of an interrupted step and waits for it to end. Use only for a vzdump that leaves its guest running:
+ * its worker releases the lock and removes the partial archive (recorded for `suspend`, not measured for `snapshot`).
+ * After mode `stop` the guest would have to be restarted, which a worker that is being killed cannot be trusted to do.
+ * Returns the step's result if the task had already succeeded. Otherwise throws FailedError.
  */
 export async function cancelInterruptedTask(
   context: OperationContext,
@@ -136,8 +138,8 @@ async function stopInterruptedTask(
 }
 
 /**
- * Whether the lock is still there. A worker that was killed hard leaves it, and no API call can remove it (PROXMOX.md, “What
- * can cost you data”).
+ * Describes a leftover lock, if any. A worker that was killed forcibly leaves one, and no API call can remove it
+ * (PROXMOX.md, “What can cost you data”).
  */
 async function leftoverLockText(
   context: OperationContext,
@@ -156,8 +158,9 @@ async function leftoverLockText(
 }
 
 /**
- * Ends a cut operation by hand in the next run: waits for the task that PVE is still carrying out, so that the journal says how
- * it ended. It asks for nothing new: the cluster shows the result, and the next look finds the remaining work.
+ * Ends an interrupted manual operation in the next run. Waits for any PVE task that is still running, so that the
+ * journal records its outcome. Requests nothing new: the cluster shows the result, and the next poll finds any
+ * remaining work.
  */
 export async function finishInterrupted(context: OperationContext): Promise<OperationOutcome> {
   const { op, operations, guest, signal } = context;

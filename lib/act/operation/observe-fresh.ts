@@ -1,4 +1,4 @@
-/** Looks at containers anew in the middle of an operation, since the reads from the beginning of the run have grown old. */
+/** Observes guests again during an operation, because the data from the start of the run is stale. */
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { recordReachability } from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
@@ -14,8 +14,8 @@ type Options = Partial<Pick<ObserveInput, 'backups' | 'services' | 'suspects' | 
 };
 
 /**
- * Makes a fresh observation of one container, in full. With `neighbours` it also probes all containers that share a cluster
- * with it; without `backups` it takes only a few calls.
+ * Makes a fresh, full observation of one guest. With `neighbours` it also checks all guests that share a cluster with
+ * it. Without `backups` it needs only a few API calls.
  */
 export function observeGuestFresh(
   context: ActContext,
@@ -25,7 +25,7 @@ export function observeGuestFresh(
   return observeGuestsFresh(context, [guest], options);
 }
 
-/** The same for several containers at once. */
+/** Like `observeGuestFresh`, for several guests at once. */
 export async function observeGuestsFresh(
   context: ActContext,
   guests: readonly ProtectedGuest[],
@@ -48,7 +48,7 @@ export async function observeGuestsFresh(
   const only = neighbours ? new Set([...near.map((c) => c.name), ...focus]) : focus;
   const seen = await observe({
     inventory,
-    // Copies of other containers may come from memory, but all possible copies of these are read.
+    // Copies of other guests may come from the cache, but all possible copies of these guests are read.
     useCachedCopies: true,
     state: withoutCachedCopies(state.read(), focus),
     apis,
@@ -63,12 +63,13 @@ export async function observeGuestsFresh(
     silences,
   });
   const views = Object.values(seen.clusters);
-  // The cluster's word alone counts only after some silence, and an operation outlasts the runs that have watched it.
+  // The cluster's offline report alone counts only after the node has been unreachable for some time, and an operation
+  // outlasts the runs that were tracking that time.
   if (guests.some(({ failover }) => failover.proof === 'offline-accepted'))
     await state.update((s) => {
       for (const view of views) recordReachability(s, view, inventory, seen.at);
     });
-  // A node that went down with a fence may be back before the next run looks.
+  // A node that went down with another node's fence may recover before the next poll.
   if (views.some((view) => wrongPlugAlarm(state.read(), view) !== null))
     await state.update((s) => {
       for (const view of views) recordWrongPlugs(s, view);
@@ -76,7 +77,7 @@ export async function observeGuestsFresh(
   return seen;
 }
 
-/** Returns the state without remembered copies of these containers, so that they are read again. */
+/** Returns the state without the cached copies of these guests, so that they are read again. */
 function withoutCachedCopies(state: State, names: ReadonlySet<string>): State {
   const guests = Object.entries(state.containers).map(([name, record]) =>
     names.has(name) ? ([name, { ...record, resting: {}, running: {} }] as const) : ([name, record] as const),

@@ -5,27 +5,28 @@ import type { RollbackCause, Operation } from '../../model/operation.ts';
 export class CancelledError extends Error {}
 
 /**
- * How an operation has ended, with one sentence. `cancelled`: everything is as it was. `failed`: not all of it could be put
- * back. After both, the next run decides anew. `error`: a person has to decide, and ProxWarden does nothing until `ack`.
+ * An operation's outcome, with a one-sentence summary. `cancelled`: everything is as it was. `failed`: not everything
+ * could be reverted. After either, the next run decides again. `error`: an operator must decide, and ProxWarden takes
+ * no action until `ack`.
  */
 export interface OperationOutcome {
   readonly status: Exclude<Operation['status'], 'running'>;
   readonly text: string;
-  /** The next step for a person. */
+  /** The operator's next step. */
   readonly next?: string | undefined;
   /**
-   * For `error`: ProxWarden does nothing only as long as the container's node lives. Whatever the person has to decide, the
-   * container must not stay dead.
+   * For `error`: the error state applies only while the guest's node is online. If that node fails, the guest must not
+   * stay down because a decision is pending.
    */
   readonly whileAlive?: true;
   /** A start or restart in place has ended before the guest was tried, so it does not count as a restart. */
   readonly calledOff?: boolean;
 }
 
-/** Only a person can decide how to go on. Until then everything is put back. */
+/** Only an operator can decide how to continue. Until then, everything is rolled back. */
 export class ActionRequiredError extends FailedError {}
 
-/** A started copy answers, but not as its checks want. It may have served people, so it stays. */
+/** A started copy responds, but not as its checks expect. It may have served clients, so it is kept. */
 export class UnexpectedResponseError extends FailedError {}
 
 /** The part of an error that goes into the journal. */
@@ -40,7 +41,7 @@ function causeKindOf(error: unknown): RollbackCause['kind'] {
   return error instanceof ActionRequiredError ? 'person' : 'failed';
 }
 
-/** Makes an error from a journalled cause, so that after a cut the operation ends as it would have without one. */
+/** Recreates an error from a journaled cause, so that an interruption does not change the operation's outcome. */
 export function causeToError({ cause, kind }: RollbackCause): Error {
   switch (kind) {
     case 'cancelled':

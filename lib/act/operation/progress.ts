@@ -2,7 +2,7 @@
 import { formatDuration, formatSize } from '../../util/units.ts';
 
 export interface Progress {
-  /** Null: the step's length is not known. Below 100 until the step has ended. */
+  /** Null if the step's duration is unknown. Below 100 until the step has ended. */
   readonly percent: number | null;
   readonly remainingMs: number | null;
   /** The progress is estimated by the time that earlier steps took, since the task itself reports none. */
@@ -10,15 +10,15 @@ export interface Progress {
   readonly text: string;
 }
 
-/** `percent` and `bytes`: as the task reports them; `expectedMs`: the time that earlier ones took; each null when not known. */
+/** `percent`, `bytes`: as the task reports them. `expectedMs`: how long earlier tasks took. Each is null if unknown. */
 export function progressOf(given: {
   readonly elapsedMs: number;
   readonly expectedMs: number | null;
   readonly percent?: number | null;
   readonly bytes?: number | null;
-  /** The task's present work, or why nothing is heard of it. */
+  /** The task's current activity, or why its status is unavailable. */
   readonly doing?: string | null;
-  /** The task has not begun, so the time says nothing. */
+  /** The task has not started, so the elapsed time does not indicate progress. */
   readonly waiting?: boolean;
 }): Progress {
   const { elapsedMs, percent: said = null, bytes = null, doing = null, waiting = false } = given;

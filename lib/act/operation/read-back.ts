@@ -1,4 +1,4 @@
-/** Reads the world back after a write whose result is not known, before anything else is done. */
+/** After a write with an unknown result, reads the cluster's state back before doing anything else. */
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import { FailedError, messageOf, PveError, StateError } from '../../util/errors.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -9,31 +9,32 @@ import { retryWhileConfigLocked } from './config-lock.ts';
 import { quorateApi } from './steps.ts';
 
 /**
- * How long a request may be under way, held by the daemons between here and the node. PVE's own proxy gives a silent node up
- * after 30 s, and a write waits some 8 s for the cluster's file system (PROXMOX.md, “Errors”). If there is no effect after
- * twice as long, there won't be one.
+ * How long a request may be in flight in the daemons between this host and the node. PVE's proxy gives up on an
+ * unresponsive node after 30 s, and a write waits about 8 s for the cluster file system (PROXMOX.md, “Errors”). A write
+ * that has had no effect after twice the proxy's timeout will have none.
  */
 const MAX_IN_FLIGHT_MS = 60_000;
 const POLL_INTERVAL_MS = 2_000;
-/** A single look could come right before the task is listed. */
+/** A single poll could come just before the task is listed. */
 const MIN_POLLS = 2;
 /** Failed reads prove nothing. After this time without a successful one, the wait ends. */
 const UNREACHABLE_TIMEOUT_MS = 60_000;
 
 interface EffectPoll<T> {
-  /** When the write was sent, epoch ms of the runner. */
+  /** When the write was sent, in epoch ms on this host's clock. */
   readonly sentAt: number;
   /** The effect that the write would have: `vzstart of CT 101 on pve1`. */
   readonly what: string;
   /** Why the write's result is not known. */
   readonly cause?: unknown;
-  /** Reads the world; null: there is no sign of the effect. */
+  /** Reads the current state; null if there is no sign of the effect. */
   readonly poll: () => Promise<T | null>;
 }
 
 /**
- * Waits for the effect of a write, and returns it, or null when it is proven that there is none. Throws PveError (`unknown`)
- * when the world could not be read for a minute, the error of `look` when it is refused, and at once when the signal aborts.
+ * Waits for the effect of a write and returns it, or null once it is proven that there is none. Throws PveError
+ * (`unknown`) if reads fail for a minute, and the error of `poll` if it is refused. Throws immediately when the signal
+ * aborts.
  */
 export async function pollForEffect<T>(
   { runtime, signal }: Pick<ActContext, 'runtime' | 'signal'>,
@@ -63,7 +64,7 @@ export async function pollForEffect<T>(
   }
 }
 
-/** Whether the error means that nothing was learnt: there was no answer, or nobody with quorum to ask. */
+/** Whether the error leaves the result unknown: there was no response, or no quorate endpoint to query. */
 function isUnreachableError(error: unknown): boolean {
   if (error instanceof PveError) return error.outcome !== 'refused';
   return error instanceof FailedError && !(error instanceof StateError);
@@ -73,18 +74,18 @@ interface VerifiedWrite {
   readonly api: PveApi;
   readonly what: string;
   readonly write: () => Promise<void>;
-  /** Whether the world is as the write makes it. */
+  /** Whether the write has taken effect. */
   readonly isApplied: () => Promise<boolean>;
 }
 
-/** The sender of a write: an operation, whose lease is read right before each request, or a person's single step. */
+/** The sender of a write: an operation, whose lease is checked just before each request, or a single manual action. */
 export type WriteContext = ActContext & { readonly op?: Operation };
 
 /**
- * Sends a write that starts no task, and reads its effect back when the answer is lost. If it is proven that there was none,
- * the write is sent a second time, perhaps through another endpoint, but not a third time. A repeated write does no harm: it
- * sets a state, or is refused if that is there already. Throws PveError with the server's answer, or when the result can't be
- * learnt; LockedError when another process has taken over the operation meanwhile.
+ * Sends a write that starts no task, and reads its effect back if the response is lost. If the write is proven to have
+ * had no effect, it is retried once, possibly through another endpoint. A repeated write is harmless: it sets a state,
+ * or is refused if that state is already set. Throws PveError with the server's response, or if the result cannot be
+ * determined. Throws LockedError if another process has taken over the operation.
  */
 export async function writeAndVerify(
   context: WriteContext,
@@ -108,7 +109,7 @@ export async function writeAndVerify(
   }
 }
 
-/** Changes a container's configuration, and reads it back when the answer is lost. Throws PveError. */
+/** Changes a guest's configuration, and reads it back if the response is lost. Throws PveError. */
 export async function setConfig(
   context: WriteContext,
   api: PveApi,
@@ -135,10 +136,7 @@ export async function setConfig(
   });
 }
 
-/**
- * Sets a container's tags, if the token may. Nothing depends on them, so a missing right is ignored. Throws PveError for any
- * other reason.
- */
+/** Sets a guest's tags. Nothing depends on them, so a missing privilege is ignored. Other failures throw PveError. */
 export async function setTags(
   context: WriteContext,
   api: PveApi,
@@ -152,12 +150,12 @@ export async function setTags(
   }
 }
 
-/** Normalises tags as PVE does: sorted, and in small letters. */
+/** Normalizes tags as PVE does: sorted and lowercase. */
 function normalizeTags(tags: readonly string[]): string {
   return [...new Set(tags.map((tag) => tag.toLowerCase()))].toSorted().join(';');
 }
 
-/** Protects a backup or lifts its protection, and reads it back when the answer is lost. Throws PveError. */
+/** Sets or clears a backup's protection, and reads it back if the response is lost. Throws PveError. */
 export async function setProtection(
   context: WriteContext,
   api: PveApi,

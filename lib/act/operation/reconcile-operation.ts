@@ -1,4 +1,4 @@
-/** Runs a small operation of reconcile: its steps are journalled, and people are told. */
+/** Runs a small reconcile operation, journaling its steps and reporting the result. */
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -8,8 +8,8 @@ import { runStep, type Step } from './steps.ts';
 import { createOperation } from './create.ts';
 
 /**
- * Runs the operation and returns whether it has worked. People are told of a failure, and the next run tries again. Throws
- * errors that say nothing about the world.
+ * Runs the operation and returns whether it succeeded. A failed step is reported, and the next run retries. Errors that
+ * are not step failures are rethrown.
  */
 export async function runReconcileOperation(
   context: ActContext,

@@ -1,6 +1,6 @@
 /**
- * Decides whose turn it is to restore. The limits on simultaneous restores hold over all processes, by the journals themselves.
- * A failover does the steps before its restore while others restore, and then waits here.
+ * Assigns restore slots. The limits on concurrent restores apply across processes and are enforced through the
+ * journals. A failover runs the steps before its restore while others are restoring, and then waits here.
  */
 import * as z from 'zod';
 import { suspensionGate } from '../../decide/suspensions.ts';
@@ -22,37 +22,37 @@ import { CancelledError } from './outcome.ts';
 /** The name of the step, which is in the journal only if the operation has to wait. */
 export const SLOT_WAIT_STEP = 'wait for turn';
 
-/** How often the journals are read to see whether another process's restore is over. */
+/** How often the journals are read to see whether another process's restore has ended. */
 const SLOT_POLL_MS = 2_000;
-/** The same if all restores are in this process, which reports the end itself. This is only a safety net. */
+/** The interval if all restores are in this process, which signals their end. Polling is then only a fallback. */
 const OWN_POLL_MS = 30_000;
-/** How often a waiting failover checks whether it is still wanted. Cron would look as often. */
+/** How often a waiting failover checks that it is still needed. Matches the cron interval. */
 const RECHECK_MS = 60_000;
-/** After this time the failover is given up, and decided on anew. */
+/** After this time the failover is cancelled and decided again. */
 const WAIT_MAX_MS = 3_600_000;
 
-/** If no process carries an operation out for this long, it is not just being handed over. */
+/** An operation that no process has executed for this long is not merely being handed over. */
 const UNOWNED_AFTER_MS = 10_000;
-/** More than two heartbeats of an operation. */
+/** More than two heartbeat intervals. */
 const HEARTBEAT_TIMEOUT_MS = 75_000;
 
-/** Thrown when another failover has to get further first. Nothing is wrong. */
+/** Thrown when another failover must make progress first. This is not a failure. */
 export class QueuedError extends LockedError {}
 
 /**
- * Whether a failover is prepared while others restore, and takes its turn right before its own restore. One that starts a
- * standby needs no turn.
+ * Whether a failover is prepared while others restore, and acquires its slot just before its own restore. A failover
+ * that starts a standby needs no slot.
  */
 export function acquiresSlotLater(action: FailoverAction, standby = action.standby !== undefined): boolean {
   return !standby && waitsForOthers(action) && action.takes !== undefined && preparesAhead(action);
 }
 
-/** Whether the failover waits for others. A person's request for one container does not. */
+/** Whether the failover queues behind others. A manual request for a single guest does not. */
 function waitsForOthers({ mode, inTurn }: FailoverAction): boolean {
   return mode === 'automatic' || inTurn === true;
 }
 
-/** Why a failover has to wait before it begins for those that are under way; null: it may begin. */
+/** Why a failover must wait for the running ones before it starts; null if it may start. */
 export function whyQueued(
   { inventory }: Pick<ActContext, 'inventory'>,
   action: FailoverAction,
@@ -66,9 +66,9 @@ export function whyQueued(
 }
 
 /**
- * Waits until this failover may restore, and journals its turn. Failovers take turns in the order in which they began. `look`
- * is called again and again meanwhile, and throws when the failover must not be done any more. Throws Cancelled when a brake
- * has been put on meanwhile, or after an hour of waiting.
+ * Waits until this failover may restore, and journals its slot. Failovers get slots in the order in which they started.
+ * `recheck` is called periodically during the wait, and throws if the failover must no longer proceed. Throws
+ * CancelledError on a pause or maintenance, or after an hour of waiting.
  */
 export async function acquireRestoreSlot(
   context: OperationContext,
@@ -100,7 +100,7 @@ async function waitForSlot(
     const { why, alone, left } = tryAcquireSlot(context, action);
     if (why === null) return `others were being restored for ${formatDuration(now - from)}`;
     leftAt = left ? (leftAt ?? now) : null;
-    // If an operation has stopped in this process, it can go on only after the process has ended.
+    // An operation that has stopped in this process can be resumed only after the process exits.
     if (leftAt !== null && now - leftAt >= UNOWNED_AFTER_MS)
       throw new DeferredError(`${op.container}: ${why}, and nobody goes on with it in this run`);
     if (now - from >= WAIT_MAX_MS)
@@ -113,15 +113,15 @@ async function waitForSlot(
 }
 
 interface SlotStatus {
-  /** Why the operation can't take its turn; null: it has taken it. */
+  /** Why the operation cannot acquire a slot; null if it has acquired one. */
   readonly why: string | null;
-  /** All operations under way belong to this process. */
+  /** All running operations belong to this process. */
   readonly alone: boolean;
-  /** None of the earlier operations is being carried out any more. */
+  /** None of the earlier operations is still being executed. */
   readonly left: boolean;
 }
 
-/** Takes the turn, or says why it can't yet. */
+/** Acquires a slot, or returns why none is available yet. */
 function tryAcquireSlot(context: OperationContext, { target, from, takes }: FailoverAction): SlotStatus {
   const { op, operations, inventory, runtime, turns } = context;
   let [alone, left] = [true, false];
@@ -154,12 +154,15 @@ function tryAcquireSlot(context: OperationContext, { target, from, takes }: Fail
   }
 }
 
-/** Whether an earlier operation keeps its place: one that is ready or about to be does, one that waits for its next run doesn't. */
+/**
+ * Whether an earlier operation keeps its queue position. It does if it is ready or nearly ready, but not while it waits
+ * for the next run to resume it.
+ */
 export function holdsQueuePosition({ lease }: Operation, now: number): boolean {
   return now - lease.heartbeatAt < HEARTBEAT_TIMEOUT_MS;
 }
 
-/** Sorts operations by their beginning, and by priority if that is the same. */
+/** Sorts operations by start time, then by priority. */
 export function byQueueOrder(a: Operation, b: Operation): number {
   return a.createdAt - b.createdAt || priorityOf(a) - priorityOf(b) || (a.id < b.id ? -1 : 1);
 }
@@ -170,7 +173,7 @@ export function priorityOf({ entry }: Operation): number {
   return Entry.safeParse(entry).data?.priority ?? Infinity;
 }
 
-/** Waits until the turn may have changed. Rejects when the signal aborts. */
+/** Waits until a slot may have become free. Rejects when the signal aborts. */
 export function waitForSlotChange({ turns, runtime, signal }: ActContext, alone: boolean): Promise<void> {
   return turns.next(runtime.clock, alone ? OWN_POLL_MS : SLOT_POLL_MS, signal);
 }

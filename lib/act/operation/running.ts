@@ -1,4 +1,4 @@
-/** Finds operations under way, here or in other processes, by their journals. */
+/** Finds the running operations of all processes from their journals. */
 import { nodesOccupiedByGroup } from '../../decide/target/anti-affinity.ts';
 import type { PlacementInput } from '../../decide/target/placement.ts';
 import { existingReservations } from '../../decide/target/reservations.ts';
@@ -11,7 +11,7 @@ import type { ActContext } from './context.ts';
 import { LockedError, withSubject } from '../../util/errors.ts';
 import { rehearsalJournals } from './journals.ts';
 
-/** Containers with an operation under way, or with a journal that can't be read, and the copies that are being made. */
+/** Guests with a running operation or an unreadable journal, and the copies that are being created. */
 export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>): {
   busy: Map<string, string>;
   pendingCopies: PendingCopy[];
@@ -30,7 +30,7 @@ export function busyGuests(context: Pick<ActContext, 'operations' | 'inventory'>
   return { busy, pendingCopies, cut: running, problems: problems.map((p) => p.message) };
 }
 
-/** Throws LockedError while an operation of the container is under way. `hint`: the next step for a person. */
+/** Throws LockedError while the guest has a running operation. `hint`: the operator's next step. */
 export function refuseBusy(
   context: Pick<ActContext, 'operations' | 'inventory'>,
   { name }: Pick<ProtectedGuest, 'name'>,
@@ -41,7 +41,7 @@ export function refuseBusy(
     throw new LockedError(...withSubject(name, `operation ${runningId} is under way`, { hint }));
 }
 
-/** Names the container that is being failed over now, or the node whose death is rehearsed, in a sentence; null: there is none. */
+/** Describes the failover or the node-failure rehearsal that is in progress; null if there is none. */
 export function failoverUnderWay(context: ActContext): string | null {
   const real = context.operations.running().find(({ kind }) => kind === 'failover');
   if (real !== undefined) return `${real.container} is being failed over (${real.id})`;

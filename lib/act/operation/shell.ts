@@ -1,4 +1,4 @@
-/** Sends orders to root shells on the nodes: chooses the node, finds its address, and interprets failures. */
+/** Sends commands to root shells on the nodes: chooses the node, finds its address, and interprets failures. */
 import { FailedError, messageOf, PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -9,7 +9,7 @@ import { plainText } from '../../util/text.ts';
 import type { ActContext } from './context.ts';
 import { hostIn } from '../../util/url.ts';
 
-/** How the nodes of a cluster give a root shell. Throws FailedError when the inventory doesn't say. */
+/** The root shell settings for a cluster's nodes. Throws FailedError if the inventory has none. */
 export function shellOf({ inventory }: ActContext, cluster: string, purpose: string): ShellConfig {
   const shell = inventory.clusters[cluster]?.shell ?? null;
   if (shell === null)
@@ -21,16 +21,16 @@ export function shellOf({ inventory }: ActContext, cluster: string, purpose: str
 
 interface ShellCall {
   readonly shell: ShellConfig;
-  /** Nodes in the order in which they are tried. If one certainly did nothing, the next one gets the order. */
+  /** The nodes to try, in order. The next node gets the command only if the previous one certainly did nothing. */
   readonly nodes: readonly string[];
-  /** The order in words: `move of the configuration of CT 101`. */
+  /** A description of the command: `move of the configuration of CT 101`. */
   readonly what: string;
   readonly order: ShellCommand;
 }
 
 /**
- * Sends an order that is over at once, and returns its output. Throws PveError: `not-sent` when it was certainly not done,
- * `refused` when it was tried and failed, `unknown` when it may have been done.
+ * Runs a short command and returns its output. Throws PveError: `not-sent` if it certainly did not run, `refused` if it
+ * ran and failed, `unknown` if it may have run.
  */
 export async function runShellCommand(
   { runtime, signal }: ActContext,
@@ -73,7 +73,7 @@ export async function runShellCommand(
 export async function resolveNodeAddress(api: PveApi, node: string, signal?: AbortSignal): Promise<string> {
   const viewRequests = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
   const quorate = await firstQuorate(viewRequests);
-  // Any answering endpoint usually lists every node, so don't wait for the silent ones.
+  // Any responding endpoint usually lists every node, so do not wait for the unresponsive ones.
   for (const views of [quorate === undefined ? [] : [Promise.resolve(quorate)], viewRequests])
     for (const view of await Promise.all(views)) {
       const ip = view.nodes.find(({ name }) => name === node)?.ip ?? null;
@@ -84,8 +84,8 @@ export async function resolveNodeAddress(api: PveApi, node: string, signal?: Abo
 }
 
 /**
- * The nodes that can run an order; any with quorum can. The runner's own node comes first, if it is one, and the original's
- * node last.
+ * The nodes that can run a command, which is any quorate node. The ProxWarden host comes first if it is a node, and the
+ * original's node comes last.
  */
 export async function shellNodes(
   { op, inventory, signal }: ActContext & { readonly op?: Operation },

@@ -1,4 +1,4 @@
-/** Lets operations of the same process wake each other up, so that a waiting one need not search the journals. */
+/** Lets operations in the same process wake each other, so that a waiting operation need not poll the journals. */
 import type { Clock } from '../../util/clock.ts';
 
 const WOKEN = new Error('a restore is over');
@@ -7,7 +7,7 @@ export class SlotSignal {
   readonly #waiting = new Set<AbortController>();
   readonly #carried = new Set<string>();
 
-  /** Runs `work`, which carries out that operation. */
+  /** Runs `work`, and marks the operation as executing in this process meanwhile. */
   async carrying<T>(operation: string, work: () => Promise<T>): Promise<T> {
     this.#carried.add(operation);
     try {
@@ -19,14 +19,14 @@ export class SlotSignal {
   }
 
   /**
-   * Whether this process carries out the operation. If it has stopped while its journal still says running, another run goes on
-   * with it.
+   * Whether this process is executing the operation. If it has stopped while its journal still shows it as running,
+   * another run resumes it.
    */
   isCarried(operation: string): boolean {
     return this.#carried.has(operation);
   }
 
-  /** Wakes up the waiting operations, since a turn may have become free. */
+  /** Wakes the waiting operations, because a slot may have become free. */
   over(): void {
     for (const controller of this.#waiting) controller.abort(WOKEN);
   }

@@ -1,7 +1,7 @@
 /**
- * Runs the steps of an operation, journal first. The order matters: the journal on disk says that a step begins before anything
- * of it is asked for, and the result comes last. If a run is killed at any instant, the operation is resumed from here. For
- * PVE's tasks see task.ts.
+ * Runs the steps of an operation, journal first. The order matters: the start of a step is on disk before any of its
+ * requests is sent, and the result is written last. An operation that is killed at any point resumes from that record.
+ * For PVE tasks, see task.ts.
  */
 import { FailedError, messageOf, isResumable } from '../../util/errors.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -14,20 +14,21 @@ import { notedAs, type StepNote } from '../../model/step-note.ts';
 
 export interface OperationContext extends ActContext {
   readonly op: Operation;
-  /** The entry that the operation started with, whatever the inventory says now. */
+  /** The entry that the operation started with, even if the inventory has changed since. */
   readonly guest: ProtectedGuest;
 }
 
 /**
- * A step of an operation. `run` must be safe to run again after a cut anywhere in it; it returns one sentence. Its changes to
- * the journal are written when it ends, and before each task. It saves by itself only data that any other write depends on.
+ * A step of an operation. `run` must be safe to repeat after an interruption at any point, and returns a one-sentence
+ * note. Its journal changes are saved when it ends and before each task. It saves explicitly only data that another
+ * write depends on.
  */
 export interface Step {
   readonly name: string;
   readonly run: (context: OperationContext, record: StepRecord) => Promise<StepNote>;
 }
 
-/** Runs one step unless the journal says that it is done. */
+/** Runs one step, unless the journal shows it as done. */
 export async function runStep(context: OperationContext, step: Step): Promise<void> {
   const { op, operations, runtime, reporter, signal } = context;
   let record = op.steps.find((s) => s.name === step.name);
@@ -51,7 +52,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
   reporter.report({ kind: 'step-started', operation: op.id, container: op.container, step: step.name });
   try {
     const run = (): Promise<StepNote> => withHeartbeat(context, () => step.run(context, record));
-    // Silent addresses are asked again and again until the copy's start has been asked for.
+    // Keep retrying unresponsive addresses until the copy's start has been requested.
     const { silences } = context;
     const reported = await (silences === undefined || op.data.startAsked ? run() : silences.during(run));
     Object.assign(record, notedAs(reported));
@@ -93,7 +94,7 @@ export async function quorateApi(context: ActContext, cluster: string): Promise<
   const requestViews = () => api.endpoints.map((e) => api.endpointView(e, { signal: context.signal }));
   let viewRequests = requestViews();
   let quorate = await firstQuorate(viewRequests);
-  // If only one endpoint lives, it may be busy: one slow answer does not mean that quorum is lost.
+  // The only online endpoint may be busy: one slow response does not mean that quorum is lost.
   if (quorate === undefined && (await Promise.all(viewRequests)).every(({ ok }) => !ok)) {
     viewRequests = requestViews();
     quorate = await firstQuorate(viewRequests);
@@ -109,7 +110,7 @@ export async function quorateApi(context: ActContext, cluster: string): Promise<
   return api;
 }
 
-/** Why a cluster has no quorum; null: it has. */
+/** Why a cluster has no quorum; null if it has quorum. */
 export async function lostQuorum(context: ActContext, cluster: string): Promise<NoQuorumError | null> {
   try {
     await quorateApi(context, cluster);

@@ -1,6 +1,6 @@
 /**
- * Runs a PVE task for a step: asks for it once, waits for it, and adopts it after a cut or a lost answer. Journal first: the
- * request is on disk before it is sent, the UPID as soon as it is known.
+ * Runs a PVE task for a step: requests it once, waits for it, and adopts it after an interruption or a lost response.
+ * The request is journaled before it is sent, and the UPID as soon as it is known.
  */
 import {
   guestLabel,
@@ -23,7 +23,7 @@ import { pollForEffect } from './read-back.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 import { watchBackupStorage } from './backup-storage-watch.ts';
 
-/** A task may take as long as a restore of a large container. The journal's own limit on operations is two hours. */
+/** Long enough to restore a large guest. The separate limit on resuming an operation is two hours. */
 const TASK_LIMIT_MS = 4 * 3_600_000;
 
 export interface TaskRequest {
@@ -32,23 +32,23 @@ export interface TaskRequest {
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
   readonly verb: TaskVerb;
-  /** Checks and prepares, by fresh reads, what the task needs. If it throws, nothing is sent. */
+  /** Checks and prepares what the task needs, using fresh reads. If it throws, nothing is sent. */
   readonly prepare?: (api: PveApi) => Promise<void>;
-  /** Sends the one POST or DELETE and returns the UPID. Called again only when it is proven that no task came of it. */
+  /** Sends the POST or DELETE and returns the UPID. Called again only if it is proven to have created no task. */
   readonly issue: (api: PveApi) => Promise<string>;
   /** The task's user, if it comes from a shell (`root@pam`); undefined: the token's own. */
   readonly owner?: string | undefined;
   readonly limitMs?: number;
-  /** The task is given up as soon as the cluster says that its node is offline, since only its answer is needed. */
+  /** Stops waiting for the task as soon as the cluster reports its node offline, because only the result is needed. */
   readonly endsWithNode?: boolean;
-  /** The storage and the size, to estimate the task's length: PVE's logs of containers show no percentage. */
+  /** The storage and size, to estimate the task's duration: PVE's task logs for containers show no percentage. */
   readonly work?: Pick<ArchiveTask, 'storage' | 'bytes'>;
 }
 
 /**
- * Asks for a PVE task and waits for its end. If the journal already knows the task, it is adopted: with a UPID it is waited
- * for; without one it is looked up in the node's task list, and only a proven absence leads to another request. Throws PveError
- * with the task's decisive log line when it fails.
+ * Requests a PVE task and waits for it to end. A task that is already in the journal is adopted: by its UPID, or else
+ * by a lookup in the node's task list. It is requested again only if it is proven absent. If the task fails, throws
+ * PveError with the log line that shows the cause.
  */
 export async function runTask(
   context: OperationContext,
@@ -70,7 +70,7 @@ export async function runTask(
   });
 }
 
-/** Finds the task of a cut step, also if the journal has no UPID of it; null: there is none. Throws PveError. */
+/** Finds the task of an interrupted step, even if the journal has no UPID; null if there is none. Throws PveError. */
 export async function adoptTask(
   context: OperationContext,
   record: StepRecord,
@@ -82,12 +82,12 @@ export async function adoptTask(
   return upid === null ? null : { ...task, upid };
 }
 
-/** Waits for the end of the task that the step's journal names, and notes it there. */
+/** Waits for the step's journaled task to end, and journals the result. */
 export async function awaitTask(
   context: OperationContext,
   record: StepRecord,
   request: Pick<TaskRequest, 'cluster' | 'limitMs' | 'work' | 'endsWithNode'> & {
-    /** When it was first asked for, if the first task was refused. */
+    /** When the task was first requested, if that first task was refused. */
     readonly askedAt?: number;
   },
 ): Promise<void> {
@@ -97,7 +97,7 @@ export async function awaitTask(
   const api = await quorateApi(context, request.cluster);
   const { clock } = context.runtime;
   const expected = expectedDurationMs(context, task, request.work);
-  // For a task that was cut, or refused at first: how long it has taken already.
+  // The time already spent on a task that was interrupted or initially refused.
   const sinceMs = Math.max(clock.now() - (request.askedAt ?? task.requestedAt), 0);
   let message = NO_PROGRESS;
   const watch =
@@ -147,7 +147,7 @@ export async function awaitTask(
   operations.save(op);
 }
 
-/** Whether a quorate view says that the node is offline. */
+/** Whether the quorate endpoints report the node as offline. */
 async function isOffline(
   { apis, signal }: OperationContext,
   cluster: string,
@@ -172,9 +172,9 @@ function expectedDurationMs(
 }
 
 /**
- * Asks for the task. If the answer is lost, the node's list is read: either the task is there and adopted, or its absence is
- * proven, and it is asked for a second time, but not a third. If the first request arrives after all, PVE refuses one of the
- * two: each type works on one vmid and finds its work done. Throws PveError.
+ * Requests the task. If the response is lost, reads the node's task list, and either adopts the task or proves it
+ * absent and retries once. If the first request arrives after all, PVE refuses one of the two: each task type works on
+ * one vmid and finds its work already done. Throws PveError.
  */
 async function requestTask(
   context: OperationContext,
@@ -206,8 +206,8 @@ async function requestTask(
     try {
       return { ...task, upid: await sendWithFallback(context, api, request) };
     } catch (error) {
-      // The run was stopped while it asked for the task. The journal keeps the request, and the next run finds out what came of
-      // it.
+      // The run was interrupted during the request. The journal keeps the request, and the next run determines its
+      // result.
       if (signal?.aborted === true && !(error instanceof PveError)) throw error;
       const lost = error instanceof PveError && error.outcome === 'unknown';
       if (lost) unconfirmed = task;
@@ -232,7 +232,7 @@ async function requestTask(
   }
 }
 
-/** Sends a request. If it was certainly not sent, because its endpoint has just died, it is sent once more through another endpoint. */
+/** Sends a request. If it was certainly not sent, because its endpoint has just failed, retries through another one. */
 async function sendWithFallback(
   context: OperationContext,
   api: PveApi,
@@ -249,10 +249,11 @@ async function sendWithFallback(
 }
 
 /**
- * Finds the UPID of a request whose answer is not known; null when it is proven that no task came of it. The node itself is
- * asked, through any endpoint that answers. Tasks that were in its list before are left out, so that clocks don't matter. Only
- * tasks of this very token (or user) count, or root's if the request went through a shell: another user's task of that type is
- * not ours to wait for. Throws PveError (`unknown`) when the node is silent, which proves nothing.
+ * Finds the UPID of a request whose response was lost; null if it is proven to have created no task. Queries the node
+ * itself, through any responding endpoint. Ignores tasks that were listed before the request, so clock skew does not
+ * matter. Only tasks of this token (or user) count, or those of root if the request went through a shell: another
+ * user's task of the same type is not ours. Throws PveError (`unknown`) if the node does not respond, which proves
+ * nothing.
  */
 async function findTask(
   context: OperationContext,
