@@ -115,6 +115,23 @@ export const FAILOVERS: readonly Story[] = [
     cut: 'cron',
   },
   {
+    name: 'a failover in a pair, with a witness and a fence',
+    folder: 'pair-dies',
+    before: [
+      'cron',
+      'run fence off pve1 --yes pve1',
+      'revive pve1',
+      'wait 15m',
+      'cron',
+      'cut pve1',
+      'cron 2',
+    ],
+    cut: 'cron',
+    inventory: (yaml) => yaml,
+    afterwards: ['cron 2', 'mend pve1'],
+    meanwhile: [['mend pve1', 'wait 40s'], ['kill pve2', 'wait 40s'], ['wait 3h'], ['wipe state']],
+  },
+  {
     name: 'a failover to another stand-alone node',
     folder: 'standalone-dies',
     before: [...DEAD, 'cron', 'run fence confirm attic/pve1'],

@@ -70,7 +70,7 @@ export async function playRandom(world: RandomWorld, steps: readonly string[]): 
 }
 
 /** Ends all faults. Nothing is acknowledged: an alert has to ask for that. */
-function* healing({ nodes, containers }: RandomWorld, stage: Stage): Generator<string> {
+function* healing({ nodes, containers, isPair = false }: RandomWorld, stage: Stage): Generator<string> {
   // All delayed events have happened after this wait.
   yield* ['no faults', 'wait 7m', 'as a'];
   yield* ['runner mended', 'plugs well', 'canary 10.0.0.1:53 up', 'canary 10.0.0.9:8007 up'];
@@ -78,10 +78,13 @@ function* healing({ nodes, containers }: RandomWorld, stage: Stage): Generator<s
   for (const node of nodes) {
     yield* [`unhang ${node}`, `mount nas on ${node}`, `mend ${node}`, `${node} reads archives rightly`];
   }
-  for (const node of nodes) yield `revive ${node}`;
+  for (const node of nodes) yield `${isPair ? 'press the button of' : 'revive'} ${node}`;
   for (const { name, host } of containers) yield* [`fix ${name}`, `at ${host}:80 lab`];
   if (stage.skewMs !== 0) yield `clock ${stage.skewMs < 0 ? '+' : '-'}${Math.abs(stage.skewMs) / 1000}s`;
   yield* ['run unpause', 'as b', 'run unpause'];
+  for (const node of nodes)
+    if (stage.labs.of(node).plug(node) === 'off')
+      yield* ['as a', 'wait 20s', `run fence on ${node} --yes ${node}`];
   yield* ['wait 2m', 'as b', 'cron 2', 'as a', 'cron 2'];
 }
 

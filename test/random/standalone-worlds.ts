@@ -19,17 +19,27 @@ const SITES = [
 ] as const;
 type Site = (typeof SITES)[number];
 
-/** Only an operator proves that a node is off, and the inventory accepts no risk, so two copies never run. */
-export const standaloneWorld: fc.Arbitrary<RandomWorld> = fc
-  .record({
-    isVm: fc.array(fc.constantFrom(true, true, false), { minLength: 2, maxLength: NAMES.length }),
-    standby: fc.boolean(),
-    threshold: fc.integer({ min: 1, max: 3 }),
-    restart: fc.constantFrom<0 | 1>(1, 0),
-  })
-  .map(build);
+const draws: fc.Arbitrary<Draw> = fc.record({
+  isVm: fc.array(fc.constantFrom(true, true, false), { minLength: 2, maxLength: NAMES.length }),
+  standby: fc.boolean(),
+  threshold: fc.integer({ min: 1, max: 3 }),
+  restart: fc.constantFrom<0 | 1>(1, 0),
+});
 
-function build(drawn: Draw): RandomWorld {
+/** Only an operator proves that a node is off, and the inventory accepts no risk, so two copies never run. */
+export const standaloneWorld: fc.Arbitrary<RandomWorld> = draws.map((drawn) => build(drawn, false));
+
+/** The nodes have rehearsed plugs and fence each other. `onboot` is on. */
+export const pairWorld: fc.Arbitrary<RandomWorld> = draws.map((drawn) => build(drawn, true));
+
+function plugOf(node: string): unknown {
+  const url = `http://10.0.0.8/plug/${node}/relay`;
+  return {
+    http: { off: `${url}?turn=off`, on: `${url}?turn=on`, status: { url, field: 'ison', off: false } },
+  };
+}
+
+function build(drawn: Draw, isPair: boolean): RandomWorld {
   const [attic, cellar] = SITES;
   const guests = drawn.isVm.map((isVm, index) => ({
     vmid: 101 + Math.floor(index / 2),
@@ -48,12 +58,13 @@ function build(drawn: Draw): RandomWorld {
           name,
           node,
           storage: site.storage,
-          onboot: false,
+          onboot: isPair,
           serves: [`http ${host}:80`],
         }));
     return {
       cluster: null,
-      nodes: [site.node],
+      nodes: [{ name: site.node, onbootDelay: isPair ? 120 : 0 }],
+      ...(isPair ? { rights: ['Sys.Audit', 'Sys.AccessNetwork'] } : {}),
       storages: [
         { id: site.storage, content: ['rootdir', 'images'] },
         { id: 'nas', content: ['backup'], shared: true, export: site.cluster },
@@ -70,7 +81,18 @@ function build(drawn: Draw): RandomWorld {
       cluster: site.cluster,
       api: { endpoints: [site.endpoint], token: 'env:PROXWARDEN_TOKEN' },
       canaries: ['tcp:10.0.0.1:53', 'tcp:10.0.0.9:8007'],
-      nodes: { [site.node]: { fence: ['manual'] } },
+      nodes: { [site.node]: { fence: [isPair ? plugOf(site.node) : 'manual'] } },
+      // Only a root shell removes the lock of an interrupted backup.
+      ...(isPair ? { shell: { ssh: { user: 'root' } } } : {}),
+      ...(isPair && site === attic
+        ? {
+            pair: {
+              nodes: [site.cluster, other.cluster],
+              acceptRisk: 'unseen-power-on',
+              plugsRestoreLastState: true,
+            },
+          }
+        : {}),
       ...(site === attic ? { limits: { failoversPerRun: 3 } } : {}),
       defaults: {
         failureThreshold: drawn.threshold,
@@ -79,7 +101,7 @@ function build(drawn: Draw): RandomWorld {
         backup: { storage: 'nas', storageIn: { [other.cluster]: 'nas-other' } },
         failover: {
           auto: true,
-          autostart: 'proxwarden',
+          autostart: isPair ? 'pve' : 'proxwarden',
           restoreStorage: site.storage,
           restoreStorageIn: { [other.cluster]: other.storage },
           restart: drawn.restart,
@@ -95,6 +117,15 @@ function build(drawn: Draw): RandomWorld {
     inventory: `${inventoryOf(attic, cellar)}---\n${inventoryOf(cellar, attic)}`,
     nodes: SITES.map(({ node }) => node),
     containers: guests,
-    prepared: drawn.standby ? ['wait 1m'] : [],
+    prepared: [
+      ...(drawn.standby ? ['wait 1m'] : []),
+      ...(isPair ? SITES : []).flatMap(({ node }) => [
+        `run fence off ${node} --yes ${node}`,
+        `plug ${node} on`,
+        'wait 15m',
+        'cron',
+      ]),
+    ],
+    isPair,
   };
 }

@@ -19,6 +19,8 @@ export interface RandomWorld {
   readonly containers: readonly RandomContainer[];
   /** Steps before the story: the fences are tested, and the first run creates standbys. */
   readonly prepared: readonly string[];
+  /** The nodes are a pair, so a fenced one is powered on with `fence on`. */
+  readonly isPair?: boolean;
 }
 
 export const NAMES = ['web', 'db', 'dns', 'mail'] as const;

@@ -8,9 +8,9 @@ import {
   type PairedCluster,
 } from '../../decide/nodes/pair.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { PairCheck } from '../../model/cluster/pair.ts';
-import { checkPairMember } from '../../observe/pair.ts';
+import { checkPairMember, witnessUrl } from '../../observe/pair.ts';
 import type { ActContext } from '../operation/context.ts';
 
 /** A repaired firewall, privilege or plug setting counts after this time. */
@@ -26,15 +26,17 @@ export async function checkPairs(context: ActContext, { clusters }: Observation)
       const view = clusters[cluster.name];
       const key = memberKey(cluster);
       if (view === undefined || !apiResponds(clusters[peer.cluster], peer.node)) return;
-      if (!isDue(cluster, state.read().pairChecks?.[key], runtime.clock.now())) return;
+      if (!isDue(cluster, view, state.read().pairChecks?.[key], runtime.clock.now())) return;
       const check = await checkPairMember({ ...context, state: state.read() }, cluster, view);
       if (check !== null) await state.update((s) => void ((s.pairChecks ??= {})[key] = check));
     }),
   );
 }
 
-function isDue(cluster: PairedCluster, last: PairCheck | undefined, now: number): boolean {
+function isDue(cluster: PairedCluster, view: ClusterView, last: PairCheck | undefined, now: number): boolean {
   if (last?.plugs.join() !== plugFingerprints(cluster).join()) return true;
+  // An old address would always give "no route".
+  if (last.url !== witnessUrl(cluster, view.nodes[0]?.ip)) return true;
   const hasPassed = last.witness.result === 'online' && plugProblem(cluster, last) === null;
   return Math.abs(now - last.at) >= (hasPassed ? CHECK_INTERVAL_MS : RETRY_MS);
 }

@@ -93,7 +93,8 @@ export function rebootGraceUntil(input: NodeStopInput): number | null {
   const until = at + guest.rebootGraceMs;
   // A clock that was set back must not make the grace longer.
   if (now < at || now >= until) return null;
-  if (lastHealthyAt !== null && lastHealthyAt > at) return null;
+  // A pair's node is seen going down only by a poll during its shutdown, in which a guest may still respond.
+  if (view.pair === undefined && lastHealthyAt !== null && lastHealthyAt > at) return null;
   const seen = view.nodes.find((n) => n.name === node);
   const applies =
     seen?.apiAnswers === true

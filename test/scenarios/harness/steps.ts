@@ -54,6 +54,10 @@ const sentences: readonly Sentence[] = [
   { pattern: /^rehearse (\S+)$/, act: rehearse },
   // The world.
   { pattern: /^kill (\S+)$/, act: (s, node) => s.labs.of(node).kill(node) },
+  {
+    pattern: /^press the button of (\S+)$/,
+    act: (s, node) => (s.labs.of(node).plug(node) === 'on' ? s.labs.of(node).revive(node) : undefined),
+  },
   { pattern: /^revive (\S+)$/, act: (s, node) => s.labs.of(node).revive(node) },
   { pattern: /^shutdown (\S+)$/, act: (s, node) => s.labs.of(node).shutdown(node) },
   { pattern: /^reboot (\S+)$/, act: (s, node) => s.labs.of(node).reboot(node) },

@@ -1,0 +1,14 @@
+- cron
+- run fence off pve1 --yes pve1
+- revive pve1
+- wait 15m
+- cron
+- wait 52s
+- shutdown pve1
+- cron 6
+- expect power pve1 off
+- expect plug pve1 on
+- expect no calls
+- cron 12
+- expect plug pve1 off
+- expect running web on pve2
