@@ -1,4 +1,4 @@
-/** The gates for every automatic action on a container, beyond those of the action itself. Pure. */
+/** The gates that every automatic action on a guest must pass, in addition to the action's own. Pure. */
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import { formatDuration } from '../util/units.ts';
@@ -15,7 +15,7 @@ import { clusterVisibilityGate } from './proof/unreachable-clusters.ts';
 import { knownOffline } from './health/verdict.ts';
 import type { GuestCase } from './decision-input.ts';
 
-/** People's brakes on this container, and that of a broken inventory. */
+/** The gates for a pause, a maintenance and an invalid inventory. */
 export function suspensionGates(guestCase: GuestCase): {
   pause: Gate | null;
   maintenance: Gate | null;
@@ -31,17 +31,14 @@ export function suspensionGates(guestCase: GuestCase): {
   };
 }
 
-/**
- * The gate for `mode`. With `observe` ProxWarden never acts, not even when a person asks: such an entry need not say
- * where to restore.
- */
+/** With `mode: observe` ProxWarden never acts, even on request: such an entry need not name a restore target. */
 export function modeGate({ name, mode }: ProtectedGuest): Gate {
   return mode === 'protect'
     ? pass('mode', 'the inventory says protect')
     : fail('mode', `the inventory says mode: ${mode}, which never acts`, `set mode: protect for ${name}`);
 }
 
-/** All gates for actions that nobody has asked for. */
+/** All gates for automatic actions. */
 export function allAutomaticGates(guestCase: GuestCase): Gate[] {
   const { pause, maintenance, inventory } = suspensionGates(guestCase);
   return [
@@ -55,8 +52,8 @@ export function allAutomaticGates(guestCase: GuestCase): Gate[] {
 }
 
 /**
- * The gate for a container that has failed often enough but may still come back by itself. Null: the time is over. A
- * node that is read back as off does not come back.
+ * Waits for a guest that has reached its failure threshold but may still recover. Null: the grace period is over, or a
+ * fence reports that the node is off, so it cannot recover.
  */
 export function graceGate({ guest, copies, record, observation, now }: GuestCase): Gate | null {
   const { current } = copies;
@@ -80,7 +77,7 @@ export function graceGate({ guest, copies, record, observation, now }: GuestCase
   return waitGate('grace', `${who} gets another ${left} to come back by itself (${key})`, flip);
 }
 
-/** The gate for clusters that can't be seen and may hold a later copy. Then a start in place would make a second one, too. */
+/** The gate for unreachable clusters that may contain a newer copy. Even a start in place would then run two copies. */
 export function hiddenClusterGates(guestCase: GuestCase): Gate[] {
   const gate = clusterVisibilityGate({
     ...guestCase,
@@ -91,8 +88,8 @@ export function hiddenClusterGates(guestCase: GuestCase): Gate[] {
 }
 
 /**
- * The gate for a running container that answers on a living node (rule 11): it is not moved for something that
- * another node would not fix.
+ * Blocks the failover of a running guest that responds on an online node (rule 11), if another node would not fix the
+ * failure.
  */
 export function respondingGuestGate(guestCase: GuestCase): Gate | null {
   const { guest, observation } = guestCase;

@@ -1,4 +1,4 @@
-/** Decides on a person's request for several containers at once. Pure. */
+/** Decides on an operator's request for several guests at once. Pure. */
 import type { Decision, FailoverRequest } from '../model/decision.ts';
 import type { ProtectedGuest, Target } from '../model/inventory/inventory.ts';
 import type { Observation } from '../model/cluster/observation.ts';
@@ -11,9 +11,9 @@ import { plannedCopyOf } from './target/restore-slots.ts';
 import { stopAt } from './gate.ts';
 
 /**
- * Makes one decision for each request, by priority. Room that one takes on a node is gone for the next. The failovers
- * of one command have the same limits as those of one run. All from one dead node count as one, since a person
- * vouches for its death.
+ * Makes one decision per request, by priority. Capacity reserved for one guest is unavailable to the next. One command
+ * has the same failover limits as one run. All failovers from one failed node count as one, since an operator vouches
+ * for the failure.
  */
 export function decideBatch(
   input: Omit<DecideInput, 'request'>,
@@ -27,7 +27,7 @@ export function decideBatch(
     if (request === undefined) return [];
     const [decision] = decide({
       ...input,
-      // In a large fleet it would take too long to judge all others again for each container.
+      // In a large fleet, reassessing all other guests for each request would take too long.
       inventory: { ...inventory, guests: { [guest.name]: guest } },
       neighbours: inventory.guests,
       pendingCopies,
@@ -36,7 +36,7 @@ export function decideBatch(
     if (decision?.action == null) return decision ?? [];
     const { from, sourceAlive } = decision.action;
     const node = sourceAlive ? null : `${from.cluster}/${from.node}`;
-    // Failovers that ProxWarden began itself within the hour don't count: a person may want to go on with them.
+    // The last hour's automatic failovers don't count: an operator may want to continue where they stopped.
     const counted = { ...state, failovers: [], failoversOff: [] };
     const gate = limitGate({ ...input, state: counted, decidedNow }, node);
     if (!gate.ok) return stopAt(decision, 'blocked', { ...gate, flip: singleFailoverAdvice(request) });
@@ -52,9 +52,8 @@ function singleFailoverAdvice({ container, mode, to }: FailoverRequest): string 
 }
 
 /**
- * The containers that are down on a node. On a living node only certain cases count, since trouble of the runner
- * itself must not stop a working container. Containers that somebody has stopped, or put in maintenance, stay as they
- * are.
+ * The guests that are down on a node. On an online node only definite failures count, since a problem on the ProxWarden
+ * host must not stop a working guest. Guests that were stopped manually or are in maintenance are excluded.
  */
 export function guestsDownOn(
   found: readonly Assessment[],

@@ -1,4 +1,4 @@
-/** Begins a pause or a maintenance in the state. Pure. */
+/** Starts a pause or a maintenance in the state. Pure. */
 import { InputError } from '../util/errors.ts';
 import type { Inventory } from '../model/inventory/inventory.ts';
 import { closestMatch } from '../inventory/problems.ts';
@@ -7,8 +7,8 @@ import { Reason, type Suspension, type State } from '../model/state/state.ts';
 import { parseNodeKey } from '../model/cluster/node-key.ts';
 
 /**
- * Joins a new brake with the present one. Repeating it never shortens it: a person who types `pause` relies on it
- * until the end that was named. The new reason replaces the old one; it is one line.
+ * Merges a new suspension into the existing one. Repeating a suspension never shortens it: an operator who ran `pause`
+ * relies on the announced end. The new reason, a single line, replaces the old one.
  */
 export function mergeSuspensions(present: Suspension | null | undefined, added: Suspension): Suspension {
   const reason = Reason.parse(added.reason);
@@ -47,8 +47,8 @@ export function resolveNodeKey(inventory: Inventory, state: State, named: string
 }
 
 /**
- * How long ago a node was last seen online (ms), if others of its cluster have been seen since. Null: it is not known
- * to be off.
+ * Time (ms) since the node was last seen online, if other nodes of its cluster were seen later. Null: it is not known
+ * to be offline.
  */
 export function offlineForMs(state: State, place: string, now: number): number | null {
   const { cluster } = parseNodeKey(place);

@@ -1,7 +1,7 @@
 /**
- * Decides whether the runner's own network is in doubt: fewer than half of the canaries answer. If something in the
- * local network answers, a silent internet address only shows that the internet line is down, which is no trouble
- * between the runner and the nodes. Pure.
+ * Decides whether the ProxWarden host's network is suspect: fewer than half of the canaries respond. If anything in the
+ * local network responds, an unreachable internet address only indicates an uplink failure, which does not affect the
+ * path between the host and the nodes. Pure.
  */
 import { isIP } from 'node:net';
 import { isLoopback, isPublic } from '../util/address.ts';
@@ -14,7 +14,7 @@ import { probeHost } from '../model/inventory/probe.ts';
 import type { NetworkContext } from '../model/state/network-position.ts';
 import type { GuestState } from '../model/state/state.ts';
 
-/** A part of a whole: canaries that answer, containers that fail. */
+/** A count out of a total, such as responding canaries or failing guests. */
 export interface Ratio {
   readonly count: number;
   readonly total: number;
@@ -25,18 +25,18 @@ type CanaryState = NetworkContext & {
 };
 
 export interface CanaryOptions {
-  /** The known addresses of containers and names, and the clusters that vouch for the network. Absent: nothing is known. */
+  /** Known guest addresses and name resolutions, and the clusters that prove the local network. Absent: none. */
   readonly state?: CanaryState;
-  /** The question is about something that is reached through the internet, so canaries there count as much as others. */
+  /** The subject is reached through the internet, so internet canaries count like all others. */
   readonly fromOutside?: boolean;
 }
 
-/** How long a look at the surroundings counts. It is repeated once a day, while all nodes are there. */
+/** How long a survey of the host's network position is valid. It is repeated daily while all nodes are online. */
 const VALID_MS = 7 * 86_400_000;
 
 type ClusterInventory = Pick<Inventory, 'clusters'>;
 
-/** Returns addresses for the state to remember, for a virtual machine whose config names none: those that its checks ask. */
+/** The addresses to record for a VM whose config contains none: the targets of its checks. */
 export function checkedAddresses(
   { checks }: Pick<ProtectedGuest, 'checks'>,
   { type, ips }: Pick<GuestDetail, 'type' | 'ips'>,
@@ -46,8 +46,8 @@ export function checkedAddresses(
 }
 
 /**
- * The share of canaries that answer, if that is too few: of all clusters that are seen, or of this one alone. Null:
- * enough answer.
+ * The share of responding canaries if it is too low, either across all reachable clusters or in this cluster alone.
+ * Null: enough respond.
  */
 export function canaryShortfall(
   inventory: ClusterInventory,
@@ -61,7 +61,7 @@ export function canaryShortfall(
   return shares.find(({ count, total }) => total > 0 && count * 2 < total) ?? null;
 }
 
-/** The canaries that count, of all the clusters that are seen. */
+/** The share of relevant canaries that respond, across all reachable clusters. */
 export function canaryRatio(
   inventory: ClusterInventory,
   observation: Observation,
@@ -72,7 +72,7 @@ export function canaryRatio(
   return respondingRatio(canariesOf(inventory, observation, { cluster, counts, asked: unshared }));
 }
 
-/** Whether a check that fell silent goes through the internet. Then perhaps only the internet line is down. */
+/** Whether a check that got no response goes through the internet, in which case only the uplink may be down. */
 export function isCheckedViaInternet(
   { checks }: Pick<ProtectedGuest, 'checks'>,
   probes: readonly ProbeResult[],
@@ -81,7 +81,7 @@ export function isCheckedViaInternet(
   return probes.some((probe) => !probe.answered && isPublic(addressOf(probe, specs)));
 }
 
-/** Selects the clusters that can be seen, and this one. */
+/** Selects the reachable clusters and `cluster` itself. */
 export function visibleClusterFilter(observation: Observation, cluster: string): (name: string) => boolean {
   return (name) => name === cluster || observation.clusters[name]?.via != null;
 }
@@ -90,7 +90,7 @@ function respondingRatio(canaries: readonly ProbeResult[]): Ratio {
   return { count: canaries.filter((c) => c.ok).length, total: canaries.length };
 }
 
-/** The canaries of the clusters that count. A cluster without canaries of its own uses everybody's. */
+/** The canaries of the selected clusters. A cluster that defines no canaries uses those of all clusters. */
 function canariesOf(
   inventory: ClusterInventory,
   observation: Observation,
@@ -121,7 +121,7 @@ function canariesOf(
   const isRelevant = (canary: ProbeResult): boolean => {
     if (canary.ok) return true;
     const isDown = guests.get(addressOf(canary, specs));
-    // A guest that refuses a connection is down, but its refusal has come through the runner's network.
+    // A guest that refuses a connection is down, but the refusal shows that the host's network works.
     return !(
       (isLocalNetworkUp && isOutside(canary)) ||
       (isDown !== undefined && (isDown || canary.answered))
@@ -135,7 +135,7 @@ function canariesOf(
   });
 }
 
-/** Whether the canary is on the internet. If its name can't be looked up now, the last look-up counts. */
+/** Whether the canary is on the internet. If its name does not resolve now, the last resolution applies. */
 function isOnInternet(
   canary: ProbeResult,
   specs: ReadonlyMap<string, ProbeSpec>,
@@ -147,7 +147,7 @@ function isOnInternet(
   );
 }
 
-/** Canaries whose names led to the internet, after this look; `before`: those of earlier looks. */
+/** Canaries whose names resolve to internet addresses, as of this poll. `before`: the result of earlier polls. */
 export function internetCanaryNames(
   { canaries }: Pick<Observation, 'canaries'>,
   before: readonly string[] = [],
@@ -157,7 +157,7 @@ export function internetCanaryNames(
   );
 }
 
-/** Whether all canaries are on the internet, so that only the cluster itself could vouch for the local network. */
+/** Whether all canaries are on the internet, so that only the cluster itself can prove that the local network works. */
 export function hasOnlyInternetCanaries(
   { clusters }: ClusterInventory,
   { canaries }: Pick<Observation, 'canaries'>,
@@ -165,15 +165,15 @@ export function hasOnlyInternetCanaries(
   state: CanaryState,
 ): boolean {
   const specs = new Map((clusters[cluster]?.canaries ?? []).map((spec) => [spec.label, spec]));
-  // A virtual machine may be the way to the internet, and then all canaries beyond it fall silent with it.
+  // A VM may be the internet gateway, in which case all canaries behind it fail together with it.
   const machines = unsharedCheckAddresses(state.containers);
   const own = canaries.filter((canary) => specs.has(canary.probe) && !machines.has(addressOf(canary, specs)));
   return own.length > 0 && own.every((canary) => isOnInternet(canary, specs, state));
 }
 
 /**
- * Whether a cluster vouches for the local network: it has quorum and is seen from outside of it, so its answers have
- * come through that network.
+ * Whether a cluster proves that the local network works: it is quorate and is polled from outside, so its responses
+ * have crossed that network.
  */
 function provesLocalNetwork(
   observation: Observation,
@@ -196,7 +196,7 @@ function addressOf({ probe, address }: ProbeResult, specs: ReadonlyMap<string, P
   return address ?? (spec === undefined ? '' : probeHost(spec));
 }
 
-/** Addresses of the inventory's containers, and whether their cluster says that they don't run. */
+/** Maps the addresses of the inventory's guests to whether their cluster reports the guest as down. */
 function addressesOfGuests(
   { clusters }: Observation,
   records: CanaryState['containers'],
@@ -213,15 +213,15 @@ function addressesOfGuests(
   return found;
 }
 
-/** Addresses at which the checks of only one virtual machine ask. If several ask at the same address, it belongs to a proxy. */
+/** Addresses that the checks of exactly one VM use. An address shared by several VMs belongs to a proxy. */
 function unsharedCheckAddresses(records: CanaryState['containers']): ReadonlySet<string> {
   const all = Object.values(records).flatMap(({ identity }) => identity?.asked ?? []);
   return new Set(all.filter((ip) => all.indexOf(ip) === all.lastIndexOf(ip)));
 }
 
-/** Whether a guest is down, by the word of a cluster with quorum, or of the last of two nodes. */
+/** Whether a quorate cluster, or the surviving node of two, reports the guest as down. */
 function isKnownDown(view: ClusterView, vmid: number): boolean {
-  // The last of two nodes has booted alone, and without quorum nothing starts there.
+  // The surviving node of two has booted alone, and no guest starts without quorum.
   if (view.bootedAlone !== undefined) return true;
   if (!(view.quorate || view.leftAlone !== undefined) || view.standalone) return false;
   const guests = guestsAt(view, vmid);

@@ -1,4 +1,4 @@
-/** Proves for every copy of every container how sure it is that it does not run. `--explain` shows this. Pure. */
+/** Computes, for every copy of every guest, the proof that it is not running. `--explain` shows the result. Pure. */
 import type { Situation } from '../model/situation.ts';
 import type { RequiredProof } from '../model/inventory/inventory.ts';
 import { assess } from './decide.ts';
@@ -10,14 +10,14 @@ export interface CopyProof {
   /** `pve1/101@0`. */
   readonly copy: string;
   readonly proof: Proof;
-  /** The proof that the inventory demands, and whether the level is good enough for it. */
+  /** The proof that the inventory requires, and whether the level meets it. */
   readonly required: RequiredProof;
   readonly enough: boolean;
-  /** The current copy answers well, so nothing has to be proven. */
+  /** This is the current copy and it is healthy, so no proof is needed. */
   readonly wanted: boolean;
 }
 
-/** The proofs by container, copies with lower epochs last. */
+/** The proofs by guest, copies with lower epochs last. */
 export function copyProofs(input: Situation): ReadonlyMap<string, readonly CopyProof[]> {
   const { inventory, observation, state, now } = input;
   return new Map(
@@ -26,7 +26,7 @@ export function copyProofs(input: Situation): ReadonlyMap<string, readonly CopyP
       const required = guest.failover.proof;
       const copies = [...(current === null ? [] : [current]), ...pending, ...superseded];
       const proofs = copies.map((copy): CopyProof => {
-        // Copies share their addresses, so an answer there speaks for the current one.
+        // Copies share their addresses, so a response is attributed to the current copy.
         const probes = copy === current ? (observation.probes[guest.name] ?? []) : [];
         const proof = proofOf({ copy, observation, probes, inventory, state, now });
         const enough = isProofSufficient(proof, guest.failover);

@@ -1,6 +1,6 @@
 /**
- * Decides what to do for each container, and why. Pure: inventory, observation, state and the time in, decisions out.
- * Every decision names its gates, the evidence, and the smallest change that would flip it.
+ * Decides what to do for each guest, and why. Pure: inventory, observation, state and time in, decisions out. Every
+ * decision lists its gates, their evidence, and the smallest change that would reverse it.
  */
 import type { ProtectedGuest, Inventory, Target } from '../model/inventory/inventory.ts';
 import { once } from '../util/once.ts';
@@ -41,12 +41,12 @@ export function managedGuests(inventory: Inventory): ProtectedGuest[] {
     .toSorted((a, b) => a.priority - b.priority || (a.name < b.name ? -1 : 1));
 }
 
-/** The verdict and the copies of every container that isn't `mode: off`, by priority and name. */
+/** The health and the copies of every guest that is not `mode: off`, by priority and name. */
 export function assess(inventory: Inventory, observation: Observation, state: State): Assessment[] {
   const guests = managedGuests(inventory);
   const found = new Map(guests.map((c) => [c.name, copiesOf(c, observation, state.containers[c.name])]));
   const current = new Map([...found].map(([name, i]) => [name, i.current]));
-  // Containers in maintenance may fail as they like: that says nothing about the runner's network.
+  // Failures of guests in maintenance are expected, and are no evidence about the host's network.
   const expected = once(() => ({
     ...inventory,
     guests: Object.fromEntries(
@@ -92,7 +92,7 @@ export function sharedAssess(): typeof assess {
   };
 }
 
-/** Makes one decision per container. With a request, it decides only on that container. */
+/** Makes one decision per guest. With a request, decides only on the requested guest. */
 export function decide(input: DecideInput, assessWith = assess): Decision[] {
   const reserved = existingReservations(input.observation, input.pendingCopies);
   const chosen = new Map<string, Target>();
@@ -120,20 +120,20 @@ function decideGuest(guestCase: GuestCase): Decision {
   return decideOutdated(guestCase) ?? decideCurrent(guestCase);
 }
 
-/** On an outdated view only an operator's failover acts. Null: the usual rules apply. */
+/** On an outdated view only a manual failover is allowed. Null: the usual rules apply. */
 function decideOutdated(guestCase: GuestCase): Decision | null {
   const { guest, copies, observation, request } = guestCase;
   const view = observation.clusters[copies.current?.cluster ?? ''];
   const entry = outdatedAt(view, copies.current);
   if (view === undefined || entry === undefined) {
-    // The advice of any other gate would be refused.
+    // Report this gate first: the command that any other gate suggests would be refused.
     const isDown = guestCase.verdict.kind === 'unhealthy' && suspensionGates(guestCase).maintenance === null;
     const holdGate = isDown ? outdatedGate(observation, copies.current) : null;
     return holdGate === null ? null : blocked(guestCase, [holdGate], holdGate);
   }
   if (request?.mode === 'by-hand')
     return withOlderCopyStop(decideCurrent(afterOlderCopyStop(guestCase)), guestCase);
-  // This decision only shows what the command would do, so it reserves nothing for the others.
+  // This decision only previews the command, so it must not reserve capacity.
   const recovery = decideCurrent({
     ...afterOlderCopyStop(guestCase),
     request: { container: guest.name, mode: 'by-hand', despitePause: true },
@@ -223,8 +223,8 @@ function laterObstacles(guestCase: GuestCase): Gate[] {
 }
 
 /**
- * Starts a container after a boot of its node, in place of PVE's autostart, if the inventory leaves that to
- * ProxWarden. Nothing is moved, so failures need not be counted first.
+ * Starts a guest after its node has booted, in place of PVE's autostart, if the inventory delegates that to ProxWarden.
+ * Nothing is moved, so the failure threshold does not apply.
  */
 function startAfterBoot(guestCase: GuestCase): Decision | null {
   const why = startAfterBootReason(
@@ -235,13 +235,13 @@ function startAfterBoot(guestCase: GuestCase): Decision | null {
   );
   if (why === null) return null;
   const gates = allAutomaticGates(guestCase).filter((gate) => ruleOf(gate).allowsStartAfterBoot !== true);
-  // If a gate fails, people are told when the failures have been counted.
+  // A failed gate is reported later, when the failure threshold is reached.
   return gates.every((g) => g.ok) ? { ...noActionDecision(guestCase, 'start', why), gates } : null;
 }
 
 /**
- * Moves a container that answers, but has been down again and again. While its node is up, nothing has to be proven
- * and nothing is lost, so it is moved once a day, unless anything speaks against it.
+ * Moves a guest that is healthy now but has had repeated outages. While its node is online, a move needs no fence and
+ * loses no data, so the guest is moved at most once a day, provided that all gates pass.
  */
 function moveAfterOutages(guestCase: GuestCase): Decision | null {
   const { guest, record, now } = guestCase;
@@ -266,7 +266,7 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
     guestCase.brakesOff === true ? null : fenceMaintenanceGate(guestCase, outcome.action?.fence ?? []);
   const all = [...gates, ...outcome.gates, ...(spared === null ? [] : [spared])];
   const bad = blockingGate(all);
-  // The gate opens after a while, so nobody is needed. A person who asks now is told the reason.
+  // The gate will pass with time, so no action is required. A manual request is refused with the reason instead.
   if (bad?.waits === true && guestCase.request === undefined)
     return { ...waiting(guestCase, all, bad), rejected: [...outcome.rejected] };
   if (bad !== undefined || outcome.action === null)
@@ -274,8 +274,7 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
       ...blocked(guestCase, all, bad ?? fail('action', 'nothing can be done', null)),
       rejected: [...outcome.rejected],
     };
-  // This also holds for a failover that waits: its room is reserved, and the others of its `keepApart` groups avoid
-  // its node.
+  // Also for a queued failover: its capacity is reserved, and other members of its `keepApart` groups avoid its node.
   guestCase.chosen.set(guestCase.guest.name, outcome.action.target);
   const wait = restoreQueueGate(guestCase, outcome.action);
   if (wait !== null) return { ...waiting(guestCase, [...all, wait], wait), rejected: [...outcome.rejected] };
@@ -288,8 +287,8 @@ function actionDecision(guestCase: GuestCase, gates: readonly Gate[]): Decision 
 }
 
 /**
- * The gate for the queue of restores: failovers of other runs may come first. A person's wish, or a failover that has
- * begun, waits for nobody.
+ * The gate for the restore queue, where failovers of other runs may come first. Manual requests and failovers in
+ * progress never wait here.
  */
 function restoreQueueGate(
   { guest, inventory, pendingCopies, request, target }: GuestCase,

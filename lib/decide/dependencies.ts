@@ -1,4 +1,4 @@
-/** Handles `needs:` of the inventory: if a container lacks something that it needs, its own failure says nothing. Pure. */
+/** Handles the inventory's `needs:`. While a dependency is down, a guest's failure is no evidence against it. Pure. */
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import type { Gate } from '../model/decision.ts';
 import type { GuestState } from '../model/state/state.ts';
@@ -11,7 +11,7 @@ import { knownOffline } from './health/verdict.ts';
 import { decideInPlace } from './in-place.ts';
 import type { Assessment, DecideInput, GuestCase } from './decision-input.ts';
 
-/** The containers that it needs, if they are protected or observed. */
+/** The guest's dependencies that are protected or observed. */
 export function dependenciesOf(
   { needs = [] }: Pick<ProtectedGuest, 'needs'>,
   guests: Inventory['guests'],
@@ -22,14 +22,14 @@ export function dependenciesOf(
   });
 }
 
-/** Whether `one` can't start before `other` has, directly or by way of others. */
+/** Whether `dependent` needs `other` to start first, directly or transitively. */
 export function dependsOn(guests: Inventory['guests'], dependent: string, other: string): boolean {
   const found = new Set([dependent]);
   for (const name of found) for (const need of guests[name]?.needs ?? []) found.add(need);
   return dependent !== other && found.has(other);
 }
 
-/** Whether something that the container needs is down while its own node answers. Then it fails for that reason. */
+/** Whether a dependency is down while the guest's own node responds, which explains the guest's failure. */
 export function hasFailedDependency(
   { guest, copies: { current } }: Assessment,
   all: readonly Assessment[],
@@ -42,8 +42,8 @@ export function hasFailedDependency(
 }
 
 /**
- * The gate for a service on a living node that lacks something it needs: nothing is done about it. A start waits by
- * itself (act/copy/dependencies.ts).
+ * Suspends action on a guest whose node is online and whose dependency is down. Starts are exempt: they wait for
+ * dependencies themselves (act/copy/dependencies.ts).
  */
 export function dependencyGate(guestCase: GuestCase): Gate | null {
   const { guest, observation, state, neighbours } = guestCase;
@@ -60,17 +60,17 @@ export function dependencyGate(guestCase: GuestCase): Gate | null {
       );
 }
 
-/** When a service fails this soon after another one went down, it probably needs that one. */
+/** A service that fails this soon after another guest went down probably depends on that guest. */
 const CORRELATION_WINDOW_MS = 5 * 60_000;
-/** When that one is back, the service gets this long to find it. */
+/** The time that a service gets to reconnect after the presumed dependency has recovered. */
 const RECONNECT_MS = 2 * 60_000;
-/** After this long people have to look at it. */
+/** After this time an operator must investigate. */
 const MAX_WAIT_MS = 3_600_000;
 
 /**
- * The gate for a running service that began to fail when another container went down (stopped, saved, moved, or with
- * its node). The service may need that container, though nobody has written `needs:`. It is restarted once, and moved
- * only when the other container is back.
+ * The gate for a running service that started to fail when another guest went down (stopped, backed up, moved, or on a
+ * failed node). That guest may be a dependency that `needs:` does not declare. The service is restarted once, and is
+ * moved only after the other guest has recovered.
  */
 export function impliedDependencyGate(guestCase: GuestCase): Gate | null {
   const { guest, record, observation, inventory, state, now } = guestCase;
@@ -100,8 +100,8 @@ export function impliedDependencyGate(guestCase: GuestCase): Gate | null {
 }
 
 /**
- * Since when another container has been down because somebody stops, saves or moves it, or because its node is dead;
- * null: it is up, or went down by itself.
+ * Since when a guest has been down because of a stop, a backup, a move or a node failure. Null: it is up, or it failed
+ * with no such cause.
  */
 function unavailableSince(
   guest: ProtectedGuest,
@@ -112,7 +112,7 @@ function unavailableSince(
   const since = failingSince(record);
   if (verdict?.kind === 'stopped-by-hand') return stoppedSince ?? since;
   if (verdict?.kind !== 'unhealthy' || current === null || since === null) return null;
-  // If nobody brings a container back, it holds others up only for a while.
+  // A guest that is never recovered must not delay others indefinitely.
   if (knownOffline(observation, current.cluster, current.node))
     return now - since < MAX_WAIT_MS ? since : null;
   const isSaved = observation.clusters[current.cluster]?.backupLocks?.some(
@@ -122,18 +122,18 @@ function unavailableSince(
   return isSaved === true || busy.has(guest.name) || isStarting ? since : null;
 }
 
-/** Since when the container has been failing, also over gaps between runs. */
+/** Since when the guest has been failing, including gaps between runs. */
 function failingSince({ downSince, firstFailureAt }: GuestState): number | null {
   return downSince ?? firstFailureAt;
 }
 
-/** Whether the other container came back a moment ago, after this one had begun to fail at `since`. */
+/** Whether the other guest has just recovered, after the dependent guest started to fail at `since`. */
 function hasJustRecovered({ verdict, streak }: GuestState, since: number, now: number): boolean {
   if (verdict?.kind !== 'healthy' || streak?.kind !== 'healthy') return false;
   return streak.since > since && now - streak.since < RECONNECT_MS;
 }
 
-/** Whether the container does not answer, for any reason, or only started to answer a moment ago. */
+/** Whether the guest is not healthy, for any reason, or has only just started to pass its checks. */
 function isUnavailable(record: GuestState | undefined): boolean {
   const verdict = record?.verdict ?? null;
   return verdict !== null && (verdict.kind !== 'healthy' || record?.down === true);

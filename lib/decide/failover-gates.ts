@@ -1,4 +1,4 @@
-/** The gates of a failover, beyond those that every action has to pass. Pure. */
+/** The gates of a failover, in addition to those that every action must pass. Pure. */
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
 import { guestLabel } from '../model/cluster/guest-kind.ts';
@@ -47,7 +47,7 @@ export function unobservedClusterGate({ name, cluster: home }: ProtectedGuest, o
   );
 }
 
-/** The gate that keeps an original from starting again. The configs of earlier copies are where they were. */
+/** The gate that ensures that an original cannot start again. The configs of earlier copies have not been moved. */
 export function returnGate(
   { guest, inventory, state }: GuestCase,
   view: ClusterView,
@@ -64,8 +64,8 @@ export function returnGate(
 }
 
 /**
- * Returns one gate for everything that prevents a restore anywhere, and one for everything that a restore loses; none
- * when there is nothing to say.
+ * Returns one gate for all issues that block a restore on any node, and one for all losses that a restore causes. A
+ * gate without issues is omitted.
  */
 export function restoreGates(issues: readonly RestoreIssue[]): Gate[] {
   const blockers = issues.filter((issue) => issue.severity === 'blocks');
@@ -110,8 +110,8 @@ export function proofGate(
 ): Gate {
   const { guest, observation, now } = input;
   const probes = observation.probes[guest.name] ?? [];
-  // Probes speak for the current copy. A superseded one shares its addresses, so it can't be expected to be silent
-  // while the current one answers: its own node's word (P2) or a fence (P3) counts.
+  // Check results apply to the current copy. A superseded copy shares its addresses, which keep responding while the
+  // current copy runs, so only its node's report (P2) or a fence (P3) counts.
   const prove = (seen: Observation) =>
     proofOf({
       copy: other,
@@ -131,7 +131,7 @@ export function proofGate(
       `${key} ${sourceStoppedBy(input, view, other) === undefined ? 'will be stopped' : 'is stopped'}, and its node must say so (P2)`,
     );
   const where = `${other.cluster}/${other.node}`;
-  // A person who asks for the failover may have repaired the device.
+  // An operator who requests the failover may have repaired the device.
   const backoff = input.request === undefined ? fenceBackoffReason(input.state, where, now) : null;
   const fenced = whyNotFence(input, view, other.node) ?? backoff;
   if (fenced === null) {
@@ -162,7 +162,7 @@ export function proofGate(
     : gate;
 }
 
-/** Advice for a container that no node can take, by the reasons of its nodes. */
+/** Advice for a guest that no node can take, based on why the nodes were rejected. */
 function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
   if (causes.includes('vmid-taken')) return 'free that vmid, or give the copies others under failover.vmids';
   if (causes.includes('backup-storage'))
@@ -172,7 +172,7 @@ function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
   return 'make room on one of its nodes, or name another one under nodes';
 }
 
-/** `standby`: it has to hold the newest backup, or one that is no longer listed and newer than those that are. */
+/** A `standby` must contain the newest backup, or an unlisted one that is newer than all listed backups. */
 export function backupGate(
   input: GuestCase,
   view: ClusterView,
@@ -216,7 +216,7 @@ export function backupGate(
   return { choice, gate: pass('backup', [lost, doubt, replica].filter((part) => part !== null).join('; ')) };
 }
 
-/** Whether there is a backup is not known, so each run asks again. */
+/** Whether a backup exists is unknown, so every run retries. */
 function unreadableListGate(why: string): Gate {
   return fail(
     'backup',
@@ -225,7 +225,7 @@ function unreadableListGate(why: string): Gate {
   );
 }
 
-/** Why no backup may be used, and what a person can do about it. */
+/** Explains why no backup is usable, and what an operator can do. */
 function noBackupGate(
   { tooOld, rejected, isClockWrong, unclaimed }: BackupChoice,
   rules: BackupRules,

@@ -46,8 +46,8 @@ export interface FailoverOutcome {
 }
 
 /**
- * Checks all gates of a failover, and returns them with the action if all pass. From a dead node it starts a standby
- * if one is usable, else it restores.
+ * Checks all gates of a failover, and returns them with the action if all pass. After a node failure it prefers a
+ * usable standby to a restore.
  */
 export function decideFailover(input: GuestCase): FailoverOutcome {
   const { ready, unused } = standbysFor(input);
@@ -62,11 +62,11 @@ export function decideFailover(input: GuestCase): FailoverOutcome {
     });
   }
   const outcome = decideWith(input, null);
-  // If nothing can be done at all, the gates say why.
+  // If no action is possible, the gates explain why.
   return outcome.action === null ? outcome : { ...outcome, rejected: [...outcome.rejected, ...rejected] };
 }
 
-/** Standbys that may be started where this failover may go, if the source is dead. */
+/** The usable standbys on this failover's permitted targets. Empty while the source node is online. */
 function standbysFor({
   guest,
   copies: { current },
@@ -176,7 +176,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
     unreadable: nodesUnableToRead(input, current, backup.choice?.chosen ?? null),
     only: input.request?.to ?? input.target,
   };
-  // The config of a standby whose backup is gone is its own, and has the bridges of its node already.
+  // A standby whose backup is gone supplies its own config, which already has the bridges of its node.
   const isOwnConfig =
     standby !== null && config === detailOf(observation.clusters[standby.cluster], standby)?.config;
   const there: PlacementInput =
@@ -244,7 +244,7 @@ function decideWith(input: GuestCase, standby: ObservedStandby | null): Failover
   };
 }
 
-/** Fails for a standby that was made before the inventory named other bridges for its node. */
+/** Fails for a standby that was created before the inventory changed the bridges for its node. */
 function standbyBridgeGates(
   { guest, current, backup, config, origin }: PlacementInput,
   standby: ObservedStandby,
@@ -256,7 +256,7 @@ function standbyBridgeGates(
     .map(({ key, bridge }) => fail('standby', `its ${key} is not on bridge ${bridge ?? 'none'}`, null));
 }
 
-/** The current copy's config, as its node says. The backup that will be made of it has the same. */
+/** The current copy's config, as its node reports it. The upcoming backup will contain the same config. */
 function liveConfig(view: ClusterView, current: Copy): ArchivedConfig | null {
   return detailOf(view, current)?.config ?? null;
 }

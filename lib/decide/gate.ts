@@ -10,7 +10,7 @@ export function fail(gate: GateName, evidence: string, flip: string | null): Gat
   return { gate, ok: false, evidence, flip };
 }
 
-/** A gate that passes by itself after a while, so nobody is needed. */
+/** A failed gate that will pass with time, so no action is required. */
 export function waitGate(gate: GateName, evidence: string, flip: string): Gate {
   return { ...fail(gate, evidence, flip), waits: true };
 }

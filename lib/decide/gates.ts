@@ -1,4 +1,4 @@
-/** The gates that every automatic action has to pass before anything is looked at in detail. Pure. */
+/** The gates that every automatic action must pass before the detailed checks. Pure. */
 import { guestLabel, isHaSidOf } from '../model/cluster/guest-kind.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { bootGate } from './nodes/booting.ts';
@@ -26,7 +26,7 @@ import { isHaStartRequested } from './nodes/ha-guard.ts';
 import { outdatedCopy } from '../model/cluster/outdated-view.ts';
 import { outdatedGate } from './copies/outdated-view.ts';
 
-/** Gates for actions that nobody has asked for: the inventory's mode, errors, cooldown, limits. */
+/** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
 export function automaticGates(input: GuestCase): Gate[] {
   const { guest, record, now } = input;
   const { name } = guest;
@@ -52,8 +52,9 @@ export function automaticGates(input: GuestCase): Gate[] {
           ),
   ];
   const since = record.lastFailoverAt === null ? null : now - record.lastFailoverAt;
-  // Negative: the clock was set back meanwhile, and nobody knows how long ago the last failover was, so the cooldown
-  // holds. It guards against false alarms. A node that is proven off is none, however soon it follows another one.
+  // If `since` is negative, the clock was set back and the last failover's age is unknown, so the cooldown applies. The
+  // cooldown protects against false alarms. A node that is proven off is never a false alarm, however soon it fails
+  // after another.
   if (since !== null && since < guest.failover.cooldownMs && nodeNeedingFence(input) === null)
     gates.push(
       fail(
@@ -71,7 +72,7 @@ export function automaticGates(input: GuestCase): Gate[] {
   ];
 }
 
-/** Without mains power nodes go down one after the other, and the copy's target may be next. */
+/** Without mains power, nodes go down one after another, and the target node may be next. */
 function batteryGate({ guest, inventory, observation, copies }: GuestCase): Gate | null {
   const own = inventory.clusters[copies.current?.cluster ?? guest.cluster]?.canaries ?? [];
   const ups = observation.canaries.find(
@@ -89,7 +90,7 @@ function isNodeOffline({ observation, copies: { current } }: GuestCase): boolean
   return current !== null && knownOffline(observation, current.cluster, current.node);
 }
 
-/** The container's node, if it may only be cut off; null: the node is alive, or a fence says that it is off. */
+/** The guest's node, if it may only be partitioned. Null: the node is online, or a fence reports that it is off. */
 function possiblyPartitionedNode(input: GuestCase): string | null {
   const { current } = input.copies;
   if (current === null || !isNodeOffline(input)) return null;
@@ -97,7 +98,7 @@ function possiblyPartitionedNode(input: GuestCase): string | null {
   return fences.some(({ node, power }) => node === current.node && power === 'off') ? null : current.node;
 }
 
-/** Failed failovers are repeated with growing pauses; sooner if nothing has to be stopped for them. */
+/** Retries failed failovers with an increasing delay, which is shorter if the retry has nothing to stop. */
 function retryGate(input: GuestCase): Gate | null {
   const { guest, record, now } = input;
   if (record.undone === null) return null;
@@ -113,7 +114,7 @@ function retryGate(input: GuestCase): Gate | null {
   );
 }
 
-/** Advice to get a quorate view. If no endpoint lets ProxWarden in at all, quorum is not the problem. */
+/** Advice on getting a quorate view. If no endpoint is accessible at all, quorum is not the problem. */
 function quorumAdvice(view: ClusterView | undefined): string {
   const endpoints = view?.endpoints ?? [];
   const shut = endpoints.filter((endpoint) => !endpoint.ok);
@@ -127,7 +128,7 @@ function quorumAdvice(view: ClusterView | undefined): string {
   return 'make an endpoint of the cluster reachable from this machine';
 }
 
-/** Gates that hold even when a person asks for the action. */
+/** Gates that also apply to manual requests. */
 export function safetyGates(input: GuestCase): Gate[] {
   const { copies } = input;
   const gates = [
@@ -161,7 +162,7 @@ export function safetyGates(input: GuestCase): Gate[] {
   return gates;
 }
 
-/** The view of the cluster that the container is in. */
+/** The view of the guest's current cluster. */
 function viewOf({ guest, observation, copies }: GuestCase): ClusterView | undefined {
   return observation.clusters[copies.current?.cluster ?? guest.cluster];
 }
@@ -187,8 +188,8 @@ function quorumGate(input: GuestCase): Gate {
 
 /**
  * The gate for copies that run without a config. While one runs, no copy may start (proof/start.ts), so nothing is
- * stopped or restored. A container that can't be seen at all has its own message: its config may only be hidden from
- * the token.
+ * stopped or restored. A guest that is not visible at all has a separate message: the token may only lack access to its
+ * config.
  */
 function orphanGate({ guest, observation, copies }: GuestCase): Gate | null {
   if (copies.current === null) return null;
@@ -219,9 +220,9 @@ function haGate(input: GuestCase): Gate | null {
 }
 
 /**
- * Copies that a failover left on a node that died in the middle of it. They are half-restored or out of
- * reach, so nobody has used them. The next failover steps over them once they are proven not to run. The same holds
- * for kept copies that are out of reach, or belong to another runner.
+ * Copies left on a node that failed in the middle of a failover. They are half-restored or unreachable, so they have
+ * never been used. The next failover skips them once they are proven not to run. The same applies to kept copies that
+ * are unreachable or belong to another ProxWarden host.
  */
 export function abandonedCopies({
   copies,
@@ -239,8 +240,8 @@ export function abandonedCopies({
 }
 
 /**
- * The gate for a silent cluster. Nothing can be written there, so the target's cluster has to be quorate, and the
- * proof has to come from elsewhere.
+ * The gate for an unreachable cluster. Nothing can be written there, so the target's cluster must be quorate, and the
+ * proof must come from another source.
  */
 function unreachableClusterGate({ cluster, standalone, remembered = 0 }: ClusterView, now: number): Gate {
   const then = formatAgo(remembered, now);
@@ -250,7 +251,7 @@ function unreachableClusterGate({ cluster, standalone, remembered = 0 }: Cluster
   );
 }
 
-/** The gate for the last of two nodes: it goes on alone once the other one is proven off. */
+/** The gate for the surviving node of two, which continues alone once its peer is proven off. */
 function survivorGate(view: ClusterView, { node, other }: SurvivingNode, input: GuestCase): Gate {
   const not = whyNotContinueAlone(view, input);
   if (not === null)
@@ -269,7 +270,7 @@ function survivorGate(view: ClusterView, { node, other }: SurvivingNode, input: 
 function nodesGate(input: GuestCase): Gate {
   const { guest, observation, record } = input;
   const view = viewOf(input);
-  // A stand-alone node counts together with all those that its containers may go to.
+  // A stand-alone node is counted together with all target nodes of its guests.
   const views = view?.standalone === true ? viewsOf(guest, observation, record) : [view];
   const nodes = views.flatMap((candidate) => candidate?.nodes ?? []);
   const down = nodes.filter((n) => !n.online).length;

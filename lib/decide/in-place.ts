@@ -1,4 +1,4 @@
-/** Decides when a container is started again on its own node. Pure. */
+/** Decides when a guest is started or restarted on its current node. Pure. */
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
@@ -11,15 +11,15 @@ import { asIfStopped, startObjections } from './proof/start.ts';
 import type { GuestCase } from './decision-input.ts';
 
 const MIN_RESTART_PAUSE_MS = 300_000;
-/** The start's own reads are closer than a poll's, and may keep finding an obstacle that the poll does not see. */
+/** A start reads more detail than a poll, and may keep finding an obstacle that the poll does not see. */
 const MAX_CANCELLATIONS = 3;
 
-/** Starts or restarts a container once in place, if it stopped, or its service hangs, on a living node. */
+/** Starts or restarts a guest once in place, if its node is online and the guest has stopped or its service hangs. */
 export function decideInPlace(guestCase: GuestCase): { kind: 'start' | 'restart'; why: string } | null {
   const { guest, record, observation } = guestCase;
   const { current } = guestCase.copies;
   if (current === null || guest.failover.restart < 1) return null;
-  // A start that would be called off again must not hold up the failover, which can fence a node.
+  // A start that would be cancelled again must not delay the failover, which can fence a node.
   if (record.restartedAt !== null && !(wasCancelled(record) && couldStart(guestCase, current))) return null;
   if (knownOffline(observation, current.cluster, current.node)) return null;
   const view = observation.clusters[current.cluster];
@@ -46,9 +46,9 @@ export function decideInPlace(guestCase: GuestCase): { kind: 'start' | 'restart'
 }
 
 /**
- * Why a stopped container that can't be moved is started where it is, whatever `restart` says: it serves nobody, so a start
- * harms nothing. If that was in vain, it is tried again after five minutes, and then each time when the outage has lasted twice as
- * long. Null: it can't be started, or not yet.
+ * Why a stopped guest that cannot be moved is started in place, regardless of `restart`: it provides no service, so a
+ * start does no harm. An unsuccessful start is retried after five minutes, and then whenever the outage's length has
+ * doubled. Null: the guest cannot be started, or not yet.
  */
 export function fallbackStartReason(guestCase: GuestCase): string | null {
   const { observation, now } = guestCase;
@@ -65,7 +65,7 @@ export function fallbackStartReason(guestCase: GuestCase): string | null {
     : null;
 }
 
-/** Whether the last restart was called off before its start, so that it does not count. */
+/** Whether the last restart was cancelled before starting the guest, and so does not count. */
 function wasCancelled({ calledOff }: GuestState): boolean {
   return calledOff !== undefined && calledOff <= MAX_CANCELLATIONS;
 }

@@ -1,4 +1,4 @@
-/** Limits the number of failovers: of one container, in a run, an hour and a day. Pure. */
+/** Limits the number of failovers per guest, run, hour and day. Pure. */
 import type { GuestState, State } from '../model/state/state.ts';
 import type { Gate } from '../model/decision.ts';
 import { isNodeOnline } from '../model/cluster/node-online.ts';
@@ -11,8 +11,8 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
 /**
- * The container's automatic failovers of the last 24 hours. If the clock was set back, nobody knows how old one is,
- * so it counts.
+ * The guest's automatic failovers of the last 24 hours. Those with a future time count too: the clock was set back, so
+ * their age is unknown.
  */
 export function failoversWithinDay(
   { autoFailovers }: Pick<GuestState, 'autoFailovers'>,
@@ -22,8 +22,8 @@ export function failoversWithinDay(
 }
 
 /**
- * The gate against endless moves: another move does not repair a container that fails everywhere. The run turns this
- * into an `error`.
+ * Prevents endless moves: another failover does not fix a guest that fails on every node. The run turns this gate into
+ * an `error`.
  */
 export function flappingGate({ guest, record, now }: GuestCase): Gate | null {
   const { maxPerDay } = guest.failover;
@@ -38,9 +38,9 @@ export function flappingGate({ guest, record, now }: GuestCase): Gate | null {
 }
 
 /**
- * The dead node (`cluster/node`) that the current copy is on, if the copy can only be moved once that node is proven
- * off (P3). Then the alarm is certainly real, and all containers of the node count as one. Null: the failover counts
- * by itself, since the node lives, or the cluster's word alone (P1) is enough.
+ * The current copy's failed node (`cluster/node`), if the failover requires that node to be proven off (P3). The alarm
+ * is then certainly real, and all guests of the node count as one failover. Null: the failover counts separately, since
+ * the node is online or the cluster's report (P1) is sufficient.
  */
 export function nodeNeedingFence(input: GuestCase): string | null {
   const { guest, copies, observation } = input;
@@ -49,7 +49,7 @@ export function nodeNeedingFence(input: GuestCase): string | null {
   if (current === null || view === undefined || isNodeOnline(view, current.node)) return null;
   const probes = observation.probes[guest.name] ?? [];
   const proof = proofOf({ ...input, copy: current, probes });
-  // If the proof is not enough yet, nothing is moved before a fence or a person has said "off".
+  // If the proof is still insufficient, nothing moves until a fence or an operator confirms that the node is off.
   return isProofSufficient(proof, guest.failover) && proof.level < 3
     ? null
     : `${current.cluster}/${current.node}`;
@@ -58,8 +58,8 @@ export function nodeNeedingFence(input: GuestCase): string | null {
 type FailoverCounts = Pick<State, 'failovers' | 'failoversOff'>;
 
 /**
- * The failovers that count for the hour's limit: one for each node that was proven off, and each other one. Failovers
- * with a future time count (the clock was set back).
+ * The failovers that count toward the hourly limit: one per node that was proven off, plus every other failover.
+ * Failovers with a future time count (the clock was set back).
  */
 function failoverKeysWithinHour(
   { failovers, failoversOff = [] }: FailoverCounts,
@@ -77,7 +77,7 @@ function failoverKeysWithinHour(
 }
 
 /**
- * The number of automatic failovers that count for the hour's limit. All those from one node that was proven off
+ * The number of automatic failovers that count toward the hourly limit. All failovers from one node that was proven off
  * count as one.
  */
 export function failoversWithinHour(state: FailoverCounts, now: number): number {
@@ -85,8 +85,8 @@ export function failoversWithinHour(state: FailoverCounts, now: number): number 
 }
 
 /**
- * Returns the state's counts with one more failover, begun at `at`. `node`: the node that it comes from, if that was
- * proven off. Null: the hour's limit is reached.
+ * Returns the state's counts with one more failover, started at `at`. `node`: its source node, if that was proven off.
+ * Null: the hourly limit is reached.
  */
 export function countFailover(
   state: FailoverCounts,
@@ -104,12 +104,12 @@ export function countFailover(
 }
 
 /**
- * The state as it was before the failover of `container`, begun at `begunAt`, was counted. A resumed failover must
- * not be held up by its own count.
+ * The state without the count for the failover of `guest` that started at `begunAt`. A resumed failover must not be
+ * blocked by its own count.
  */
 export function withoutOwnCount(state: State, guest: string, begunAt: number): State {
   const record = state.containers[guest];
-  // Another failover may have begun at the same moment.
+  // Another failover may have started at the same time.
   if (record?.autoFailovers.includes(begunAt) !== true) return state;
   const own = state.failovers.indexOf(begunAt);
   return {
@@ -129,7 +129,7 @@ export function withoutOwnCount(state: State, guest: string, begunAt: number): S
   };
 }
 
-/** `node`: the dead node that the container is on (`nodeNeedingFence`). Its containers count as one. */
+/** `node`: the guest's failed node (`nodeNeedingFence`). All guests of that node count as one failover. */
 export function limitGate(
   { inventory, state, now, decidedNow }: Pick<GuestCase, 'inventory' | 'state' | 'now' | 'decidedNow'>,
   node: string | null,

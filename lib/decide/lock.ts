@@ -1,6 +1,6 @@
 /**
- * The gate for locked containers. They can be neither stopped, backed up nor started: something is, or was, at work
- * on them. Pure.
+ * The gate for guests that a running or interrupted task has locked. They cannot be stopped, backed up or started.
+ * Pure.
  */
 import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOf } from '../model/cluster/guest-lookup.ts';
@@ -9,8 +9,8 @@ import { fail, waitGate, pass } from './gate.ts';
 import type { GuestCase } from './decision-input.ts';
 
 /**
- * If a backup takes longer than this while its container is down, it may hang, perhaps on a silent storage, and
- * people are told.
+ * A backup that takes longer than this while its guest is down may be hung, perhaps on an unresponsive storage, and
+ * raises an alert.
  */
 const HUNG_BACKUP_MS = 3_600_000;
 
@@ -26,7 +26,7 @@ export function lockGate({
   if (current === null || lock === null) return null;
   const { node, vmid } = current;
   const where = `${guestLabel(current)} on ${node}`;
-  // Removing this lock would lose the contents of its memory.
+  // Removing this lock would discard the VM's saved memory.
   if (lock === 'suspended')
     return fail(
       'lock',
@@ -42,7 +42,7 @@ export function lockGate({
       `${where} is still locked by a backup that was cut short`,
       `on ${node}, \`${guestCommand(current, 'unlock')}\``,
     );
-  // The backup ends before the container is stopped (act/backup/backup-queue.ts).
+  // The backup ends before the guest is stopped (act/backup/backup-queue.ts).
   if (backup !== undefined && request !== undefined && request.backup === undefined)
     return pass('lock', `a backup of ${where} is being made, and waited for`);
   if (backup !== undefined) {

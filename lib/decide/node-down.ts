@@ -20,7 +20,7 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
     const view = current === null ? undefined : situation.observation.clusters[current.cluster];
     const failed = gates.filter(({ ok }) => !ok);
     const needsOperator = failed.some(({ gate, confirms }) => gate === 'auto' || confirms !== undefined);
-    // An error state or a brake has an alert of its own.
+    // An error state or a suspension has a separate alert.
     const isHeld = failed.some((gate) => ruleOf(gate).hasOwnAlert === true);
     return kind === 'blocked' &&
       needsOperator &&

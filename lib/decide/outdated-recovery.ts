@@ -1,4 +1,4 @@
-/** The ways out of an outdated view: a failover from the recorded copy's backup, or its saved config. Pure. */
+/** Recovery from an outdated view: a failover from the recorded copy's backup, or restoring its saved config. Pure. */
 import { apiResponds } from '../model/cluster/node-online.ts';
 import type { Decision, Gate, Copy } from '../model/decision.ts';
 import { configPath, guestLabel } from '../model/cluster/guest-kind.ts';
@@ -14,7 +14,7 @@ import { onlineNodesText, outdatedText } from './copies/outdated-view.ts';
 import { fail, pass } from './gate.ts';
 import { asIfStopped } from './proof/start.ts';
 
-/** The copy that the outdated view takes for the current one, if its node responds. A recovery stops it first. */
+/** The copy that is current according to the outdated view, if its node responds. A recovery stops it first. */
 function olderCopyOf({ copies, observation }: GuestCase): Copy | undefined {
   const [newest] = copies.superseded;
   return newest !== undefined && apiResponds(observation.clusters[newest.cluster], newest.node)
@@ -63,7 +63,7 @@ export function withOlderCopyStop(decision: Decision, guestCase: GuestCase): Dec
   return { ...decision, why, gates, action: { ...decision.action, stopsOlder: older } };
 }
 
-/** The gate that alerts an operator. `recovery`: the decision on `proxwarden failover NAME` as things are. */
+/** The gate that alerts an operator. `recovery`: the decision that `proxwarden failover NAME` would get now. */
 export function recoveryGate(
   guestCase: GuestCase,
   view: ClusterView,
@@ -82,7 +82,7 @@ export function recoveryGate(
   );
 }
 
-/** The way out that keeps all data of the recorded copy; null: there is none. */
+/** The recovery that preserves all data of the recorded copy; null: there is none. */
 function losslessAdvice(
   { record }: GuestCase,
   view: ClusterView,

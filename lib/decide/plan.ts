@@ -5,10 +5,7 @@ import type { Decision, Plan, FailoverRequest, StoredDecision } from '../model/d
 
 const LIFETIME_MS = 30 * 60_000;
 
-/**
- * The parts that make two plans the same: who is moved, from where to where, from which backup. Times and latencies
- * are left out.
- */
+/** The parts that identify a plan: guest, source, target and backup. Times and latencies are excluded. */
 function planIdentity(decision: StoredDecision): unknown {
   const { container, kind, current, action } = decision;
   if (kind !== 'failover' && kind !== 'start' && kind !== 'restart') return null;
@@ -16,8 +13,8 @@ function planIdentity(decision: StoredDecision): unknown {
 }
 
 /**
- * Makes the plan of these decisions. `requests`: the requests behind them; none for actions that are due by
- * themselves. The plan's id is a hash of its actions, so a second run finds the same plan.
+ * Creates the plan for these decisions. `requests`: the requests behind them; empty for automatic actions. The plan's
+ * id is a hash of its actions, so a second run produces the same id.
  */
 export function makePlan(
   inventory: Inventory,
@@ -56,7 +53,6 @@ export function isSameAction(fresh: StoredDecision, planned: StoredDecision): bo
   return strip(fresh) === strip(planned);
 }
 
-/** Whether the plan has any action. */
 export function planHasActions(plan: Plan): boolean {
   return plan.decisions.some((d) => planIdentity(d) !== null);
 }

@@ -1,8 +1,8 @@
 /**
- * Decides whether ProxWarden may type `pvecm expected 1` once more on the last of two nodes. That node had quorum
- * alone, since the other one is off, and has been rebooted: without quorum nothing starts there. ProxWarden types it
- * only where the other node has certainly had no power ever since. Else that node may have gone on meanwhile, and the
- * containers that start here would run twice, or go on from old data. Pure.
+ * Decides whether ProxWarden may run `pvecm expected 1` again on the surviving node of two. That node was quorate alone
+ * while its peer was off, and has since rebooted, so no guest starts there until it regains quorum. The command is run
+ * only if the peer has certainly had no power the whole time. Otherwise the peer may have continued alone, and the
+ * guests that start here would run twice (split-brain) or resume from old data. Pure.
  */
 import { findOffReading, switchesPower } from '../model/inventory/fence.ts';
 import { MAX_CLOCK_SKEW_MS } from '../model/state/clock-skew.ts';
@@ -19,14 +19,17 @@ import { canaryRatio, canaryShortfall } from './canaries.ts';
 import { maxPollGapMs, poweredNodes, showsSignOfLife } from './nodes/unreachable-since.ts';
 import { unverifiedFences } from './nodes/verified-fences.ts';
 
-/** When two nodes were started no further apart than this, both had lost their power and got it back together. */
+/** Two machines that booted within this interval are taken to have recovered from the same power cut. */
 const SAME_POWER_CUT_MS = 600_000;
-/** After a longer power cut a person has to look: somebody may have put back a state that old. */
+/** After a longer power cut an operator must investigate: a state that old may have been restored from a backup. */
 const POWER_CUT_MAX_MS = 86_400_000;
 
 type ClusterRecord = State['clusters'][string];
 
-/** The node of two that was missing when the cluster last had quorum; null: both were there, or there are not two. */
+/**
+ * The node that was absent when a two-node cluster last had quorum. Null: both were present, or the cluster does not
+ * have two nodes.
+ */
 export function missingPeerOf(known: Pick<ClusterRecord, 'nodes' | 'quorum'> | undefined): string | null {
   const { nodes = [], quorum } = known ?? {};
   const there = Object.keys(quorum?.booted ?? {});
@@ -34,12 +37,12 @@ export function missingPeerOf(known: Pick<ClusterRecord, 'nodes' | 'quorum'> | u
   return nodes.length === 2 && there.length === 1 && second === undefined ? (gone?.name ?? null) : null;
 }
 
-/** The reads of a node's plugs. People's words and Proxmox VE's own watchdog don't count. */
+/** The readings of a node's plugs. Manual confirmations and Proxmox VE's watchdog don't count. */
 export function powerReadingsOf({ fences }: Pick<ClusterView, 'fences'>, node: string): FenceStatus[] {
   return fences.filter((f) => f.node === node && f.driver !== 'manual' && f.driver !== 'ha-watchdog');
 }
 
-/** Combines the reads of a node's plugs: any "on" wins. */
+/** Combines the readings of a node's plugs: any "on" wins. */
 export function combinedPower(
   inventory: Pick<Inventory, 'clusters'>,
   view: Pick<ClusterView, 'cluster' | 'fences'>,
@@ -51,7 +54,7 @@ export function combinedPower(
   return findOffReading(reads) === null ? 'unknown' : 'off';
 }
 
-/** The same for the node that should be off: any sign of life outweighs its plugs. */
+/** Like `combinedPower`, for the peer that should be off: any sign of life overrides its plugs. */
 export function observedPeerPower(
   inventory: Pick<Inventory, 'clusters'>,
   state: Pick<State, 'clusters'>,
@@ -67,29 +70,29 @@ export function observedPeerPower(
 
 export interface PeerPoll {
   readonly now: number;
-  /** The power of the other node, as its plugs say. */
+  /** The peer's power state, as its plugs report it. */
   readonly power: FenceStatus['power'];
-  /** The node that is left has quorum now. */
+  /** The surviving node has quorum now. */
   readonly hasQuorum: boolean;
-  /** When two runs are further apart than this (ms), nobody has seen what happened in between. */
+  /** A longer interval between two runs (ms) counts as unobserved. */
   readonly gapMs: number;
-  /** How long this machine and the node that is left have run; null: not known. */
+  /** Uptime of this host and of the surviving node; null: unknown. */
   readonly upMs: number | null;
   readonly nodeUpMs: number | null;
 }
 
-/** Returns the record after one more look; undefined: the other node may have had power since the last quorum. */
+/** Returns the record updated with one poll. Undefined: the peer may have had power since the last quorum. */
 export function trackPeerOff(before: OffSince | undefined, poll: PeerPoll): OffSince | undefined {
   const { now, power, hasQuorum } = poll;
   if (power === 'on') return undefined;
   if (hasQuorum && power === 'off') return { at: now };
-  // A plug that does not answer, or a clock that is not set yet, says nothing now but may do so soon.
+  // An unresponsive plug or a clock that is not set yet gives no evidence now, but may soon.
   if (before === undefined || power === 'unknown' || before.at > now + MAX_CLOCK_SKEW_MS) return before;
   if (now - before.at <= poll.gapMs) return { ...before, at: now };
   return afterPowerCut(before, poll);
 }
 
-/** No run came for long. That is forgiven once, if this machine had no power itself. */
+/** Tolerates one long gap between runs, if this host had no power either. */
 function afterPowerCut(
   before: OffSince,
   { now, upMs, nodeUpMs, gapMs: gap }: PeerPoll,
@@ -104,16 +107,16 @@ function afterPowerCut(
 export interface RegainQuorumInput {
   readonly inventory: Inventory;
   readonly observation: Observation;
-  /** The state as the runs before this one have left it. */
+  /** The state as previous runs left it. */
   readonly state: State;
   readonly cluster: string;
   readonly alone: BootedAlone;
-  /** The machine that ProxWarden runs on. */
+  /** The ProxWarden host. */
   readonly machine: { readonly addresses: readonly string[]; readonly upMs: number };
   readonly now: number;
 }
 
-/** Why ProxWarden does not type the command, as a sentence without a beginning; null: it does. */
+/** Why ProxWarden does not run the command, as a clause; null: it does. */
 export function whyNotRegainQuorum(question: RegainQuorumInput): string | null {
   const { inventory, observation, state, cluster, alone, machine, now } = question;
   const { node, other } = alone;
@@ -154,7 +157,7 @@ function suspensionReason({
 }
 
 /**
- * Why the other node may have had power. Its plugs have to say "off" now, in the run before, and in all others since
+ * Why the peer may have had power. Its plugs must report "off" now, in the previous run, and in every other run since
  * the last quorum.
  */
 function whyPeerMayHaveRun(
@@ -189,8 +192,8 @@ function whyPeerMayHaveRun(
 }
 
 /**
- * Names a guest that would start there although it may be an older copy. The node's configs are the newest of this
- * cluster, but a container may have moved to another cluster since.
+ * Names a guest that would start on the node although it may be an older copy. The node has this cluster's newest
+ * configs, but a guest may have moved to another cluster since.
  */
 function outdatedAutostartGuest({ inventory, state, cluster, alone }: RegainQuorumInput): string | null {
   const at: Target = { cluster, node: alone.node };

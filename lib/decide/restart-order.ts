@@ -1,6 +1,6 @@
 /**
- * Orders the restarts of containers that fail on living nodes. When one service needs another, both fail, and only
- * one has to be restarted: mostly the silent one, while the others send pages about it. Pure.
+ * Orders the restarts of guests that fail on online nodes. When one service depends on another, both fail but only one
+ * needs a restart: usually the unresponsive one, while its dependents return error pages. Pure.
  */
 import type { Decision } from '../model/decision.ts';
 import type { Observation } from '../model/cluster/observation.ts';
@@ -10,13 +10,13 @@ import type { Assessment, DecideInput } from './decision-input.ts';
 import { respondsWithError } from './health/responses.ts';
 import { knownOffline } from './health/verdict.ts';
 
-/** By then a restart has stopped, started and answered, or never will. */
+/** Within this time a restarted guest has stopped, started and responded, or it never will. */
 const RESTART_MAX_MS = 600_000;
 const WAIT_ADVICE = 'the next run goes on';
 
 type RestartContext = Pick<DecideInput, 'observation' | 'state' | 'busy' | 'pendingCopies' | 'now'>;
 
-/** Puts containers that send an error page last, since the first ones use up the limits. */
+/** Sorts guests that return an error page last, since earlier guests use up the limits. */
 export function errorResponsesLast(
   assessments: readonly Assessment[],
   { probes }: Pick<Observation, 'probes'>,
@@ -27,8 +27,8 @@ export function errorResponsesLast(
 }
 
 /**
- * Allows one restart in place at a time, and none while another one is under way. Containers that send an error page
- * come after those that are silent or refuse, even where they would be moved.
+ * Allows one restart in place at a time, and none while another is in progress. Guests that return an error page wait
+ * for those that time out or refuse connections, even if they are due for a failover.
  */
 export function serializeRestarts(decisions: readonly Decision[], context: RestartContext): Decision[] {
   const fails = decisions.filter(
@@ -60,7 +60,7 @@ export function serializeRestarts(decisions: readonly Decision[], context: Resta
   });
 }
 
-/** The restart in place that is under way; null: none is. */
+/** Describes the restart in place that is in progress; null: there is none. */
 function restartInProgress({ state, busy, pendingCopies, now }: RestartContext): string | null {
   for (const name of busy.keys()) {
     const at = state.containers[name]?.restartedAt ?? null;
@@ -71,7 +71,7 @@ function restartInProgress({ state, busy, pendingCopies, now }: RestartContext):
   return null;
 }
 
-/** Whether ProxWarden is about to act on the container, or still counts its failures. */
+/** Whether ProxWarden is about to act on the guest, or is still counting its failures. */
 function isDue({ kind, gates }: Decision): boolean {
   const failedGate = gates.filter(({ ok }) => !ok);
   return kind === 'wait'

@@ -1,4 +1,4 @@
-/** Decides on a failover for which an earlier one has kept a copy (copies/reusable.ts): it starts that copy, or replaces it. Pure. */
+/** Decides on a failover that starts or replaces a copy kept by an earlier failover (copies/reusable.ts). Pure. */
 import { guestLabel } from '../model/cluster/guest-kind.ts';
 import { reusableCopies, withoutReusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';

@@ -9,7 +9,10 @@ import type { ClusterView } from '../model/cluster/observation.ts';
 import type { FailoverAction, Gate, Copy } from '../model/decision.ts';
 import { outdatedAt } from '../model/cluster/outdated-view.ts';
 
-/** Decides whether the source is alive (stop it, back it up), dead (prove it, take a backup), or in between (hands off). */
+/**
+ * Classifies the source as online (stop it and back it up), failed (prove it off and use an existing backup), or in
+ * between (do nothing).
+ */
 export function sourceGate(
   input: GuestCase,
   view: ClusterView,
@@ -50,7 +53,7 @@ function onlineSourceGate({ guest, request, verdict }: GuestCase, view: ClusterV
   return pass('source', `${where} is on a living node: it is stopped and backed up first`);
 }
 
-/** Who stopped the container, if a planned move finds it stopped and leaves it so; undefined: the copy is to run. */
+/** How the guest was stopped, if a planned move finds it stopped and leaves it so. Undefined: the copy is started. */
 export function sourceStoppedBy(
   { request, verdict }: Pick<GuestCase, 'request' | 'verdict'>,
   view: ClusterView,

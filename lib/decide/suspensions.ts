@@ -1,6 +1,6 @@
 /**
- * People's brakes: the pause of everything, and the maintenance of a container or a node. Pure. A brake holds as long
- * as it is in the state. The first counting run after its end removes it and begins with fresh counts.
+ * Suspensions: the global pause, and the maintenance of a guest or a node. Pure. A suspension applies as long as it is
+ * in the state. The first counting run after it expires removes it and resets the counts.
  */
 import type { Inventory } from '../model/inventory/inventory.ts';
 import type { Suspension, GuestState, State } from '../model/state/state.ts';
@@ -13,7 +13,7 @@ import type { Observation } from '../model/cluster/observation.ts';
 import type { Gate, Copy } from '../model/decision.ts';
 import { parseNodeKey } from '../model/cluster/node-key.ts';
 
-/** The state with the brakes, and the container's current copy. */
+/** The state's suspensions, and the guest's current copy. */
 export interface SuspensionInput {
   readonly state: Pick<State, 'paused' | 'maintenance'>;
   readonly observation: Pick<Observation, 'clusters'>;
@@ -27,12 +27,12 @@ type NodeSuspensionInput = Pick<SuspensionInput, 'observation' | 'now'> & {
 };
 
 /**
- * After this time a brake may have been forgotten: people are told, and a run under a pause without an end is no
- * longer a calm one.
+ * A suspension this old may have been forgotten. It raises an alert, and runs under an indefinite pause no longer count
+ * as uneventful.
  */
 export const LONG_SUSPENSION_MS = 86_400_000;
 
-/** Whether a pause without an end has lasted longer than a day, so that its author may have forgotten it. */
+/** Whether an indefinite pause has lasted longer than a day, and so may have been forgotten. */
 export function isStalePause(paused: Suspension | null, now: number): boolean {
   return paused !== null && paused.until === null && now - paused.since >= LONG_SUSPENSION_MS;
 }
@@ -60,7 +60,7 @@ export function pauseGate({ state, now }: Pick<SuspensionInput, 'state' | 'now'>
     : fail('pause', pauseText(state.paused, now), 'wait for its end, or `proxwarden unpause`');
 }
 
-/** The gate of a maintenance of the container or its node; null: neither is in maintenance. */
+/** The gate for a maintenance of the guest or its node; null: neither is in maintenance. */
 export function maintenanceGate(input: SuspensionInput): Gate | null {
   const { state, container, current, now } = input;
   const own = state.maintenance[container];
@@ -82,7 +82,7 @@ export function maintenanceGate(input: SuspensionInput): Gate | null {
   );
 }
 
-/** The gate for a container that broken inventory files leave in doubt; null: there is no doubt. */
+/** The gate for a guest whose entry is uncertain because of invalid inventory files; null: it is unaffected. */
 export function inventoryGate({ standIn }: Pick<Inventory, 'standIn'>, guest: string): Gate | null {
   const why = standIn?.held[guest];
   return why === undefined
@@ -113,7 +113,10 @@ export function nodeInMaintenance(
     : null;
 }
 
-/** The brake that holds an operation under way: the pause, or the maintenance of its container or node. Null: there is none. */
+/**
+ * The suspension that blocks an operation in progress: the pause, or a maintenance of its guest or node. Null: there is
+ * none.
+ */
 export function suspensionGate(
   state: SuspensionInput['state'],
   { container, action, data }: Pick<Operation, 'container' | 'action' | 'data'>,
@@ -125,8 +128,8 @@ export function suspensionGate(
 }
 
 /**
- * The gate that keeps nodes in maintenance powered on: a power cut may destroy a node while somebody works on it (a
- * firmware update), and no failover is worth that.
+ * Prevents fencing a node in maintenance: cutting power during work such as a firmware update can destroy the node, and
+ * no failover is worth that.
  */
 export function fenceMaintenanceGate(input: NodeSuspensionInput, places: readonly string[]): Gate | null {
   for (const place of places) {
@@ -136,7 +139,6 @@ export function fenceMaintenanceGate(input: NodeSuspensionInput, places: readonl
   return null;
 }
 
-/** Returns the record with fresh counts. */
 export function resetCounts(record: GuestState): GuestState {
   return { ...record, failures: 0, successes: 0 };
 }
@@ -147,8 +149,8 @@ export interface EndedSuspension {
 }
 
 /**
- * Removes brakes from `state` that are over, or whose container or node is gone. The containers that they held begin
- * with fresh counts. Returns messages for people.
+ * Removes suspensions from `state` that have expired or whose guest or node is gone, and resets the counts of the
+ * affected guests. Returns the messages to report.
  */
 export function endExpiredSuspensions(
   state: State,
@@ -177,7 +179,7 @@ export function endExpiredSuspensions(
           : `the maintenance of ${what} by ${brake.by} is cleared: ${gone}`,
     });
   }
-  // A fence under suspicion is a brake, too, though nobody has put it on.
+  // A suspect fence also suspends action, although no operator requested that.
   for (const view of Object.values(observation.clusters))
     ended.push(...recordWrongPlugs(state, view).map((text) => ({ container: null, text })));
   return ended;
@@ -198,13 +200,13 @@ function whyTargetIsGone(key: string, inventory: Inventory, observation: Observa
   return `there is no such node in cluster ${cluster} any more`;
 }
 
-/** Ends the pause. Every container begins with fresh counts. */
+/** Ends the pause and resets the counts of all guests. */
 export function endPause(state: State): void {
   state.paused = null;
   for (const [name, record] of Object.entries(state.containers)) state.containers[name] = resetCounts(record);
 }
 
-/** Ends the maintenance of a container or of a `cluster/node`. Its containers begin with fresh counts. */
+/** Ends the maintenance of a guest or of a `cluster/node`, and resets the counts of the affected guests. */
 export function endMaintenance(state: State, key: string): void {
   delete state.maintenance[key];
   for (const [name, record] of Object.entries(state.containers)) {

@@ -1,4 +1,4 @@
-/** Describes problems with the views of the clusters, for people. Pure. */
+/** Describes problems with the cluster views for operators. Pure. */
 import type { Decision } from '../model/decision.ts';
 import type { ClusterView, Observation } from '../model/cluster/observation.ts';
 import type { State } from '../model/state/state.ts';
@@ -8,11 +8,11 @@ import { outdatedText } from './copies/outdated-view.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
 const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';
-/** Two nodes have a way on without the failed one. It has conditions, so a page explains it. */
+/** A two-node cluster can continue without the failed node. Conditions apply, so this refers to the runbook. */
 const TWO_NODE_ADVICE =
   '. If the other node has failed for good, see .github/RUNBOOK.md, “One of two nodes is dead”';
 
-/** `sight`: a cluster can't be seen, or not as a whole; `fault`: something of ProxWarden's own has failed. */
+/** `sight`: a cluster is wholly or partly unreachable; `fault`: ProxWarden itself has failed at something. */
 export interface PollProblem {
   readonly kind: 'sight' | 'fault';
   readonly text: string;
@@ -20,7 +20,7 @@ export interface PollProblem {
   readonly cluster?: string;
   /** The guest whose operation is waiting, so that the problem belongs in that guest's alert. */
   readonly container?: string;
-  /** The first step for a person. */
+  /** The operator's first step. */
   readonly next?: string;
 }
 
@@ -35,12 +35,12 @@ export function problemText({ text, next }: PollProblem): string {
 
 type VisibilityInput = ClusterDownInput & { readonly state: Pick<State, 'clusters' | 'silent'> };
 
-/** Whether an incomplete view has a message of its own. */
+/** Whether any incomplete view has a problem to report. */
 export function hasViewProblems(observation: Observation): boolean {
   return incompleteViews(observation, []).some(({ problems }) => problems.length > 0);
 }
 
-/** Why views are incomplete, in sentences; a node that is simply down is no problem of its own. */
+/** Why views are incomplete, as sentences. A node that is simply down is not reported here. */
 export function viewProblems(known: VisibilityInput): string[] {
   return visibilityProblems(known, []).map(problemText);
 }
@@ -73,7 +73,7 @@ function nextStep({ state }: VisibilityInput, view: ClusterView, order: BootOrde
 }
 
 function incompleteViews({ clusters }: Observation, decisions: readonly Decision[]): ClusterView[] {
-  // Something is already being done to give the last node quorum.
+  // A planned action already restores quorum on the surviving node.
   const recovering = new Set(
     decisions.flatMap(({ action }) => (action?.lowerVotes === undefined ? [] : [action.from.cluster])),
   );
@@ -89,7 +89,9 @@ export function outdatedProblems({ clusters }: Observation): string[] {
   );
 }
 
-/** Problems with single endpoints of clusters that are seen through others. They are worth a line to a person, and no more. */
+/**
+ * Problems with individual endpoints of clusters that are reachable through others. They merit only a line of output.
+ */
 export function endpointProblems(observation: Observation): string[] {
   return Object.values(observation.clusters).flatMap((view) =>
     view.via === null
@@ -100,7 +102,7 @@ export function endpointProblems(observation: Observation): string[] {
   );
 }
 
-/** Puts `cluster home: …` in front, and removes the cluster's name behind each address. */
+/** Prefixes `cluster home: …`, and removes the cluster's name after each address. */
 function withClusterPrefix({ cluster }: { readonly cluster: string }, problem: string): string {
   return `cluster ${cluster}: ${problem.replaceAll(clusterSuffix(cluster), '')}`;
 }

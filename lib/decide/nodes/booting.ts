@@ -1,7 +1,7 @@
 /**
- * Waits for nodes and services that boot: after a power cut machines check their disks, and databases their tables.
- * Most of them come back by themselves. So before `rebootGrace` is over, ProxWarden neither powers the node off nor
- * uses last night's backup. Pure.
+ * Waits for booting nodes and services. After a power cut, machines check their disks and databases their tables, and
+ * most recover unaided. So until `rebootGrace` has expired, ProxWarden neither powers the node off nor restores an
+ * older backup. Pure.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
@@ -24,7 +24,7 @@ type BootInput = Pick<
   'guest' | 'copies' | 'inventory' | 'observation' | 'record' | 'state' | 'now'
 >;
 
-/** The gate for a copy that, like its node, may still be booting; null: that is no reason to wait. */
+/** The gate for a copy that may still be booting, or whose node may be; null: there is no boot to wait for. */
 export function bootGate(input: BootInput): Gate | null {
   const { guest, copies, observation, now } = input;
   const { current } = copies;
@@ -36,7 +36,7 @@ export function bootGate(input: BootInput): Gate | null {
   const since = found === null ? Infinity : now - found.since;
   // A clock that was set back must not make the wait longer.
   if (found === null || since < 0 || since >= guest.rebootGraceMs) return null;
-  // Nobody else can say that a stand-alone node is dead, so a failover by hand would be refused.
+  // No other node can report a stand-alone node as failed, so a manual failover would be refused.
   const flip =
     view.standalone && !apiResponds(view, current.node)
       ? `wait, or ${powerOffAdvice(input.inventory, `${current.cluster}/${current.node}`)}`
@@ -54,13 +54,13 @@ interface Booting {
   readonly since: number;
 }
 
-/** A node that was last seen before enough others for a quorum came up: it went down together with them. */
+/** Detects a node that went down with the others: it was last seen before enough of them for a quorum had booted. */
 function bootingNode(
   { guest, observation, record, state, now }: BootInput,
   view: ClusterView,
   { cluster, node }: Copy,
 ): Booting | null {
-  // A stand-alone node counts together with all those that its containers may go to.
+  // A stand-alone node is counted together with all target nodes of its guests.
   const nodes = (view.standalone ? viewsOf(guest, observation, record) : [view]).flatMap((v) =>
     v.nodes.map((member) => ({ ...member, bootedAt: bootedAt(v, member) })),
   );
@@ -78,8 +78,7 @@ function bootingNode(
 }
 
 /**
- * The node has booted, and the container has not been well since: it runs but still starts, or its turn to be started
- * is still to come.
+ * Detects a guest that has not been healthy since its node booted, and is still starting or waiting for its autostart.
  */
 function bootingService({ record, now }: BootInput, view: ClusterView, current: Copy): Booting | null {
   const node = view.nodes.find(({ name }) => name === current.node);
@@ -101,7 +100,7 @@ function bootingService({ record, now }: BootInput, view: ClusterView, current: 
     : null;
 }
 
-/** When the node booted, epoch ms by the runner's clock; long ago, if the node does not say. */
+/** When the node booted, in epoch ms by this host's clock; -Infinity if the node reports no uptime. */
 function bootedAt({ at }: ClusterView, { uptimeSeconds }: NodeView): number {
   return uptimeSeconds === null ? -Infinity : at - uptimeSeconds * 1000;
 }

@@ -1,6 +1,6 @@
 /**
- * Reports a cluster that is silent as a whole while this machine's network works: which nodes, and what a person does
- * first. Pure.
+ * Reports a cluster that is entirely unreachable while this host's network works: its nodes, and the operator's first
+ * step. Pure.
  */
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -18,7 +18,7 @@ export interface ClusterDownInput {
   readonly state: Pick<State, 'fenced' | 'lastSeenOnline' | 'containers' | 'outside' | 'namesOutside'>;
 }
 
-/** Null: something in the cluster answers, or the silence may be this machine's own. */
+/** Null: something in the cluster responds, or this host's network may be at fault. */
 export function clusterDownAlert(
   { inventory, observation, state }: ClusterDownInput,
   view: ClusterView,

@@ -1,21 +1,24 @@
-/** Checks a person's word that a node is off: how long it holds, and which outage it was about. Pure. */
+/** Validates a manual confirmation that a node is off: its expiry, and the outage that it refers to. Pure. */
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
 import { nodesToConfirmTogether } from './wrong-plug.ts';
 
-/** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */
+/** A cluster lists a failed node as online for about nine seconds (PROXMOX.md, “A node dies”). */
 const MEMBERSHIP_LAG_MS = 10_000;
 
 export interface ConfirmationStatus {
   readonly by: string;
   readonly at: number;
-  /** How long the word still holds, ms; 0: it is void. */
+  /** The remaining validity, ms; 0: the confirmation is void. */
   readonly leftMs: number;
-  /** Why the word is void; empty: it holds. */
+  /** Why the confirmation is void; empty: it is valid. */
   readonly void: string;
 }
 
-/** The value of the word about `place` (`cluster/node`) now; null: nobody has given one, or the inventory accepts none. */
+/**
+ * The current status of the confirmation for `place` (`cluster/node`). Null: there is none, or the inventory accepts
+ * none.
+ */
 export function confirmationStatus(
   place: string,
   fences: readonly FenceConfig[],
@@ -35,7 +38,7 @@ export function confirmationStatus(
     leftMs,
     void: why,
   });
-  // The word was about an earlier outage: a node that has been seen since may be running now, cut off or not.
+  // The confirmation refers to an earlier outage: a node that was seen since may be running now, even if partitioned.
   if ((lastSeenOnline[place] ?? 0) > confirmation.at + MEMBERSHIP_LAG_MS)
     return verdict(0, 'the node has been seen since');
   if (age <= -MEMBERSHIP_LAG_MS) return verdict(0, 'it is from the future: the clock was set back');

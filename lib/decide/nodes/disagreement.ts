@@ -1,10 +1,10 @@
-/** Do all endpoints that answer see the same cluster? Several views that disagree prove nothing. Pure. */
+/** Checks that all responding endpoints see the same cluster. Conflicting views prove nothing. Pure. */
 import type { ClusterView } from '../../model/cluster/observation.ts';
 
 /**
- * Why the views can't be trusted, as one clause; null: they agree. Two quorate views with different members show a
- * change under way, or a cluster whose votes somebody has tampered with; nothing may rest on them. With `node`, this
- * also reports a quorate view that calls that node offline while its own API answers: only its corosync link is cut.
+ * Why the views cannot be trusted, as one clause; null: they agree. Two quorate views with different members indicate a
+ * membership change in progress or manually altered votes, and no decision may rely on them. With `node`, also reports
+ * a quorate view that lists that node as offline while its API responds: only its corosync link is down.
  */
 export function endpointDisagreement(view: ClusterView, node?: string): string | null {
   if (view.standalone) return null;

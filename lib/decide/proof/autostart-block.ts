@@ -1,4 +1,4 @@
-/** Decides whether, and how, an original can be kept from starting by itself later (rule 1, last gate). Pure. */
+/** Decides whether and how an original can be prevented from starting automatically later (rule 1, last gate). Pure. */
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import {
@@ -15,19 +15,19 @@ import type { State } from '../../model/state/state.ts';
 import { fail, pass } from '../gate.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
 
-/** The part of the state about nodes that can't be asked any more. */
+/** The part of the state that describes unreachable nodes. */
 export type OfflineNodeState = Pick<State, 'containers' | 'lastSeenOnline'>;
 
 /**
- * The onboot counts if it was read in this many last runs, which come once a minute at most, before the node fell
- * silent. After that, it can only have been changed at the node itself.
+ * A reading of onboot is valid if it was taken within this many poll intervals (each at least a minute) before the node
+ * stopped responding. After that, onboot can only have been changed on the node itself.
  */
 const RECENT_INTERVALS = 3;
 const MIN_INTERVAL_MS = 60_000;
 
 /**
- * Whether the original is known to have onboot=0 from the time when its node could be asked. This is for containers
- * whose onboot ProxWarden keeps off, since it starts them itself (autostart: proxwarden). A lost state knows nothing.
+ * Whether the original is known to have had onboot=0 while its node was reachable. Applies to guests that ProxWarden
+ * starts itself and keeps at onboot=0 (autostart: proxwarden). False if the state was lost.
  */
 function onbootKnownOff(
   { name, intervalMs, failover }: ProtectedGuest,
@@ -45,8 +45,8 @@ function onbootKnownOff(
 }
 
 /**
- * Whether a root shell turns off the original's onboot once its node is proven off, so that no guard is needed. With
- * `offline-accepted` the node may live on, and only a guard stops the guests that run there.
+ * Whether a root shell disables the original's onboot once its node is proven off, so that no HA guard is needed. With
+ * `offline-accepted` the node may still be running, and only an HA guard stops its guests.
  */
 export function needsNoGuard(
   { failover }: Pick<ProtectedGuest, 'failover'>,
@@ -63,7 +63,7 @@ export function needsNoGuard(
   );
 }
 
-/** Why nothing keeps an original down whose node is dead; null: a root shell or a guard does. */
+/** Why an original on a failed node cannot be kept stopped; null: a root shell or an HA guard can do that. */
 export function autostartBlockObstacle(
   guest: Pick<ProtectedGuest, 'failover'>,
   view: ClusterView,
@@ -72,14 +72,14 @@ export function autostartBlockObstacle(
   return needsNoGuard(guest, view, original) ? null : guardObstacle(view, original);
 }
 
-/** How the original will be kept down, the gate that says so, and whether this is done already. */
+/** How the original will be kept stopped, the corresponding gate, and whether the block is already in place. */
 interface Retirement {
   readonly retire: FailoverAction['retire'];
   readonly gate: Gate;
   readonly settled: boolean;
 }
 
-/** Decides how to keep the original down. `sourceAlive`: its node answers. */
+/** Decides how to keep the original stopped. `sourceAlive`: its node responds. */
 export function decideRetirement(
   guest: ProtectedGuest,
   original: Copy,
@@ -97,7 +97,7 @@ export function decideRetirement(
   if (isGuardInPlace(view, original.node, original.vmid))
     return passingRetirement('ha-guard', `the HA guard of ${what} is in place`, true);
   const obstacle = autostartBlockObstacle(guest, view, original);
-  // The HA manager starts its own entries whatever their onboot says.
+  // The HA manager starts its resources regardless of onboot.
   const entry = view.ha.find(({ sid }) => isHaSidOf(sid, original.vmid));
   const isOff = view.onbootOff?.some(({ node, vmid }) => node === original.node && vmid === original.vmid);
   if (
@@ -144,7 +144,7 @@ export function decideRetirement(
     gate: fail(
       'return',
       `${what} would start by itself when its node returns, and it can't be prevented: ${view.pair?.plugProblem ?? obstacle.why}${guest.failover.autostart === 'proxwarden' ? '; and that its onboot was off (autostart: proxwarden) is not known' : ''}`,
-      // The risk is for cases where nothing else helps, and while the node has no power there is none.
+      // Accepting the risk is the last resort, and there is no risk while the node has no power.
       obstacle.fix ??
         `unplug ${original.node}, so that it stays off, then set failover.returnRisk: accepted for ${guest.name}`,
     ),

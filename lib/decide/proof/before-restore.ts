@@ -1,4 +1,4 @@
-/** Predicts what the start gate will say about a copy that `restore --start` has not restored yet. Pure. */
+/** Predicts the start gate's result for a copy that `restore --start` has not restored yet. Pure. */
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';

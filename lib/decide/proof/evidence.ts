@@ -21,12 +21,12 @@ import { fencesOf } from '../../model/cluster/node-key.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
 import { witnessObjection } from '../nodes/pair.ts';
 
-/** A read that is older than this proves nothing at the moment of a start. */
+/** An older reading proves nothing at the moment of a start. */
 export const MAX_READ_AGE_MS = 10_000;
 
 export interface ProofInput extends Situation {
   readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
-  /** Probes of the container's addresses, as fresh as the observation. */
+  /** Check results for the guest's addresses, as fresh as the observation. */
   readonly probes: readonly ProbeResult[];
 }
 
@@ -40,55 +40,55 @@ export interface Evidence {
   /** A disagreement between the endpoints' views, or between them and the node's own API. */
   readonly disagreement: string | null;
   readonly standalone: boolean;
-  /** The whole cluster is silent, and its nodes and guests are known from an earlier run. */
+  /** The whole cluster is unreachable, and its nodes and guests are known from an earlier run. */
   readonly remembered: boolean;
   readonly quorate: boolean;
-  /** The node's API answers, or corosync lists it as online. */
+  /** The node's API responds, or corosync lists the node as online. */
   readonly alive: boolean;
   /**
-   * The copy that has this one's vmid, since the config was moved aside: nothing can start this copy. Null: its
-   * config is where it was.
+   * The copy that took over this copy's vmid after its config was moved aside, so that this copy cannot start. Null:
+   * the config has not been moved.
    */
   readonly movedFor: string | null;
-  /** Parts that are missing in the living node's answers to prove that the copy is stopped for good; empty: nothing. */
+  /** What the online node's responses lack to prove that the copy is stopped and stays stopped; empty: nothing. */
   readonly missing: readonly string[];
-  /** The copy was stopped when its present backup began. Until the backup ends, there is a QEMU with a network interface. */
+  /** The copy was stopped when its running backup started. Until that ends, a QEMU process with an interface exists. */
   readonly savedStopped?: boolean;
   /**
-   * The node has said the opposite of a missing part, for instance that the copy runs. Else it has said nothing, or
-   * too long ago.
+   * The node contradicts a `missing` item, for example by reporting the copy as running. Otherwise its response is only
+   * absent or stale.
    */
   readonly denied: boolean;
   /** The node is in the cluster's list of nodes. */
   readonly listed: boolean;
-  /** Whether the node's API was asked at all. */
+  /** Whether the node's API was queried at all. */
   readonly apiAsked: boolean;
   /** Other nodes that are online in the view. */
   readonly others: number;
-  /** Whether the node's own address answers a ping; null: not asked. */
+  /** Whether the node's address responds to a ping; null: not tried. */
   readonly ping: boolean | null;
   readonly address: string | null;
-  /** A probe of the container that got any answer. */
+  /** A check of the guest that got any response. */
   readonly answering: ProbeResult | null;
-  /** A probe, if none of the probes could ask. */
+  /** One of the checks, if none of them could be run. */
   readonly unasked: ProbeResult | null;
-  /** Another container on the node that answers. */
+  /** Another guest on the node that responds. */
   readonly neighbour: { readonly container: string; readonly probe: string } | null;
-  /** A fresh read of a fence that says "off", or a person's word for as long as it is valid. */
+  /** A fresh "off" reading from a fence, or a manual confirmation that is still valid. */
   readonly off: FenceStatus | null;
   /** In a pair: why the other node does not confirm that this one is unreachable. */
   readonly witness: string | null;
   /** The other node of the pair has reached this one. */
   readonly isSeenByWitness: boolean;
-  /** The inventory accepts a person's word that the node is off. */
+  /** The inventory accepts a manual confirmation that the node is off. */
   readonly confirmable: boolean;
   /** Names two fences that contradict each other. */
   readonly conflict: string | null;
-  /** A fence that says "on". */
+  /** A fence that reports "on". */
   readonly on: FenceStatus | null;
-  /** The share of canaries that answer, if that is too few. */
+  /** The share of responding canaries, if it is too low. */
   readonly canaries: Ratio | null;
-  /** How long the node has been silent, ms; null: nobody has watched that. */
+  /** How long the node has been unreachable, ms; null: not observed. */
   readonly silentMs: number | null;
 }
 
@@ -103,9 +103,9 @@ export function evidenceOf(input: ProofInput): Evidence {
   const switches = message.filter(
     (f) => f.driver !== 'manual' && f.driver !== 'ha-watchdog' && isFresh(f.at, now),
   );
-  // The watchdog says nothing about the power, so a plug that is on does not contradict it.
+  // The watchdog does not report power, so a plug that is on does not contradict it.
   const watchdog = message.find((f) => f.driver === 'ha-watchdog' && f.power === 'off' && isFresh(f.at, now));
-  // The service's silence proves nothing if the internet line is down.
+  // An unresponsive service proves nothing if the internet uplink is down.
   const fromOutside =
     observation.canaries.some(({ ok }) => !ok) &&
     isCheckedViaInternet(
@@ -136,7 +136,7 @@ export function evidenceOf(input: ProofInput): Evidence {
     answering: probes.find((p) => p.answered) ?? null,
     unasked: probes.every((p) => p.unknown === true) ? (probes[0] ?? null) : null,
     neighbour: view === undefined ? null : respondingGuestOn({ inventory, observation }, view, name),
-    // A person's word has its own limit, which is checked where the word is read.
+    // A manual confirmation has a separate expiry, which is checked where it is read.
     off:
       (witness === null ? findOffReading(switches) : null) ??
       watchdog ??
@@ -152,21 +152,21 @@ export function evidenceOf(input: ProofInput): Evidence {
   };
 }
 
-/** Whether a read is fresh. A read from the future was made before the clock was set back, so nobody can say how old it is. */
+/** Whether a reading is fresh. A reading from the future predates a clock change, so its age is unknown. */
 export function isFresh(at: number, now: number): boolean {
   return Math.abs(now - at) <= MAX_READ_AGE_MS;
 }
 
 /**
- * A fresh read that says that a node is off, if no switch says that it is on. A person's word has its own limit,
- * which is checked where the word is read.
+ * A fresh reading that the node is off, unless any fence reports "on". A manual confirmation has a separate expiry,
+ * which is checked where it is read.
  */
 export function freshOffReading(view: ClusterView, node: string, now: number): FenceStatus | null {
   const message = view.fences.filter((f) => f.node === node && (f.driver === 'manual' || isFresh(f.at, now)));
   return message.some((f) => f.power === 'on') ? null : (message.find((f) => f.power === 'off') ?? null);
 }
 
-/** Whether a node counts as alive: its own API, its endpoint or corosync says so. */
+/** Whether the node's API, its endpoint or corosync shows that it is online. */
 function appearsOnline(view: ClusterView, node: NodeView | undefined, name: string): boolean {
   if (view.endpoints.some((e) => e.ok && e.node === name)) return true;
   if (node?.apiAnswers === true) return true;
@@ -174,8 +174,8 @@ function appearsOnline(view: ClusterView, node: NodeView | undefined, name: stri
 }
 
 /**
- * Something that is missing in a living node's answers. `isSaid`: the node has said the opposite; else it has said
- * nothing, or too long ago.
+ * Evidence that an online node's responses lack. `isContradicted`: the node reported the opposite; otherwise its
+ * response is absent or stale.
  */
 interface EvidenceGap {
   readonly text: string;
@@ -213,8 +213,8 @@ function gapsForStopped(
 }
 
 /**
- * Describes a copy whose details were not read. A healthy container's own state is not asked for in every run, and
- * the list is enough to tell people.
+ * Describes a copy whose details were not read. A healthy guest's status is not queried in every run, and the cluster's
+ * list is sufficient for a message.
  */
 function unreadDetailText(view: ClusterView, { node, vmid, type }: ProofInput['copy']): string {
   const listed = view.guests.find((g) => g.node === node && g.vmid === vmid);

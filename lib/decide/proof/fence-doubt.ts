@@ -1,4 +1,7 @@
-/** The proof for a silent node whose fence may belong to another machine: it says why, and how a person can settle it. Pure. */
+/**
+ * Amends the proof for an unreachable node whose fence may control another machine, with the reason for the doubt and
+ * how an operator can resolve it. Pure.
+ */
 import type { Proof } from '../../model/decision.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import { listed } from '../../util/text.ts';
@@ -6,7 +9,10 @@ import { confirmOffAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import type { ProofInput } from './evidence.ts';
 
-/** Returns the proof with that doubt, if there is one. `asksToConfirm`: its first way up is a confirmation for that node alone. */
+/**
+ * Adds the doubt, if any, to the proof. `asksToConfirm`: the first step to raise the proof is a confirmation for this
+ * node alone.
+ */
 export function withFenceDoubt(proof: Proof, input: ProofInput, asksToConfirm: boolean): Proof {
   const { copy, observation, inventory, state } = input;
   const { cluster, node } = copy;

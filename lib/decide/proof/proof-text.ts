@@ -1,4 +1,4 @@
-/** Says for people how sure a proof is. */
+/** Describes proofs for operators. */
 import type { Proof, ProofLevel } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { copyName } from '../copies/names.ts';
@@ -19,7 +19,7 @@ export function proofSummary(
   return `${copyName(other, seenFrom)} ${LEVEL_TEXT[level]}`;
 }
 
-/** For people: `CT 101 on pve1 is off (P3): node pve1 is silent, and http says off`. */
+/** The result with its evidence: `CT 101 on pve1 is off (P3): node pve1 is silent, and http says off`. */
 export function proofText(
   proof: Proof,
   other: Parameters<typeof copyName>[0],
@@ -29,7 +29,10 @@ export function proofText(
   return `${proofSummary(proof, other, seenFrom)}${withLevel ? ` (P${proof.level})` : ''}: ${proof.rests.join('; ')}`;
 }
 
-/** Describes a proof that is not enough, and names the inventory's key that demands more where the words leave that open. */
+/**
+ * Describes an insufficient proof. Where the text alone does not explain that, names the inventory key that requires
+ * more.
+ */
 export function insufficientProofText(
   proof: Proof,
   other: Parameters<typeof copyName>[0],

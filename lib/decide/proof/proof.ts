@@ -1,4 +1,4 @@
-/** Proves how sure it is that one copy is not running, with a truth table over the evidence. Pure. */
+/** Determines how certain it is that a copy is not running, with a truth table over the evidence. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -10,9 +10,9 @@ import { inspectNodeAdvice } from '../nodes/power-off-advice.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 
 /**
- * Corosync reports a node as gone after some eight seconds (PROXMOX.md, “A node dies”), and a switch that restarts
- * makes it report a healthy one. So its word alone counts only when this runner's own runs have seen the node silent
- * for this long.
+ * Corosync reports a node as offline after about eight seconds (PROXMOX.md, “A node dies”), and also does so for a
+ * healthy node while a switch restarts. Its report alone therefore counts only after this host's own runs have seen the
+ * node unreachable for this long.
  */
 export const MIN_OFFLINE_MS = 60_000;
 
@@ -28,10 +28,12 @@ interface Row {
 }
 
 /**
- * The truth table. The first row that fits decides; each has a test. P0 proves nothing. P1: the node is offline in a
- * quorate view of at least two other votes, and all of it is silent. P2: its living node says that the copy is
- * stopped for good. P3: a fence driver has read back "off" since the node fell silent and no other one says "on", or
- * a person has confirmed it.
+ * The truth table. The first matching row decides; each row has a test.
+ * - P0 (unknown): nothing is proven.
+ * - P1 (unreachable): the node is offline in a quorate view with at least two other votes, and nothing on it responds.
+ * - P2 (stopped): the copy's node is online, and reports that the copy is stopped and stays stopped.
+ * - P3 (fenced): a fence driver has read back "off" since the node stopped responding and no other reports "on", or an
+ *   operator has confirmed that the node is off.
  */
 export const TRUTH_TABLE: readonly Row[] = [
   {
@@ -96,7 +98,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     raise: ({ answering }) => [`find out what answers at ${answering?.probe ?? ''}`],
   },
   {
-    // A person's word doesn't help either: somebody may have switched the node on since.
+    // This also overrides a manual confirmation: the node may have been powered on since.
     row: "silent, but the node's own address answers a ping",
     level: 0,
     when: (e) => e.ping === true,
@@ -111,7 +113,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     raise: (e) => [`check the network between this host and ${e.node}`],
   },
   {
-    // A guest that answers outweighs everything but the word of a person who has been there.
+    // A responding guest overrides everything except an operator's confirmation.
     row: 'silent, but another container on it answers, and nobody has been there',
     level: 0,
     when: (e) => e.neighbour !== null && e.off?.driver !== 'manual',
@@ -232,8 +234,8 @@ export const TRUTH_TABLE: readonly Row[] = [
 ];
 
 /**
- * The lowest level that the inventory accepts. With `same-vmid` it is never less than P2: a node that is only cut off
- * would go on running a container whose config has been moved away, and nothing in the API would show it.
+ * The lowest level that the inventory accepts. With `same-vmid` it is at least P2: a node that is only partitioned
+ * would keep running a guest whose config has been moved away, and nothing in the API would show it.
  */
 export function requiredLevel({
   proof,
@@ -250,8 +252,8 @@ export function requiredLevel({
 }
 
 /**
- * Whether a proof is as good as the inventory demands. P2 is always enough, also where P3 is demanded: only a living
- * node gives it, and its own word is the best there can be then.
+ * Whether a proof meets the inventory's requirement. P2 is always sufficient, even where P3 is required: only an online
+ * node yields P2, and its own report is the best possible evidence in that case.
  */
 export function isProofSufficient(
   { level }: Pick<Proof, 'level'>,
@@ -260,7 +262,7 @@ export function isProofSufficient(
   return level >= Math.min(requiredLevel(demanded), 2);
 }
 
-/** The steps that would make a proof as good as the inventory demands. The first one always does; the others lead to P1 only. */
+/** The steps that would raise a proof to the required level. The first always suffices; the others only reach P1. */
 export function stepsToRaiseProof(
   { raise }: Pick<Proof, 'raise'>,
   demanded: Parameters<typeof requiredLevel>[0],
@@ -269,8 +271,8 @@ export function stepsToRaiseProof(
 }
 
 /**
- * Whether something speaks against the proof: the copy's own living node, its address, or a fence. If not, an answer
- * was only missing or too old, and asking again is worthwhile.
+ * Whether the copy's online node, its address or a fence contradicts the proof. If not, a response was only missing or
+ * stale, and a retry may succeed.
  */
 export function isContradicted(input: ProofInput): boolean {
   const e = evidenceOf(input);
@@ -289,7 +291,7 @@ export function isContradicted(input: ProofInput): boolean {
   );
 }
 
-/** Proves that `incarnation` is not running, with reads no older than ten seconds. */
+/** Computes the proof that `input.copy` is not running, from readings no older than ten seconds. */
 export function proofOf(input: ProofInput): Proof {
   const evidence = evidenceOf(input);
   const found = TRUTH_TABLE.find((row) => row.when(evidence));
@@ -306,7 +308,7 @@ function powerOffStep(e: Evidence): string {
   return inspectNodeAdvice(e.node, `make sure that ${e.node} is off, then ${confirmStep(e)}`);
 }
 
-/** The command with which a person says that a node is off. */
+/** The command with which an operator confirms that a node is off. */
 function confirmStep({ cluster, node, confirmable }: Evidence): string {
   const command = `type \`proxwarden fence confirm ${cluster}/${node}\``;
   return confirmable ? command : `add \`- manual\` to its fence in the inventory and ${command}`;

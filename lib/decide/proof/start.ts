@@ -1,6 +1,6 @@
 /**
- * Applies rule 1 right before a start, to fresh reads: every other copy is proven not to run, none of the container's
- * addresses answers, and no original can start by itself later. Pure.
+ * Applies rule 1 to fresh readings immediately before a start: every other copy is proven not to run, none of the
+ * guest's addresses responds, and no original can start automatically later. Pure.
  */
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
@@ -27,17 +27,16 @@ export interface PlannedStart {
   readonly guest: ProtectedGuest;
   /** The copy that is to be started. */
   readonly copy: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>;
-  /** The copy that it takes over from, as the journal knows it; null for a start in place. */
+  /** The copy being replaced, according to the journal; null for a start in place. */
   readonly from: Copy | null;
-  /** The old copy's node was silent at the decision. If that node is back, the old copy may still win. */
+  /** The old copy's node was unreachable at decision time. If it has recovered, the old copy may take precedence. */
   readonly fromSilent?: boolean;
   /**
-   * The copy ran right there until this very operation stopped it. If its address still answers, that is neither this
-   * copy nor another one (each of those has to be proven stopped), but a proxy, or another machine that has the
-   * address now.
+   * The copy ran on this node until this operation stopped it. A response from its address then comes neither from this
+   * copy nor from another (each must be proven stopped), but from a proxy or a machine that has taken the address.
    */
   readonly ranHere?: boolean;
-  /** Until this time (epoch ms) the copy was a standby, and nothing kept other runners from restoring a copy beside it. */
+  /** Until this time (epoch ms) the copy was a standby, so other ProxWarden hosts were free to restore another copy. */
   readonly takenAt?: number | undefined;
 }
 
@@ -47,9 +46,9 @@ export interface StartInput extends PlannedStart, Situation {}
 /** A reason against a start, as one clause. */
 export interface Objection {
   readonly text: string;
-  /** Nothing contradicts the start: an answer was only missing or too old, so ProxWarden asks again. */
+  /** Nothing contradicts the start: a response was only missing or stale, so ProxWarden retries. */
   readonly lacksEvidence: boolean;
-  /** The next step for a person. */
+  /** The operator's next step. */
   readonly next?: string | undefined;
   /** Only an autostart block is missing, and an operation can set it. */
   readonly blockable?: boolean;
@@ -60,7 +59,7 @@ export interface Objection {
 const definiteObjection = (text: string): Objection => ({ text, lacksEvidence: false });
 const missingEvidence = (text: string): Objection => ({ text, lacksEvidence: true });
 
-/** Everything that forbids the start, one clause each; empty: it may be asked for. */
+/** Everything that forbids the start, one clause each; empty: the start may be requested. */
 export function startProblems(input: StartInput): string[] {
   return startObjections(input).map(({ text }) => text);
 }
@@ -71,10 +70,10 @@ export function startObjections(input: StartInput): Objection[] {
   const view = observation.clusters[copy.cluster];
   if (view === undefined || view.via === null || !view.quorate)
     return [missingEvidence(`no node with quorum answers in cluster ${copy.cluster}`)];
-  // A runner that is restoring a copy looks again before its start, and finds ours.
+  // Another host that is still restoring a copy polls again before its start, and finds ours.
   const makers = input.takenAt !== undefined;
   const seen = copiesOf(guest, observation, state.containers[guest.name], { makers });
-  // Of the kept copies, only older ones have to be proven stopped. They never keep the original down.
+  // Of the kept copies, only older ones must be proven stopped. They never prevent the original from starting.
   const kept = seen.kept.filter(({ epoch }) => epoch < copy.epoch);
   // If its node responds, an unstarted copy is checked like any other: somebody may have started it.
   const isHarmless = (i: Copy): boolean =>
@@ -84,12 +83,10 @@ export function startObjections(input: StartInput): Objection[] {
   const others = [...allCopies(seen), ...kept].filter((i) => !isSameLocation(i, copy) && !isHarmless(i));
   // The views that the proofs use: that of the copy, and those where another copy is or could be.
   const views = viewsOf(guest, observation, state.containers[guest.name]);
-  // The original may be missing in the lists (its config was moved away), so the one that the journal names is
-  // checked all the same.
+  // The lists may omit the original (its config was moved away), so always check the copy that the journal names.
   if (from !== null && !others.some((i) => isSameLocation(i, from))) others.push(from);
   return [
-    // The reads have to be fresh even if no other copy has to be proven stopped: another runner may have made one
-    // since.
+    // Readings must be fresh even if there is no other copy to prove stopped: another host may have created one since.
     ...[...new Set([view, ...views])].flatMap(({ at }) =>
       isFresh(at, now) ? [] : [missingEvidence(`the reads are ${Math.round((now - at) / 1000)} s old`)],
     ),
@@ -130,13 +127,13 @@ export function startObjections(input: StartInput): Objection[] {
   ];
 }
 
-/** Another runner may start a copy this long after its last look. This includes some time for its clock and its call. */
+/** Another host may start a copy this long after its last poll, including a margin for its clock and its API call. */
 const RIVAL_MS = MAX_READ_AGE_MS + 2_000;
 
 /**
- * How long (ms) the start of a standby has to wait for a runner that has restored a copy of the same original. That
- * runner may have looked before our copy was there. After this time it has either started its copy, or finds ours and
- * gives way. 0: there is no such runner.
+ * How long (ms) a standby's start must wait for another ProxWarden host that has restored a copy of the same original.
+ * That host may have polled before our copy existed. After this time it has either started its copy, or will find ours
+ * and yield. 0: there is no such host.
  */
 export function rivalWaitMs(input: StartInput): number {
   const { takenAt, now } = input;
@@ -153,13 +150,13 @@ function rivalsOf({ guest, copy, from, takenAt, observation, state }: StartInput
   );
 }
 
-/** Clusters that can't be seen and may hold a later copy. */
+/** Describes unreachable clusters that may contain a newer copy. */
 export function hiddenClusterProblems({ guest, from, observation, state, now }: StartInput): string[] {
   const cached = state.containers[guest.name];
   return unreachableClusterProblems({ guest, observation, cached, current: from, now });
 }
 
-/** The probes that got an answer at the container's addresses. */
+/** The checks that got a response from the guest's addresses. */
 export function respondingProbes({
   guest,
   observation,
@@ -176,7 +173,7 @@ export function copyObjections({
   const view = observation.clusters[copy.cluster];
   if (view === undefined || view.via === null) return [];
   const node = view.nodes.find((n) => n.name === copy.node);
-  // A busy node is slow to answer; but if the cluster doesn't see the node either, it has died.
+  // A busy node is slow to respond, but a node that the cluster also reports as offline has failed.
   if (node?.online !== true) return [definiteObjection(`node ${copy.node} does not answer`)];
   if (node.apiAnswers !== true) return [missingEvidence(`node ${copy.node} does not answer`)];
   const detail = detailOf(view, copy);
@@ -223,8 +220,8 @@ function otherCopyObjections(
 }
 
 /**
- * Objections when the original is back. It wins until the copy's start has been asked for: its disks are newer than
- * any backup.
+ * Objects if the original's node has recovered. Until the copy's start has been requested, the original takes
+ * precedence: its disks are newer than any backup.
  */
 function originalReturnedProblems({ guest, from, fromSilent = false, observation }: StartInput): string[] {
   const view = from === null ? undefined : observation.clusters[from.cluster];
@@ -235,8 +232,8 @@ function originalReturnedProblems({ guest, from, fromSilent = false, observation
 }
 
 /**
- * Returns the observation as if a running copy had been stopped now. That copy may be the one that answers at its
- * addresses, so only their silence after the stop can count.
+ * Returns the observation as if a running copy had just been stopped. Responses from the guest's addresses may come
+ * from that copy, so only checks after the stop are meaningful.
  */
 export function asIfStopped(seen: Observation, { name }: ProtectedGuest, at: Copy): Observation {
   const view = seen.clusters[at.cluster];

@@ -1,6 +1,6 @@
 /**
- * Applies rule 1 across clusters: if a cluster can't be seen in which a container's copies may be, it could hold a
- * later copy that another runner has made. Pure.
+ * Applies rule 1 across clusters: an unreachable cluster that can host a guest's copies may contain a newer copy,
+ * created by another ProxWarden host. Pure.
  */
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
@@ -16,12 +16,12 @@ export interface UnreachableClustersInput {
   readonly guest: ProtectedGuest;
   readonly observation: Observation;
   readonly cached: GuestState | undefined;
-  /** The current copy. If it is on a stand-alone node, the proof of that copy judges the node. */
+  /** The current copy. If it is on a stand-alone node, that copy's proof covers the node. */
   readonly current: Copy | null;
   readonly now: number;
 }
 
-/** Clusters that are not seen, unless all their nodes are read to be off. */
+/** The unreachable clusters, except those whose nodes all read "off". */
 function unreachableClusters({
   guest,
   observation,
@@ -57,7 +57,7 @@ export function unreachableClusterProblems(input: UnreachableClustersInput): str
   );
 }
 
-/** The same as a gate; null: the container's copies can only be in one cluster. */
+/** The same as a gate; null: the guest's copies can only be in one cluster. */
 export function clusterVisibilityGate(
   input: UnreachableClustersInput & { readonly inventory: Pick<Inventory, 'clusters'> },
 ): Gate | null {
