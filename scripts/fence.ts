@@ -32,6 +32,11 @@ export const fence = defineCommand({
         default: false,
         describe: 'on: even if the node would get quorum alone with outdated configs',
       })
+      .option('keep-power', {
+        type: 'boolean',
+        default: false,
+        describe: 'on: for repairs; do not cut the power again if a node of a pair would start old copies',
+      })
       .example('$0 fence status', 'what every configured driver reads')
       .example('$0 fence test pve1', 'would its fences work? Switches nothing')
       .example('$0 fence confirm pve1', 'confirm that pve1 is off and will stay off')

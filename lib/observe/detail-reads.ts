@@ -86,10 +86,11 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       identity === null ||
       identity.vmid !== current?.vmid ||
       // The container's onboot has to be known as it was right before its node died.
-      guest.failover.autostart === 'proxwarden';
+      guest.failover.autostart === 'proxwarden' ||
+      record.onbootBefore !== undefined;
     if (!unknown && current !== null && now - identity.readAt > IDENTITY_STALE_MS)
       addTo(stale, current.cluster, { ...current, readAt: identity.readAt });
-    const useCached = input.useCachedCopies === true && !trouble;
+    const useCached = input.useCachedCopies === true && !trouble && record.onbootBefore === undefined;
     const isKnown = (cluster: string, ref: GuestView): boolean => {
       const view = observation.clusters[cluster];
       if (!useCached || view === undefined) return false;

@@ -70,6 +70,10 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
   [/^\/nodes\/[^/]+\/qemu\/\d+\/config$/, (data) => configFromReply(schemas.ConfigReply.parse(data))],
   [/^\/nodes\/[^/]+\/(?:lxc|qemu)\/\d+\/snapshot$/, (data) => inspect.SnapshotsReply.parse(data)],
   [/^\/nodes\/[^/]+\/storage\/[^/]+\/status$/, (data) => schemas.StorageStatusReply.parse(data)],
+  [
+    /^\/nodes\/[^/]+\/config$/,
+    (data) => assert(inspect.NodeConfigReply.parse(data)['startall-onboot-delay'] >= 0),
+  ],
   [/^\/access\/permissions$/, (data) => schemas.PermissionsReply.parse(data)],
   [/^\/access\/users$/, (data) => inspect.UsersReply.parse(data)],
   [/^\/access\/acl$/, (data) => assert(AclReply.parse(data).some(({ propagate }) => !propagate))],

@@ -308,7 +308,15 @@ test('rule 5, limited blast: only `fence on NODE` and `rehearse NODE`, typed by 
       'lib/fence/driver.ts',
     ].toSorted(),
   );
-  assert.deepEqual(sourcesWith('fence/manual-power.ts'), [rehearsal, 'lib/cli/commands/fence.ts'].toSorted());
+  assert.deepEqual(
+    sourcesWith('fence/manual-power.ts'),
+    [rehearsal, 'lib/act/run/watch-boot.ts', 'lib/cli/commands/fence.ts'].toSorted(),
+  );
+  assert.deepEqual(
+    sourcesWith('watch-boot.ts'),
+    ['lib/cli/commands/fence.ts'],
+    'only it may cut the power again',
+  );
   assert.deepEqual(sourcesWith('runFence'), ['lib/cli/commands/fence.ts', 'scripts/fence.ts'].toSorted());
   assert.deepEqual(sourcesWith('act/rehearse.ts'), [command]);
   assert.deepEqual(sourcesWith('cli/rehearse.ts'), ['scripts/rehearse.ts']);

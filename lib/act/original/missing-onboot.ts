@@ -1,5 +1,7 @@
 /** Gives a container the onboot that it had before a failover which did not get as far as giving it back. */
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { onbootReturnObstacle } from '../../decide/copies/onboot-return.ts';
+import type { Copy } from '../../model/decision.ts';
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Copies } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -24,15 +26,21 @@ export function missingOnbootFinding(
 ): ReconcileFinding | null {
   if (record?.onbootOwed !== true || record.error !== null) return null;
   if (current === null || pending.length > 0 || problems.length > 0) return null;
-  const { cluster, node } = current;
   const detail = detailOfCopy(observation, current);
   if (detail?.status !== 'running' || detail.onboot || detail.lock !== null) return null;
   // leftovers.ts puts such a copy back as a whole.
   if (detail.tags.includes(RETIRED_TAG)) return null;
   const key = copyName(current, guest.cluster);
+  const text = `${key} has onboot=0, and had onboot=1 before it was last moved: it gets onboot=1 back`;
+  return restoreOnbootFinding(guest, current, text);
+}
+
+function restoreOnbootFinding(guest: ProtectedGuest, current: Copy, text: string): ReconcileFinding {
+  const { cluster, node } = current;
+  const key = copyName(current, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} has onboot=0, and had onboot=1 before it was last moved: it gets onboot=1 back`,
+    text,
     act: (context) =>
       runReconcileOperation(context, guest, `give ${key} its onboot back`, () => [
         {
@@ -44,5 +52,31 @@ export function missingOnbootFinding(
           },
         },
       ]),
+  };
+}
+
+/** The same for a guest whose entry no longer has `autostart: proxwarden`. If its old onboot is not known, an operator decides. */
+export function withheldOnbootFinding(
+  record: GuestState | undefined,
+  guest: ProtectedGuest,
+  copies: Copies,
+  observation: Observation,
+): ReconcileFinding | null {
+  const { current } = copies;
+  if (record?.onbootBefore === undefined || guest.failover.autostart === 'proxwarden' || current === null)
+    return null;
+  const detail = detailOfCopy(observation, current);
+  if (detail === undefined || detail.onboot || detail.lock !== null) return null;
+  const key = copyName(current, guest.cluster);
+  const what = `${key} still has onboot=0 from autostart: proxwarden, so nothing starts it after a boot`;
+  const obstacle = onbootReturnObstacle(guest, copies, observation, record);
+  if (obstacle !== null)
+    return { container: guest.name, text: `${what}; it stays off while ${obstacle}`, act: null, later: true };
+  if (record.onbootBefore === 'on')
+    return restoreOnbootFinding(guest, current, `${what}; it gets onboot=1 back`);
+  return {
+    container: guest.name,
+    text: `${what}. Its earlier value is not known. To turn it on, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}; to leave it off, run \`proxwarden ack ${guest.name}\``,
+    act: null,
   };
 }

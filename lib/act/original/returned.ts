@@ -11,6 +11,8 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { ActContext } from '../operation/context.ts';
 import { armedNodes, disarmWatchdog } from '../fence/disarm-watchdog.ts';
+import { FailedError } from '../../util/errors.ts';
+import { removeBackupLock, staleLockFinding } from './backup-lock.ts';
 import { removeGuard } from './ha-guard.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runReconcileOperation } from '../operation/reconcile-operation.ts';
@@ -25,11 +27,33 @@ import { runsWithoutConfig } from '../../decide/copies/outdated-view.ts';
 const POLL_INTERVAL_MS = 1_000;
 const STARTING_MS = 30_000;
 
+/** The finding about an older copy, including what an interrupted backup has left on it. */
+export function olderCopyFinding(
+  context: Pick<ActContext, 'inventory'>,
+  guest: ProtectedGuest,
+  copies: Copies,
+  old: Copy,
+  observation: Observation,
+): ReconcileFinding | null {
+  const locked = staleLockFinding(context, guest, old, observation);
+  const canFix = locked?.act != null;
+  // `startall` lifts the lock and starts the copy, and a stand-alone node has no autostart block. So this can't wait for the
+  // next run, nor for the end of a pause.
+  const view = observation.clusters[old.cluster];
+  const detail = detailOf(view, old);
+  const unlock = canFix && view?.standalone === true && detail?.onboot === true && detail.lock !== null;
+  const back = !canFix || unlock ? returnedCopyFinding(guest, copies, old, observation, { unlock }) : null;
+  // The QEMU that a backup leaves of a virtual machine may hold all its memory.
+  return back ?? (canFix || old.type === 'qemu' ? locked : null);
+}
+
+/** `unlock`: a root shell removes the lock of an interrupted backup first. */
 export function returnedCopyFinding(
   guest: ProtectedGuest,
   { current }: Copies,
   old: Copy,
   observation: Observation,
+  { unlock = false }: { readonly unlock?: boolean } = {},
 ): ReconcileFinding | null {
   const view = observation.clusters[old.cluster];
   const detail = detailOf(view, old);
@@ -53,7 +77,7 @@ export function returnedCopyFinding(
       act: null,
     };
   // The API can neither stop nor change a locked guest, nor remove the lock.
-  if (detail.lock !== null)
+  if (detail.lock !== null && !unlock)
     return {
       container: guest.name,
       text: `${what}, it is ${detail.status ?? 'of unknown state'} and locked (${detail.lock}): on ${old.node}, \`${guestCommand(old, 'unlock')}\`, then it is kept down`,
@@ -61,11 +85,12 @@ export function returnedCopyFinding(
     };
   return {
     container: guest.name,
-    text: `${what}: ${todo.join(', ')}`,
+    text: `${what}: ${[...(unlock ? ['it is unlocked'] : []), ...todo].join(', ')}`,
     // A start of a guarded container turns into a request to the HA manager, which then keeps the container running
     // (PROXMOX.md, “Keep a dead node’s container from starting”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
-    act: (context) => keepStopped(context, guest, old, current),
+    act: (context) =>
+      keepStopped(context, guest, { old, current, unlock, isRunning: detail.status === 'running' }),
     neverTwo: true,
   };
 }
@@ -87,13 +112,24 @@ function requiredActions(detail: GuestDetail, guard: GuardParts | null): string[
 async function keepStopped(
   context: ActContext,
   guest: ProtectedGuest,
-  old: Copy,
-  current: Copy,
+  { old, current, unlock, isRunning }: { old: Copy; current: Copy; unlock: boolean; isRunning: boolean },
 ): Promise<boolean> {
   const { cluster } = old;
   const closes = context.inventory.clusters[cluster]?.lowerVotes !== undefined;
+  const isPaired = context.inventory.clusters[cluster]?.pair !== undefined;
+  if (isPaired && isRunning)
+    context.reporter.report({
+      kind: 'note',
+      level: 'warn',
+      container: guest.name,
+      title: `${guest.name} is running twice`,
+      urgent: true,
+      text: `${copyName(old, guest.cluster)} started beside ${copyName(current, guest.cluster)} (split-brain), and is being stopped. Data that clients wrote to it is not in the current copy.`,
+    });
   return runReconcileOperation(context, guest, `keep ${copyName(old, guest.cluster)} down`, () => [
+    ...(unlock ? [{ name: 'unlock', run: (c: OperationContext) => removeBackupLock(c, old) }] : []),
     ...keepStoppedSteps(old, current),
+    ...(isPaired ? [{ name: 'read back', run: (c: OperationContext) => assertOnbootOff(c, old) }] : []),
     ...(closes ? [{ name: 'watchdog', run: (c: OperationContext) => disarmNodeWatchdog(c, old) }] : []),
   ]);
 }
@@ -148,6 +184,14 @@ async function markRetired(context: OperationContext, old: Copy, current: Copy):
     `superseded by ${copyName(current, old.cluster)} (${current.operation ?? 'another run'}); it must not be started.`,
   );
   return `${guestLabel(old)} on ${old.node} has onboot=0`;
+}
+
+/** In a pair, nothing but its onboot keeps an original stopped once its plug is on. */
+async function assertOnbootOff(context: OperationContext, old: Copy): Promise<string> {
+  const api = await quorateApi(context, old.cluster);
+  const { onboot } = await api.guestDetail(old.node, old.vmid, { signal: context.signal, statusMs: 0 });
+  if (onboot) throw new FailedError(`${guestLabel(old)} on ${old.node} still has onboot=1`);
+  return `${old.node} reports onboot=0`;
 }
 
 /**

@@ -2,7 +2,7 @@
 import { checkedAddresses } from '../../decide/canaries.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
-import { detailOf, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy, diskUsedBy, memoryUsedBy } from '../../model/cluster/guest-lookup.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
@@ -27,13 +27,31 @@ export function cacheCopyFacts(
     const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
     return { ...before, onbootOwed, ...(saved === undefined ? {} : { savedConfig: saved }) };
   }
-  const record = dropDeletedAttempts(withCurrentCopyFacts(before, assessment, observation), observation);
+  const { onbootBefore: _, ...record } = dropDeletedAttempts(
+    withCurrentCopyFacts(before, assessment, observation),
+    observation,
+  );
+  const onbootBefore = onbootBeforeOf(before, assessment, observation);
   return {
     ...record,
+    ...(onbootBefore === undefined ? {} : { onbootBefore }),
     onbootOff: cacheOnboot(record, assessment, observation),
     resting: cacheStoppedCopies(record, assessment, observation),
     running: cacheRunningCopy(record, assessment, observation),
   };
+}
+
+/** A run stores this before it turns the onboot off. */
+function onbootBeforeOf(
+  { onbootBefore }: GuestState,
+  { guest, copies: { current } }: Assessment,
+  observation: Observation,
+): GuestState['onbootBefore'] {
+  const onboot = current === null ? undefined : detailOfCopy(observation, current)?.onboot;
+  if (onboot === undefined) return onbootBefore;
+  if (guest.mode === 'protect' && guest.failover.autostart === 'proxwarden')
+    return onboot ? 'on' : (onbootBefore ?? 'unknown');
+  return onboot ? undefined : onbootBefore;
 }
 
 /** Records which nodes lack the config of each current copy. Call it before the nodes of this observation are noted as seen. */

@@ -25,7 +25,7 @@ import type { State } from '../../model/state/state.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ActContext } from '../operation/context.ts';
 import { staleLockFinding } from '../original/backup-lock.ts';
-import { missingOnbootFinding } from '../original/missing-onboot.ts';
+import { missingOnbootFinding, withheldOnbootFinding } from '../original/missing-onboot.ts';
 import { copiesThatMayTakeOver, keptStoppedFinding } from '../original/unreachable-partial-copy.ts';
 import { reusableCopyFinding } from '../original/reusable-copy.ts';
 import {
@@ -37,7 +37,7 @@ import {
 } from '../original/leftovers.ts';
 import { migrationFindings } from '../original/migrated.ts';
 import { orphanFinding } from '../original/orphans.ts';
-import { returnedCopyFinding } from '../original/returned.ts';
+import { olderCopyFinding, returnedCopyFinding } from '../original/returned.ts';
 import type { ReconcileFinding } from '../original/finding.ts';
 import { outdatedGate } from '../../decide/copies/outdated-view.ts';
 
@@ -67,10 +67,7 @@ export function reconcileFindings(
       return isAttempt(old, state.containers[guest.name]) && !isComplete;
     });
     for (const old of copies.superseded.filter((copy) => !remains.includes(copy))) {
-      const locked = staleLockFinding(context, guest, old, observation);
-      const back = locked?.act == null ? returnedCopyFinding(guest, copies, old, observation) : null;
-      // The QEMU that a backup leaves of a virtual machine may hold all its memory.
-      const finding = back ?? (locked?.act != null || old.type === 'qemu' ? locked : null);
+      const finding = olderCopyFinding(context, guest, copies, old, observation);
       if (finding !== null) found.push(finding);
     }
     if (op !== undefined) continue;
@@ -103,7 +100,9 @@ export function reconcileFindings(
     if (marked !== null) found.push(marked);
     const onboot = unwantedOnbootFinding(guest, copies, observation);
     if (onboot !== null) found.push(onboot);
-    const missingOnboot = missingOnbootFinding(state.containers[guest.name], guest, copies, observation);
+    const missingOnboot =
+      missingOnbootFinding(state.containers[guest.name], guest, copies, observation) ??
+      withheldOnbootFinding(state.containers[guest.name], guest, copies, observation);
     if (missingOnboot !== null) found.push(missingOnboot);
     found.push(...migrationFindings(guest, observation));
     for (const problem of copies.problems) found.push({ container: guest.name, text: problem, act: null });

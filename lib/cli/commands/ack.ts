@@ -56,6 +56,8 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
         lastFailoverAt: record.error === null ? record.lastFailoverAt : null,
         autoFailovers: [],
         restartedAt: null,
+        // The operator leaves the onboot off.
+        onbootBefore: record.onbootBefore === 'on' ? 'on' : undefined,
         // The person has looked at the container, so the last backup from before the outage is not needed any more.
         ...(record.kept !== undefined && record.verdict?.kind === 'healthy'
           ? { kept: record.kept.map((backup) => ({ ...backup, released: true as const })) }

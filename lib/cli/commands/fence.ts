@@ -2,6 +2,7 @@
 import { powerOffManually, powerOnManually } from '../../act/fence/manual-power.ts';
 import { fenceRows, type FenceRow } from '../../act/fence/overview.ts';
 import { resolveNode, confirmNodeOff, confirmationText, type NodeRef } from '../../act/fence/confirm.ts';
+import { planBootWatch, watchBoot } from '../../act/run/watch-boot.ts';
 import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
 import { operatorName } from '../user-name.ts';
@@ -19,6 +20,7 @@ interface FenceArgs extends CommonArgs {
   readonly with: string | undefined;
   readonly despitePower: boolean;
   readonly force: boolean;
+  readonly keepPower: boolean;
 }
 
 export async function runFence(args: FenceArgs, invocation: Invocation): Promise<ExitCode> {
@@ -37,7 +39,10 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
       });
     if (action === 'confirm') return await confirm(session, place, args);
     const wanted = { place, yes: args.yes, driver: args.with, dryRun: args.dryRun, force: args.force };
-    const text = await (action === 'off' ? powerOffManually : powerOnManually)(session, wanted);
+    const watch =
+      action === 'on' && !args.dryRun ? await planBootWatch(session, place, args.keepPower) : null;
+    const switched = await (action === 'off' ? powerOffManually : powerOnManually)(session, wanted);
+    const text = watch === null ? switched : await watchBoot(session, watch);
     printOut(invocation.io, args.json ? toJson({ ...place, action, text }, 0) : text);
     return EXIT.ok;
   } finally {

@@ -111,6 +111,8 @@ export const GuestState = z.object({
   kept: z.array(PreOutageBackup).optional(),
   /** The container had onboot=1 before a failover, and has not been seen with it since. */
   onbootOwed: z.boolean().default(false),
+  /** The onboot before `autostart: proxwarden` turned it off, until it is on again. `unknown`: it was never seen on. */
+  onbootBefore: z.enum(['on', 'unknown']).optional(),
   /** Facts about the current incarnation, read from its config while its node answered. */
   identity: z
     .object({

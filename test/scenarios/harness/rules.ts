@@ -249,7 +249,7 @@ export class Rules {
     for (const [name, lab] of this.#labs.named)
       for (const copy of this.#serving(lab.running())) {
         const before = seen.get(copy.mac);
-        if (before !== undefined && before !== name)
+        if (before !== undefined && before !== name && !this.twoExpected)
           this.#break(`1: two copies of ${copy.hostname} run together, in ${before} and in ${name}`);
         seen.set(copy.mac, name);
       }

@@ -133,3 +133,4 @@
 'warning of leave test pool': standby-stays-in-pool
 'notes: superseded by VM * on cellar/pve* (*); it must not be started.': standalone-vm-dies
 'rehearsal: remove backups in cellar': pair-rehearsed
+'reconcile: read back': pair-fence-on

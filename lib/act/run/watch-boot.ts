@@ -1,0 +1,220 @@
+/**
+ * Watches the boot of a pair's node after `fence on`. Its failed-over originals still have onboot=1, and only the node's start
+ * delay leaves time to turn that off. If that fails, the power is cut again before `startall` begins. No run uses this (rule 5).
+ */
+import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { pingNode } from '../../observe/node-ping.ts';
+import type { PveApi } from '../../pve/api.ts';
+import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { listed } from '../../util/text.ts';
+import { formatDuration } from '../../util/units.ts';
+import { hostIn } from '../../util/url.ts';
+import type { ActContext } from '../operation/context.ts';
+import { observeGuestsFresh } from '../operation/observe-fresh.ts';
+import type { ReconcileFinding } from '../original/finding.ts';
+import { olderCopyFinding } from '../original/returned.ts';
+import { reconcile } from './reconcile.ts';
+import { powerOffManually } from '../fence/manual-power.ts';
+import { fenceRows } from '../fence/overview.ts';
+
+const POLL_MS = 2_000;
+/** After a failed attempt, each of which leaves a journal. */
+const RETRY_MS = 10_000;
+/** The delay begins after the node's network is up. The rest of it is the time for the last poll and the plug. */
+const CUT_AFTER_MS = ONBOOT_DELAY_SECONDS * 1000 - 25_000;
+/** Covers a long self-test and a file system check. */
+const WATCH_MS = 15 * 60_000;
+/** A node reports its boot time to within two seconds. */
+const BOOT_TIME_ERROR_MS = 2_000;
+
+export interface BootWatch {
+  readonly place: Target;
+  readonly api: PveApi;
+  /** The guests that may have an older copy on the node. */
+  readonly guests: readonly ProtectedGuest[];
+  readonly mayCut: boolean;
+}
+
+/** An older copy that runs, may start, or could not be read. */
+interface ExposedCopy {
+  readonly copy: Copy;
+  /** It has a lock that ProxWarden can't remove. */
+  readonly isStuck: boolean;
+  readonly finding: ReconcileFinding | null;
+}
+
+/** Call it before the node gets power. Null: the node is in no pair, or no guest has left it. */
+export async function planBootWatch(
+  context: ActContext,
+  place: Target,
+  keepPower: boolean,
+): Promise<BootWatch | null> {
+  const { inventory, apis, state } = context;
+  const { cluster } = place;
+  const api = apis.get(cluster);
+  if (api === undefined || inventory.clusters[cluster]?.pair === undefined) return null;
+  const records = state.read().containers;
+  const guests = Object.values(inventory.guests).filter((guest) => {
+    const record = records[guest.name];
+    const hasLeft = record?.current != null && record.current.epoch > 0 && record.current.cluster !== cluster;
+    return guest.mode === 'protect' && hasLeft && clustersOf(guest, record).includes(cluster);
+  });
+  if (guests.length === 0) return null;
+  // A node that already has power may have been running its guests for days.
+  const wasOff = (await fenceRows(context, [place])).some((row) => row.switches && row.power === 'off');
+  return { place, api, guests, mayCut: wasOff && !keepPower };
+}
+
+/**
+ * Returns once no older copy on the node runs or can start. Throws BlockedError after it has cut the power, and FailedError if
+ * the copies are still exposed when the time is up.
+ */
+export async function watchBoot(context: ActContext, watch: BootWatch): Promise<string> {
+  const { runtime, signal } = context;
+  const { clock } = runtime;
+  const { place, api, mayCut } = watch;
+  const names = listed(watch.guests.map(({ name }) => name));
+  const cutText = `; if that fails before ${place.node} starts its guests, its power is cut again (--keep-power prevents that)`;
+  note(
+    context,
+    `waiting for ${place.node} to boot, to set onboot=0 on the old copies of ${names}${mayCut ? cutText : ''}`,
+  );
+  const begun = clock.now();
+  let offNetworkAt = begun;
+  let hasStartedGuests = false;
+  let exposed: readonly ExposedCopy[] | null = null;
+  for (;;) {
+    const polledAt = clock.now();
+    const [endpoint = ''] = api.endpoints;
+    const { ok } = await api.endpointView(endpoint, { signal });
+    let isPending = false;
+    if (ok) {
+      const wasStuck = exposed?.some(({ isStuck }) => isStuck) === true;
+      exposed = await stopOlderCopies(context, watch);
+      const startall = await readStartall(context, watch);
+      isPending = startall === 'pending';
+      hasStartedGuests ||= startall === 'running' || startall === 'ended';
+      // A running startall has made its list, and starts a guest whose onboot has been turned off since.
+      if (exposed?.length === 0 && (startall === 'pending' || startall === 'ended'))
+        return `${place.node} is online, and the old copies of ${names} are stopped with onboot=0`;
+      const isStuck = exposed?.some((copy) => copy.isStuck) === true;
+      if (isStuck && mayCut && isPending) throw await cutPower(context, watch, exposed);
+      if (isStuck && !wasStuck)
+        note(context, `${problemText(place, exposed)}: ${consoleSteps(place, exposed)}`);
+    } else if ((await pingNode(runtime, hostIn(endpoint), signal)) !== true) offNetworkAt = polledAt;
+    const sinceOnNetwork = clock.now() - offNetworkAt;
+    const isDelayEnding =
+      sinceOnNetwork >= CUT_AFTER_MS && (isPending || sinceOnNetwork < ONBOOT_DELAY_SECONDS * 1000);
+    if (mayCut && !hasStartedGuests && isDelayEnding && exposed?.length !== 0)
+      throw await cutPower(context, watch, exposed);
+    if (clock.now() - begun >= WATCH_MS)
+      throw new FailedError(
+        `${place.node} has had power for ${formatDuration(WATCH_MS)}, and may start the old copies of ${names}: ${problemText(place, exposed)}`,
+        {
+          hint: `${consoleSteps(place, exposed)}; or run \`proxwarden fence off ${place.node} --yes ${place.node}\``,
+        },
+      );
+    await clock.sleep(
+      exposed?.some(({ finding }) => finding?.act != null) === true ? RETRY_MS : POLL_MS,
+      signal,
+    );
+  }
+}
+
+/** Does what a run would do for the older copies on the node. Returns those that are still exposed; null: not readable. */
+async function stopOlderCopies(context: ActContext, watch: BootWatch): Promise<ExposedCopy[] | null> {
+  const before = await readExposedCopies(context, watch);
+  const findings = (before ?? []).flatMap(({ finding }) => (finding?.act == null ? [] : [finding]));
+  if (findings.length === 0) return before;
+  await reconcile(context, findings);
+  return readExposedCopies(context, watch);
+}
+
+async function readExposedCopies(
+  context: ActContext,
+  { place, guests }: BootWatch,
+): Promise<ExposedCopy[] | null> {
+  const observation = await observeGuestsFresh(context, guests, { services: false, backups: false });
+  const view = observation.clusters[place.cluster];
+  if (!apiResponds(view, place.node)) return null;
+  const records = context.state.read().containers;
+  return guests.flatMap((guest) => {
+    const copies = copiesOf(guest, observation, records[guest.name]);
+    return copies.superseded.flatMap((copy): ExposedCopy[] => {
+      const detail = detailOfCopy(observation, copy);
+      if (copy.cluster !== place.cluster || (detail?.onboot === false && detail.status === 'stopped'))
+        return [];
+      const finding = olderCopyFinding(context, guest, copies, copy, observation);
+      const isLeftLocked = view?.backupLocks?.some(({ vmid, cut }) => vmid === copy.vmid && cut) === true;
+      return [{ copy, finding, isStuck: isLeftLocked && finding?.act == null }];
+    });
+  });
+}
+
+/** The state of this boot's `startall`. */
+async function readStartall(
+  { signal }: ActContext,
+  { api, place: { node } }: BootWatch,
+): Promise<'pending' | 'running' | 'ended' | 'unknown'> {
+  try {
+    const bootedAt = await api.inspect.bootedAt(node, { signal });
+    const tasks = (await api.nodePowerTasks(node, { signal })).filter(
+      ({ type, startedAt }) => type === 'startall' && startedAt >= bootedAt - BOOT_TIME_ERROR_MS,
+    );
+    if (tasks.length === 0) return 'pending';
+    return tasks.some(({ endedAt }) => endedAt === null) ? 'running' : 'ended';
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, signal);
+    return 'unknown';
+  }
+}
+
+/** Returns the error that ends the command. Throws FailedError if the node can't be powered off. */
+async function cutPower(
+  context: ActContext,
+  { place }: BootWatch,
+  exposed: readonly ExposedCopy[] | null,
+): Promise<BlockedError> {
+  const { node } = place;
+  const problem = problemText(place, exposed);
+  note(context, `cutting the power of ${node} before it starts its guests: ${problem}`);
+  await powerOffManually(context, { place, yes: node, driver: undefined, dryRun: false });
+  return new BlockedError(`${node} is off again, since it would have started old copies: ${problem}`, {
+    hint: `unplug its network cable and run \`proxwarden fence on ${node} --yes ${node} --keep-power\`; ${consoleSteps(place, exposed)}; then reconnect the cable`,
+  });
+}
+
+function problemText({ node }: Target, exposed: readonly ExposedCopy[] | null): string {
+  if (exposed === null) return `the API of ${node} does not respond`;
+  if (exposed.length === 0)
+    return `the tasks of ${node} do not show that it has finished starting its guests`;
+  return exposed
+    .map(({ copy, isStuck }) =>
+      isStuck
+        ? `${guestLabel(copy)} is locked by an interrupted backup, and a token can't unlock it`
+        : `${guestLabel(copy)} could not be set to onboot=0 and stopped`,
+    )
+    .join('; ');
+}
+
+function consoleSteps({ node }: Target, exposed: readonly ExposedCopy[] | null): string {
+  if (exposed === null || exposed.length === 0)
+    return `at the console of ${node}, stop the failed-over guests and set onboot=0 on them`;
+  const commands = exposed.flatMap(({ copy }) => [
+    guestCommand(copy, 'unlock'),
+    guestCommand(copy, 'set', '--onboot 0'),
+    guestCommand(copy, 'stop'),
+  ]);
+  return `at the console of ${node}, run \`${commands.join('; ')}\``;
+}
+
+function note({ reporter }: ActContext, text: string): void {
+  reporter.report({ kind: 'note', level: 'warn', container: null, text });
+}

@@ -1,0 +1,22 @@
+- cron 2
+- expect onboot 101@pve1 off
+- wait 20s
+- kill pve1
+- cron 3
+- run fence confirm attic/pve1
+- cron
+- expect running web on pve2
+- inventory without-key.yaml
+- cron
+- expect onboot 101@pve2 off
+- revive pve1
+- wait 40s
+- cron 2
+- expect onboot 101@pve2 on
+- expect onboot 101@pve1 off
+- expect onboot 102@pve2 off
+- expect exit 4
+- run ack db
+- cron
+- expect exit 0
+- expect onboot 102@pve2 off

@@ -1,0 +1,15 @@
+- cron
+- wait 20s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- always /PUT .nodes.pve1.lxc.101.config/ answers 500 no space left on device
+- run fence on pve1 --yes pve1
+- expect exit 4
+- expect power pve1 off
+- wait 5m
+- expect running web on pve2
+- no faults
+- run fence on pve1 --yes pve1 --keep-power
+- expect exit 0
+- expect onboot 101@pve1 off

@@ -1,0 +1,11 @@
+- cron
+- wait 20s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- run fence on pve1 --yes pve1
+- expect exit 0
+- expect onboot 101@pve1 off
+- wait 3m
+- expect running web on pve2
+- expect power pve1 on

@@ -1,0 +1,12 @@
+- cron
+- wait 20s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- run pause --reason repairs
+- plug pve1 on
+- wait 40s
+- cron
+- expect onboot 101@pve1 off
+- wait 3m
+- expect running web on pve2

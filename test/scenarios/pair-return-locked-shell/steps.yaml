@@ -1,0 +1,15 @@
+- cron
+- wait 20s
+- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=stop
+- wait 1s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- run pause --reason repairs
+- plug pve1 on
+- wait 40s
+- expect lock of 101 backup
+- cron
+- expect onboot 101@pve1 off
+- wait 3m
+- expect running web on pve2

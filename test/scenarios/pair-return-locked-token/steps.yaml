@@ -1,0 +1,20 @@
+- cron
+- wait 20s
+- api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=stop
+- wait 1s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- run fence on pve1 --yes pve1
+- expect exit 4
+- expect said /pct unlock 101; pct set 101 --onboot 0/
+- expect power pve1 off
+- wait 5m
+- expect running web on pve2
+- 'in 110s: unlock 101 by hand'
+- run fence on pve1 --yes pve1 --keep-power
+- expect exit 0
+- expect power pve1 on
+- expect onboot 101@pve1 off
+- wait 3m
+- expect running web on pve2

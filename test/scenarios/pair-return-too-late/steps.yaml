@@ -1,0 +1,14 @@
+- cron
+- wait 20s
+- plug pve1 off
+- cron 4
+- expect running web on pve2
+- two copies may run
+- plug pve1 on
+- wait 4m
+- expect running web on pve1 pve2
+- cron
+- expect said /split-brain/
+- expect running web on pve2
+- expect onboot 101@pve1 off
+- expect power pve1 on
