@@ -95,6 +95,11 @@ export const init = defineCommand({
         default: false,
         describe: 'install the boot hold through the root shell, or print its command, and do nothing else',
       })
+      .option('pair', {
+        choices: ['automatic', 'manual'] as const,
+        describe:
+          'set up two stand-alone nodes, and do nothing else. automatic: with plugs; delays each boot by 120 s, and accepts the risk unseen-power-on. manual: turns onboot off',
+      })
       .option('print', {
         type: 'boolean',
         default: false,

@@ -9,7 +9,7 @@ export const uninstall = defineCommand({
       .option('cluster', {
         type: 'string',
         describe:
-          'instead, take away what `init` has made in this cluster: user, token, roles, pool, boot hold',
+          'instead, take away what `init` has made in this cluster: user, token, roles, pool, boot hold, start delay',
       })
       .option('password-file', {
         type: 'string',

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { init } from '../../lib/features/setup/cli/init/init.ts';
+import { offerPairSetup, setUpPair } from '../../lib/features/setup/cli/init/pair.ts';
 import { loadInventory } from '../../lib/inventory/load.ts';
 import { inProcess } from '../e2e/in-process.ts';
 import { told } from '../e2e/stage.ts';
@@ -45,11 +46,23 @@ test('a second stand-alone node and the first one may take each other’s guests
   assert.deepEqual([guests['web']?.mode, places('web')], ['protect', ['pve2/pve2', 'pve1/pve1']]);
   assert.deepEqual([guests['db']?.mode, places('db')], ['protect', ['pve1/pve1', 'pve2/pve2']]);
   assert.deepEqual([places('vm-pve1'), places('vm-pve2')], [places('web'), places('db')]);
-  assert.equal(guests['web']?.failover.autostart, 'proxwarden');
+  assert.equal(guests['web']?.failover.autostart, 'pve');
   assert.equal(
     readFileSync(first.file, 'utf8'),
     first.text.replaceAll('mode: observe', 'nodes: [ pve2/pve2, pve1 ]'),
   );
+
+  const autostarts = () =>
+    ['web', 'db'].map((name) => loadInventory(dir, { env: {} }).guests[name]?.failover.autostart);
+  const unasked = setting(dir, { yes: true }, person());
+  await offerPairSetup(unasked);
+  assert.match(unasked.told, /no such guest starts while the ProxWarden host or the other node is down/);
+  await offerPairSetup(setting(dir, {}, person('')));
+  assert.deepEqual(autostarts(), ['pve', 'pve'], 'neither --yes nor Enter turns onboot off');
+  await assert.rejects(setUpPair('automatic', setting(dir, {})), /pve1 has no fence that switches its power/);
+  await offerPairSetup(setting(dir, {}, person('yes')));
+  assert.deepEqual(autostarts(), ['proxwarden', 'proxwarden']);
+  await offerPairSetup(setting(dir, {}, person()));
 });
 
 test('each stand-alone node restores the other’s guests to a storage that it has', async (t) => {

@@ -88,6 +88,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/act/fence/watch-plugs.ts': poll('15 s between two readings of a plug', SCENARIOS),
   'lib/act/fence/lower-votes.ts': poll('30 s', SCENARIOS),
   'lib/act/fence/manual-power.ts': poll('15 s for the silence of what is off', 'act/fence-by-hand.test.ts'),
+  'lib/act/run/watch-boot.ts': poll('15 min for a node to boot', SCENARIOS),
   'lib/act/fence/switch-power.ts': poll(
     '30 s for a switch, 4 min for a shutdown',
     'act/fence.test.ts',
@@ -136,6 +137,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   },
   'lib/cli/run/handover.ts': poll('two minutes', 'e2e/story.test.ts'),
   'lib/features/setup/cli/init/standalone-nodes.ts': regular,
+  'lib/features/setup/cli/init/inventory-file.ts': regular,
+  'lib/features/setup/cli/init/pair.ts': regular,
   'lib/features/setup/cli/init/enable-auto.ts': regular,
   'lib/features/setup/cli/init/trust.ts': regular,
   'lib/features/doctor/cli/trial-week.ts': regular,

@@ -6,6 +6,7 @@ import { counted } from '../../../util/text.ts';
 import type { Io, Invocation } from '../../../cli/command.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { init } from './init/init.ts';
+import { offerPairSetup, setUpPair, type PairMode } from './init/pair.ts';
 import { installBootHold } from './init/boot-hold.ts';
 import {
   selectCluster,
@@ -39,6 +40,7 @@ interface InitArgs extends CommonArgs {
   readonly auto: boolean;
   readonly rights: boolean;
   readonly bootHold: boolean;
+  readonly pair: PairMode | undefined;
   readonly print: boolean;
   readonly dryRun: boolean;
 }
@@ -55,6 +57,15 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     asker,
     log: (text: string) => printErr(io, text),
   };
+  if (args.pair !== undefined) {
+    if (args.rights || args.bootHold || args.print || args.endpoint.length > 0)
+      throw new InputError(
+        '--pair is a separate step: run it without --endpoint, --rights, --boot-hold and --print',
+      );
+    await setUpPair(args.pair, context);
+    if (args.json) io.out(toJson({ pair: args.pair }));
+    return EXIT.ok;
+  }
   if (args.bootHold) {
     if (args.rights) throw new InputError('--boot-hold and --rights are separate steps: run one at a time');
     return installBootHold(selectCluster(existingInventory(context), args.cluster), context, args.print);
@@ -90,6 +101,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   if (args.json) io.out(initJson(result, args.dryRun));
   else if (args.dryRun) io.out(result.text.trimEnd());
   else printOut(io, initSummary(result, file, where, !goesOn));
+  if (!goesOn && !args.dryRun && result.draft.standalone) await offerPairSetup({ ...context, asker: null });
   if (!goesOn) return EXIT.ok;
   const { runGuidedSetup, protectAddedGuests } = await import('./init/guided-setup.ts');
   // `install` finds the owner of a state by itself if no folder was named.

@@ -1,6 +1,7 @@
 /** `uninstall --cluster`: removes what `init` has made in a cluster, with root's password. */
 import { existsSync } from 'node:fs';
 import { BlockedError, InputError } from '../../../util/errors.ts';
+import { earlierDelay, restoreOnbootDelay } from '../install/onboot-delay.ts';
 import { isCreatedByInit } from '../install/backup-job.ts';
 import {
   forgetCreatedResources,
@@ -25,6 +26,8 @@ export interface UninstallContext extends Pick<InitContext, 'asker' | 'invocatio
   readonly inventory: Inventory;
   /** Empty: the only cluster. */
   readonly cluster: string;
+  /** Runs after the confirmation, while the token still works. */
+  readonly beforeRemoval?: () => Promise<void>;
   readonly flags: { readonly passwordFile: string | undefined; readonly yes: boolean };
 }
 
@@ -36,7 +39,13 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   const [only = '', another] = Object.keys(created);
   const name = context.cluster === '' && another === undefined ? only : context.cluster;
   const [createdHere, cluster] = [getOwn(created, name), getOwn(inventory.clusters, name)];
-  // With a token that the owner made, the boot hold is all that `init` can have installed.
+  const hasDelay = earlierDelay(stateDir, name) !== undefined;
+  // With a token that the owner made, `init` can have set only the start delay of a stand-alone node, or the boot hold.
+  if (createdHere === undefined && cluster !== undefined && hasDelay)
+    return withRootClient(cluster, context, async (root) => {
+      await confirmRemoval(context, `This will be removed from ${name}: the start delay.`);
+      return restoreOnbootDelay(root, name, context);
+    });
   if (createdHere === undefined && cluster?.shell != null) {
     await confirmRemoval(context, `This will be removed from ${name}: the boot hold.`);
     const { api } = await connectCluster(cluster, invocation);
@@ -76,10 +85,11 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
       });
     await confirmRemoval(
       context,
-      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}. A ProxWarden on another machine that has this token ends with it.`,
+      `This will be removed from ${name}: ${describeCreated(createdHere)}${cluster.shell === null ? '' : '; also the boot hold'}${hasDelay ? '; also the start delay' : ''}. A ProxWarden on another machine that has this token ends with it.`,
     );
     const holds = await removeBootHold(context, cluster, root);
-    const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds];
+    const delay = await restoreOnbootDelay(root, name, context);
+    const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];
     forgetCreatedResources(stateDir, runtime.clock, name);
     // The owner's data depend on the job.
     for (const { id } of (await root.inspect.backupJobs({ signal })).filter(isCreatedByInit))
@@ -90,10 +100,14 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   });
 }
 
-async function confirmRemoval({ asker, flags, log }: UninstallContext, what: string): Promise<void> {
+async function confirmRemoval(
+  { asker, flags, log, beforeRemoval }: UninstallContext,
+  what: string,
+): Promise<void> {
   log(what);
   if (!flags.yes && !(await asker?.confirm('Remove it?')))
     throw new InputError('nothing was removed', asker === null ? { hint: '--yes agrees to it' } : {});
+  await beforeRemoval?.();
 }
 
 /** Returns what was removed, and prints the command for nodes that no root shell reaches. */

@@ -2,16 +2,19 @@
 import type { Invocation } from '../../../cli/command.ts';
 import { prompterFor } from '../../../cli/terminal/prompt.ts';
 import { printErr, printOut } from '../../../cli/terminal/print.ts';
-import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
+import { inventoryDir, stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { openInventory } from '../../../cli/session.ts';
 import { uninstallFromCluster } from './uninstall-cluster.ts';
-import { EXIT, type ExitCode } from '../../../util/errors.ts';
+import { existsSync } from 'node:fs';
+import { runAsOwner } from '../../../state/directory/owner.ts';
+import { EXIT, messageOf, rethrowUnlessExpected, type ExitCode } from '../../../util/errors.ts';
 import { removeWrapper } from '../install/wrapper.ts';
 import { removeManagedFile, managedFileStatus } from '../install/managed-files.ts';
 import { checkedShell } from '../install/run.ts';
 import { isSystemdRunning, TIMER_UNIT } from '../install/systemd.ts';
 import { SERVICE_DIRS, SERVICE_FILES } from '../../../system/service-paths.ts';
 import { toJson } from '../../../tell/formats/json.ts';
+import { restoreOnboot } from './restore-onboot.ts';
 import { kindOf } from './service-kind.ts';
 
 interface UninstallArgs extends CommonArgs {
@@ -32,6 +35,7 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
       inventory: await openInventory(args, invocation),
       invocation,
       stateDir: stateDir(args, invocation),
+      beforeRemoval: () => restoreOnboot(args, invocation),
       asker: prompterFor(invocation),
       log: (text) => printErr(io, text),
     });
@@ -55,6 +59,7 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
   for (const name of there) removeManagedFile(dir, { name });
   if (args.dir === undefined) removeWrapper();
   if (live) await $`systemctl daemon-reload`;
+  await restoreOnbootIfPossible(args, invocation);
   if (args.json) io.out(toJson({ kind, dir, removed: there }));
   else
     printOut(
@@ -64,4 +69,19 @@ export async function runUninstall(args: UninstallArgs, invocation: Invocation):
         : `${there.map((name) => `${dir}/${name}`).join(' and ')} removed; inventory, state and tokens are as they were`,
     );
   return EXIT.ok;
+}
+
+/** The service can be removed without an inventory, and while no node responds. */
+async function restoreOnbootIfPossible(args: UninstallArgs, invocation: Invocation): Promise<void> {
+  const state = stateDir(args, invocation);
+  if (!existsSync(inventoryDir(args, invocation)) || !existsSync(state)) return;
+  try {
+    await runAsOwner(state, () => restoreOnboot(args, invocation));
+  } catch (error) {
+    rethrowUnlessExpected(error, invocation.signal);
+    printErr(
+      invocation.io,
+      `Guests with \`autostart: proxwarden\` may still have onboot=0 (${messageOf(error)}). Fix that, and run \`proxwarden uninstall\` again.`,
+    );
+  }
 }

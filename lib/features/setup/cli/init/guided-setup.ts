@@ -12,6 +12,7 @@ import { askYesNo } from '../../../../cli/terminal/prompt.ts';
 import { runDiagnosis } from '../../../doctor/cli/diagnose.ts';
 import { offerAlertTarget } from './alerts.ts';
 import { editInventoryFile } from './inventory-file.ts';
+import { offerPairSetup } from './pair.ts';
 import { offerPlugs } from './plugs.ts';
 import { offerBootHold } from './boot-hold.ts';
 import type { InitResult } from './init.ts';
@@ -40,12 +41,13 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
       await offerAlertTarget(result, asker, context);
     await offerPlugs(result, asker, context);
   }
+  if (result.draft.standalone) await offerPairSetup(context);
   const diagnosed = await fixAndTest(setup, undefined);
   await offerBootHold(context, diagnosed.inventory, diagnosed.diagnosis.findings);
   const isInstalled = await offerInstall(setup);
   const auto = await askForAuto(setup);
   return [
-    ...readinessLines(diagnosed, { auto, standalone: setup.result.draft.standalone }),
+    ...readinessLines(auto ? await diagnoseSetup(context, undefined) : diagnosed, result.draft.standalone),
     ...(diagnosed.inventory.notify.to.length > 0
       ? []
       : ['No alert target is set. `proxwarden doctor` shows how to add one.']),
@@ -61,7 +63,7 @@ export async function protectAddedGuests(setup: GuidedSetup): Promise<string[]> 
   const entries = Object.entries(inventory.guests).filter(([name]) => added.has(name));
   return readinessLines(
     { ...diagnosed, inventory: { ...inventory, guests: Object.fromEntries(entries) } },
-    { auto: entries.every(([, { failover }]) => failover.auto), standalone },
+    standalone,
   );
 }
 
@@ -167,17 +169,21 @@ async function askForAuto({ context, result }: GuidedSetup): Promise<boolean> {
   return wanted;
 }
 
-function readinessLines(
-  { diagnosis, facts, inventory }: SetupDiagnosis,
-  { auto, standalone }: { readonly auto: boolean; readonly standalone: boolean },
-): string[] {
+function readinessLines({ diagnosis, facts, inventory }: SetupDiagnosis, standalone: boolean): string[] {
   const audit = auditOf({ ...diagnosis, observation: facts.observation, now: facts.at });
   const audited = new Map<string, AuditedGuest>(
     audit.flatMap(({ containers }) => containers.map((guest) => [guest.container, guest] as const)),
   );
   const all = Object.values(inventory.guests);
   const others = all.filter(({ name }) => (audited.get(name)?.outcome ?? 'stays-down') === 'stays-down');
-  const how = auto ? 'by itself' : 'by hand until you say so';
+  const ready = all.filter((guest) => !others.includes(guest));
+  const manual = ready.filter(({ name }) => audited.get(name)?.outcome !== 'automatic');
+  const how =
+    manual.length === 0
+      ? 'by itself'
+      : ready.every(({ failover }) => !failover.auto)
+        ? 'by hand until you say so'
+        : `${manual.length} of them only with your confirmation (\`proxwarden audit\` shows why)`;
   const reasons = groupBy(others, (guest) =>
     guest.mode === 'off'
       ? 'the inventory says `mode: off`'

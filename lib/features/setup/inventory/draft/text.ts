@@ -132,7 +132,7 @@ function nodes(draft: Draft): string {
   });
 }
 
-function defaults({ backupStorage, restoreStorage, containers: guests, standalone }: Draft): string {
+function defaults({ backupStorage, restoreStorage, containers }: Draft): string {
   const value = {
     defaults: {
       interval: '10s',
@@ -144,13 +144,12 @@ function defaults({ backupStorage, restoreStorage, containers: guests, standalon
         auto: false,
         proof: 'stopped',
         ...restoreStorageKeys(restoreStorage),
-        ...(standalone ? { autostart: 'proxwarden' } : {}),
       },
     },
   };
   const reviewOr = (purpose: string, review: string | null): string =>
     review === null ? purpose : `REVIEW: ${review}`;
-  const about = `What holds for every ${guestNoun(guests)} below, unless it says otherwise itself.`;
+  const about = `What holds for every ${guestNoun(containers)} below, unless it says otherwise itself.`;
   return section([about], value, (at) => {
     at.inline(['defaults', 'interval'], 'how often the services are asked');
     at.inline(
@@ -177,11 +176,6 @@ function defaults({ backupStorage, restoreStorage, containers: guests, standalon
       reviewOr("where the copies' disks go", restoreStorage.review),
     );
     at.flow('defaults', 'failover', 'restoreStorageOn');
-    if (standalone)
-      at.inline(
-        ['defaults', 'failover', 'autostart'],
-        'after a boot only ProxWarden starts those that may move: nothing else keeps the original of a moved one down',
-      );
   });
 }
 

@@ -1,0 +1,167 @@
+/**
+ * `init --pair`, and its questions after a second stand-alone node. Such a node starts its originals when it boots, even after
+ * their failover, so the owner chooses what prevents that. Both choices have a price, so `--yes` takes neither.
+ */
+import { connectCluster } from '../../../../cli/connect.ts';
+import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
+import { askYesNo } from '../../../../cli/terminal/prompt.ts';
+import {
+  ONBOOT_DELAY_KEY,
+  ONBOOT_DELAY_SECONDS,
+  onbootDelayCommand,
+} from '../../../../model/cluster/onboot-delay.ts';
+import { switchesPower } from '../../../../model/inventory/fence.ts';
+import type { Inventory } from '../../../../model/inventory/inventory.ts';
+import { FailedError, InputError, PveError } from '../../../../util/errors.ts';
+import { readRegularFile } from '../../../../util/read-file.ts';
+import { listed } from '../../../../util/text.ts';
+import { setOnbootDelay } from '../../install/onboot-delay.ts';
+import { withOwnAutostart, withPair } from '../../inventory/edit-pair.ts';
+import { existingInventory } from './inventory-file.ts';
+import { findStandaloneNodes, type StandaloneNode } from './standalone-nodes.ts';
+import type { InitContext } from './types.ts';
+import { withRootClient } from './update-privileges.ts';
+
+export type PairMode = 'automatic' | 'manual';
+
+const PRICES: Readonly<Record<PairMode, string>> = {
+  automatic: `With a smart plug on each node, failover can be automatic, and onboot stays on. Each node then waits ${ONBOOT_DELAY_SECONDS} s at every boot (${ONBOOT_DELAY_KEY}), in which ProxWarden turns off the onboot of old copies. The remaining risk (unseen-power-on): a fenced node that is powered on while ProxWarden is down or cannot reach it starts them.`,
+  manual:
+    'With `autostart: proxwarden`, you confirm each failover, and ProxWarden turns onboot off for every protected guest. After a boot or a power cut, no such guest starts while the ProxWarden host or the other node is down. Removing the key, or `uninstall`, turns onboot on again.',
+};
+
+/** Asks which set-up the stand-alone nodes get, if they have none. With `--yes` or without a terminal, only names the commands. */
+export async function offerPairSetup(context: InitContext): Promise<void> {
+  const { asker, flags, log } = context;
+  const inventory = existingInventory(context);
+  if (inventory === null || Object.keys(inventory.clusters).length < 2) return;
+  const nodes = (await findStandaloneNodes(inventory, context)).filter(
+    ({ cluster }) => cluster.pair === undefined,
+  );
+  const unprotected = nodes.filter((node) => startsOriginals(inventory, node));
+  if (nodes.length < 2 || unprotected.length === 0) return;
+  log(
+    '\nA stand-alone node starts its guests when it boots, also those that were failed over (split-brain). Failover is blocked until you choose how to prevent that.',
+  );
+  const ask = async (question: string): Promise<boolean> =>
+    asker !== null && !flags.yes && askYesNo(asker, question, false);
+  if (nodes.length === 2) {
+    log(PRICES.automatic);
+    const question = `Accept that risk, and set the delay on ${listed(nodes.map(({ node }) => node))}?`;
+    if (nodes.every(hasPlug) && (await ask(question))) return setUpAutomatic(inventory, nodes, context);
+  }
+  log(PRICES.manual);
+  if (await ask('Turn onboot off, and let ProxWarden start the guests?'))
+    return setUpManual(unprotected, context);
+  log(
+    'onboot is unchanged. To choose later, run `proxwarden init --pair manual`, or add the plugs and run `proxwarden init --pair automatic`.',
+  );
+}
+
+/** The flag is the owner's consent. Throws InputError if the inventory does not allow that set-up. */
+export async function setUpPair(mode: PairMode, context: InitContext): Promise<void> {
+  const inventory = existingInventory(context);
+  const nodes = await findStandaloneNodes(inventory, context);
+  if (inventory === null || nodes.length < 2 || (mode === 'automatic' && nodes.length > 2))
+    throw new InputError(
+      `--pair needs two stand-alone nodes that respond, and the inventory has ${nodes.length}`,
+      {
+        hint: 'run `proxwarden init` once for each node',
+      },
+    );
+  const [unplugged] = mode === 'automatic' ? nodes.filter((node) => !hasPlug(node)) : [];
+  if (unplugged !== undefined)
+    throw new InputError(`${unplugged.node} has no fence that switches its power`, {
+      hint: `add its plug under nodes: in ${unplugged.cluster.file}`,
+    });
+  context.log(PRICES[mode]);
+  if (context.flags.dryRun) context.log('Nothing was changed (--dry-run).');
+  else if (mode === 'automatic') await setUpAutomatic(inventory, nodes, context);
+  else
+    setUpManual(
+      nodes.filter((node) => startsOriginals(inventory, node)),
+      context,
+    );
+}
+
+function hasPlug({ cluster, node }: StandaloneNode): boolean {
+  return cluster.nodes[node]?.fence.some(switchesPower) === true;
+}
+
+function startsOriginals({ guests }: Inventory, { cluster }: StandaloneNode): boolean {
+  return Object.values(guests).some(
+    ({ cluster: home, mode, failover }) =>
+      home === cluster.name &&
+      mode === 'protect' &&
+      failover.autostart === 'pve' &&
+      failover.returnRisk !== 'accepted',
+  );
+}
+
+function setUpManual(nodes: readonly StandaloneNode[], { log }: InitContext): void {
+  for (const { name, file } of nodes.map(({ cluster }) => cluster)) {
+    const text = withOwnAutostart(readText(file), name);
+    if (text === null) log(`Set \`defaults.failover.autostart: proxwarden\` for ${name} in ${file}.`);
+    else {
+      writeOutputFile(file, text, 'nothing in it was changed');
+      log(`${file} now has \`autostart: proxwarden\`. The next run turns onboot off.`);
+    }
+  }
+}
+
+/** The delays come first, since `pair` allows failovers that rely on them. */
+async function setUpAutomatic(
+  inventory: Inventory,
+  nodes: readonly StandaloneNode[],
+  context: InitContext,
+): Promise<void> {
+  const { asker, flags, log } = context;
+  for (const node of nodes) await ensureDelay(node, context);
+  const clusters = nodes.map(({ cluster }) => cluster);
+  const file = clusters.at(-1)?.file;
+  if (file !== undefined && clusters.every(({ pair }) => pair === undefined)) {
+    log(
+      'A plug that is off must stay off after a power cut. Its setting is often called "restore last state".',
+    );
+    const isConfirmed =
+      asker !== null && !flags.yes && (await askYesNo(asker, 'Do both plugs have that setting?', false));
+    const names = clusters.map(({ name }) => name);
+    writeOutputFile(file, withPair(readText(file), names, isConfirmed), 'nothing in it was changed');
+    log(`${file} now has \`pair\`.`);
+  }
+  if (Object.values(inventory.guests).some(({ failover }) => failover.autostart === 'proxwarden'))
+    log('The pair does not need `autostart: proxwarden`. Remove the key to turn onboot on again.');
+  for (const { cluster, node } of nodes)
+    log(
+      `For ${node}, run \`proxwarden init --rights --cluster ${cluster.name}\`, then \`proxwarden rehearse ${cluster.name}/${node}\`.`,
+    );
+}
+
+async function ensureDelay({ cluster, node }: StandaloneNode, context: InitContext): Promise<void> {
+  const { invocation, log } = context;
+  const { api } = await connectCluster(cluster, invocation);
+  try {
+    if ((await api.inspect.onbootDelay(node, { signal: invocation.signal })) >= ONBOOT_DELAY_SECONDS) return;
+  } finally {
+    await api.close();
+  }
+  log(`Setting the delay on ${node} needs its root password.`);
+  try {
+    await withRootClient(cluster, context, (root) =>
+      setOnbootDelay(root, { cluster: cluster.name, node }, context),
+    );
+  } catch (error) {
+    if (!(error instanceof PveError || error instanceof InputError)) throw error;
+    throw new FailedError(`the delay on ${node} was not set: ${error.message}`, {
+      hint: `run \`${onbootDelayCommand(ONBOOT_DELAY_SECONDS)}\` on ${node}, then \`proxwarden init --pair automatic\``,
+      cause: error,
+    });
+  }
+  log(
+    `${node} now waits ${ONBOOT_DELAY_SECONDS} s at every boot. \`proxwarden uninstall --cluster ${cluster.name}\` undoes that.`,
+  );
+}
+
+function readText(file: string): string {
+  return readRegularFile(file).bytes.toString('utf8');
+}

@@ -1,0 +1,14 @@
+- cron
+- expect onboot 101@pve1 off
+- cut pve2
+- run uninstall --cron --dir no-service
+- expect onboot 101@pve1 off
+- expect said /pct set 101 --onboot 1/
+- mend pve2
+- wait 20s
+- run uninstall --cron --dir no-service --yes
+- expect onboot 101@pve1 on
+- expect onboot 102@pve2 off
+- answer yes
+- run uninstall --cron --dir no-service
+- expect onboot 102@pve2 on
