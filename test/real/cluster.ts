@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'undici';
 import * as z from 'zod';
 import { withDeadline } from '../../lib/util/clock.ts';
-import type { Driver, InLab } from './driver.ts';
+import type { Driver, InLab, Site } from './driver.ts';
 import { until } from './wait.ts';
 
 export type Params = Readonly<Record<string, string | number>>;
@@ -35,10 +35,23 @@ export type ListedGuest = z.infer<typeof ListedGuest>;
 
 export class Cluster {
   readonly #driver: Driver;
-  #login: { readonly at: number; readonly headers: Record<string, string> } | null = null;
+  readonly nodes: Site['nodes'];
+  /** By node for stand-alone nodes, which accept only their own tickets. */
+  readonly #logins = new Map<string, { readonly at: number; readonly headers: Record<string, string> }>();
 
-  constructor(driver: Driver) {
+  constructor(driver: Driver, nodes = driver.site.nodes) {
     this.#driver = driver;
+    this.nodes = nodes;
+  }
+
+  /** The parts that have their own users, pools and guest lists: the whole cluster, or each stand-alone node. */
+  parts(): Cluster[] {
+    const isSplit = this.#isStandalone && this.nodes.length > 1;
+    return isSplit ? this.nodes.map((node) => new Cluster(this.#driver, [node])) : [this];
+  }
+
+  get #isStandalone(): boolean {
+    return this.#driver.site.topology === 'standalone';
   }
 
   /** The node fails at once. Its plug stays on. */
@@ -145,7 +158,8 @@ export class Cluster {
           (resource) =>
             resource.node === node && resource.storage === storage.backup && resource.status === 'available',
         );
-      if (!members.some(({ quorate }) => quorate === 1) || !names.every(sees)) return false;
+      const isQuorate = members.some(({ quorate }) => quorate === 1);
+      if (this.#isStandalone ? !sees(via) : !isQuorate || !names.every(sees)) return false;
       await this.#driver.root(via, 'systemctl is-active pve-guests', () => undefined);
       return tasks.every(({ type }) => type !== 'startall');
     };
@@ -161,17 +175,20 @@ export class Cluster {
   async #call(method: Method, path: string, params: Params, via?: string): Promise<unknown> {
     const { site, clock } = this.#driver;
     const wanted = via ?? /^\/nodes\/([^/]+)\//.exec(path)?.[1];
-    const node = site.nodes.find(({ name }) => (wanted === undefined ? this.#isUp(name) : name === wanted));
+    const node = this.nodes.find(({ name }) => (wanted === undefined ? this.#isUp(name) : name === wanted));
     if (node === undefined) throw new Error(`${method} ${path}: no node to ask`);
     const api = `https://${node.address}:8006/api2/json`;
-    if (this.#login === null || clock.now() - this.#login.at > TICKET_MS) {
+    const realm = this.#isStandalone ? node.name : '';
+    let login = this.#logins.get(realm);
+    if (login === undefined || clock.now() - login.at > TICKET_MS) {
       const password = readFileSync(site.passwordFile, 'utf8').replace(/\n$/, '');
       const reply = await this.#send('POST', `${api}/access/ticket`, { username: 'root@pam', password }, {});
       const { ticket, CSRFPreventionToken } = Login.parse(reply);
       const headers = { cookie: `PVEAuthCookie=${ticket}`, csrfpreventiontoken: CSRFPreventionToken };
-      this.#login = { at: clock.now(), headers };
+      login = { at: clock.now(), headers };
+      this.#logins.set(realm, login);
     }
-    return this.#send(method, `${api}${path}`, params, this.#login.headers);
+    return this.#send(method, `${api}${path}`, params, login.headers);
   }
 
   #send(method: Method, url: string, params: Params, headers: Record<string, string>): Promise<unknown> {

@@ -18,7 +18,7 @@ the guests.
 
 CONFIG is a YAML file:
 
-  topology: three             # or two, two-qdevice
+  topology: three             # or two, two-qdevice, standalone (two nodes)
   nodes: { pve1: 10.0.0.11, pve2: 10.0.0.12, pve3: 10.0.0.13 }
   passwordFile: root-password # for the API and ssh; mode 0600
   storage:

@@ -5,7 +5,9 @@ import type { Lab } from '../../lib/lab/lab.ts';
 import type { Devices } from './devices.ts';
 import type { Copy, Observer } from './observer.ts';
 
-export const TOPOLOGIES = ['three', 'two', 'two-qdevice'] as const;
+export const CLUSTER_TOPOLOGIES = ['three', 'two', 'two-qdevice'] as const;
+/** `standalone`: two nodes that are in no cluster, and share the backup storage. */
+export const TOPOLOGIES = [...CLUSTER_TOPOLOGIES, 'standalone'] as const;
 export type Topology = (typeof TOPOLOGIES)[number];
 
 /** The description of a cluster. */

@@ -94,7 +94,7 @@ export async function createContainer(
   await guest.write(name);
   await guest.expect({ node, marker: name });
   await until(driver, `the cluster lists ${name} as running`, async () =>
-    (await cluster.guests()).some(({ vmid, status }) => vmid === guest.vmid && status === 'running'),
+    (await cluster.guests(node)).some(({ vmid, status }) => vmid === guest.vmid && status === 'running'),
   );
   return guest;
 }

@@ -55,15 +55,19 @@ export class LabDriver implements Driver {
   readonly #runners = new Map<number, Runner>();
   readonly #start = this.clock.now();
   #pid = 1000;
-  #loggedEvents = 0;
+  readonly #loggedEvents = new Map<string, number>();
 
   constructor(topology: Topology) {
     watchFiles();
     const { clock } = this;
     const names = topology === 'three' ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'];
+    const isStandalone = topology === 'standalone';
     this.site = {
       topology,
-      nodes: names.map((name, index) => ({ name, address: ipOfNode(index) })),
+      nodes: names.map((name, index) => ({
+        name,
+        address: isStandalone ? ipOfNode(0, index) : ipOfNode(index),
+      })),
       passwordFile: join(this.directory, 'password'),
       storage: { local: 'local', backup: 'nas', shared: 'nas' },
       template: 'nas:vztmpl/alpine-3.19-default_20240207_amd64.tar.zst',
@@ -72,15 +76,18 @@ export class LabDriver implements Driver {
       guestAddresses: [1, 2, 3, 4, 5, 6].map((n) => `10.0.0.10${n}/24`),
     };
     writeFileSync(this.site.passwordFile, PASSWORD, { mode: 0o600 });
-    const world = WorldFile.parse({
-      nodes: names,
-      qdevice: topology === 'two-qdevice',
-      storages: [
-        { id: 'local', content: ['rootdir', 'images'] },
-        { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
-        { id: 'nas', content: ['backup', 'vztmpl', 'rootdir', 'images'], shared: true },
-      ],
-    });
+    const nas = { id: 'nas', content: ['backup', 'vztmpl', 'rootdir', 'images'], shared: true };
+    const storages = [
+      { id: 'local', content: ['rootdir', 'images'] },
+      { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
+      isStandalone ? { ...nas, export: 'nas' } : nas,
+    ];
+    const [first, second] = names.map((name) => ({ cluster: null, nodes: [name], storages }));
+    const world = WorldFile.parse(
+      isStandalone
+        ? { ...first, others: { second } }
+        : { nodes: names, qdevice: topology === 'two-qdevice', storages },
+    );
     const network: Network = {
       runnerCut: false,
       outside: new Set([DEVICES]),
@@ -88,10 +95,15 @@ export class LabDriver implements Driver {
       nodes: new Map(this.site.nodes.map(({ name, address }) => [address, name])),
     };
     const labs = new Labs(world, { clock, network, hex: countingHex, specOf: freshSpec });
-    const lab = labs.main;
     this.#labs = labs;
-    this.dispatcher = labDispatcher(lab, clock, (origin) => lab.nodeAt(new URL(origin).hostname));
-    this.devices = new Devices(async (node, state) => (state === 'on' ? lab.revive(node) : lab.kill(node)));
+    this.dispatcher = labDispatcher(
+      { handle: (node, ...rest) => labs.of(node).handle(node, ...rest) },
+      clock,
+      (origin) => labs.nodeAt(new URL(origin).hostname),
+    );
+    this.devices = new Devices(async (node, state) =>
+      state === 'on' ? labs.of(node).revive(node) : labs.of(node).kill(node),
+    );
     this.#surroundings = {
       clock,
       labs,
@@ -111,19 +123,19 @@ export class LabDriver implements Driver {
         this.#launch([...args, ...places], undefined, variables);
       },
     };
-    lab.onChange(() => this.#observe());
+    for (const lab of labs.all) lab.onChange(() => this.#observe());
     this.#observe();
   }
 
   async network(node: string, state: 'connect' | 'disconnect'): Promise<void> {
-    if (state === 'connect') this.#labs.main.mendNetwork(node);
-    else this.#labs.main.cut(node);
+    if (state === 'connect') this.#labs.of(node).mendNetwork(node);
+    else this.#labs.of(node).cut(node);
   }
 
   async root(node: string, _command: string, inLab: InLab): Promise<string> {
     const status = this.#labs.nodes().find(({ name }) => name === node);
     if (status?.power !== 'on' || status.network !== 'up') throw new Error(`ssh does not reach ${node}`);
-    const output: unknown = await inLab(this.#labs.main);
+    const output: unknown = await inLab(this.#labs.of(node));
     return typeof output === 'string' ? output : '';
   }
 
@@ -136,7 +148,7 @@ export class LabDriver implements Driver {
   }
 
   async writePage({ node, vmid }: { node: string; vmid: number }, host: string, body: string): Promise<void> {
-    this.#labs.main.install(node, vmid, [{ kind: 'http', host, port: 80, body }]);
+    this.#labs.of(node).install(node, vmid, [{ kind: 'http', host, port: 80, body }]);
   }
 
   async readPage(address: string): Promise<string | null> {
@@ -147,23 +159,26 @@ export class LabDriver implements Driver {
   log(text: string): void {
     const add = (at: number, line: string): number =>
       this.transcript.push(`${((at - this.#start) / 1000).toFixed(1).padStart(7)}  ${line}`);
-    const { events } = this.#labs.main;
-    for (const event of events.slice(this.#loggedEvents)) add(event.at, `lab: ${event.text}`);
-    this.#loggedEvents = events.length;
+    for (const [name, { events }] of this.#labs.named) {
+      for (const event of events.slice(this.#loggedEvents.get(name))) add(event.at, `${name}: ${event.text}`);
+      this.#loggedEvents.set(name, events.length);
+    }
     add(this.clock.now(), text);
   }
 
   close(): void {
     for (const runner of this.#runners.values()) runner.die();
-    this.#labs.main.close();
+    for (const lab of this.#labs.all) lab.close();
     rmSync(this.directory, { recursive: true, force: true });
   }
 
   /** Reports the lab's true state. The second round confirms an overlap, however short it is. */
   #observe(): void {
-    const copies = this.#labs.main.checker.connected.map(({ node, vmid, hostname, identity }) => {
-      return { node, vmid, name: hostname, mac: identity };
-    });
+    const copies = this.#labs.all
+      .flatMap(({ checker }) => checker.connected)
+      .map(({ node, vmid, hostname, identity }) => {
+        return { node, vmid, name: hostname, mac: identity };
+      });
     for (const { name } of [...this.site.nodes, ...this.site.nodes])
       this.observer.report(
         name,

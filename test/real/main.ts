@@ -64,8 +64,8 @@ async function main(argv: readonly string[]): Promise<number> {
   const clean = (): Promise<string> =>
     withCluster('reset', async (driver, cluster) => {
       await driver.observer.tolerate(async () => {
-        await claim(driver, cluster);
-        await reset(driver, cluster);
+        for (const part of cluster.parts()) await claim(driver, part);
+        for (const part of cluster.parts()) await reset(driver, part);
       });
       return (await cluster.get('/version', z.object({ version: z.string() }))).version;
     });
@@ -75,7 +75,7 @@ async function main(argv: readonly string[]): Promise<number> {
   for (const variant of variants) {
     console.log(`\n${variant.label}`);
     const hasPassed = await withCluster(variant.label, async (driver, cluster) => {
-      await claim(driver, cluster);
+      for (const part of cluster.parts()) await claim(driver, part);
       try {
         await play(variant, driver, (kind, text) => {
           if (kind === 'skip') counts.skipped += 1;

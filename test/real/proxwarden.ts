@@ -6,7 +6,7 @@ import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import type { Cluster } from './cluster.ts';
 import type { Notification } from './devices.ts';
-import type { Answers, Driver, Process, Result } from './driver.ts';
+import type { Answers, Driver, Process, Result, Site } from './driver.ts';
 import { assertNoSplitBrain, type Patience } from './wait.ts';
 
 /** Whether ProxWarden has only its API token, or also a root shell on the nodes. */
@@ -30,7 +30,7 @@ export interface RunOptions {
 export const CLUSTER = 'suite';
 
 /** Shortens the waits of a failover, to keep real runs short. */
-const IMPATIENT: Settings = {
+export const IMPATIENT: Settings = {
   'defaults.interval': '5s',
   'defaults.failureThreshold': 2,
   'defaults.recoveryThreshold': 1,
@@ -109,17 +109,33 @@ export class ProxWarden {
   }
 
   /** Runs `init` with root's password. It protects the guests that exist now. */
-  async init(...flags: string[]): Promise<Result> {
+  init(...flags: string[]): Promise<Result> {
+    return this.#init(this.#driver.site.nodes[0], CLUSTER, this.tokenFile, flags);
+  }
+
+  /** Runs `init` for each stand-alone node. Each is a cluster with the node's name. */
+  async initStandalone(): Promise<void> {
+    const { nodes } = this.#driver.site;
+    for (const node of nodes) await this.#init(node, node.name, `${this.tokenFile}-${node.name}`, []);
+  }
+
+  async #init(
+    first: Site['nodes'][number] | undefined,
+    cluster: string,
+    tokenFile: string,
+    flags: readonly string[],
+  ): Promise<Result> {
     const { site } = this.#driver;
-    const [first] = site.nodes;
     const nodes = z.array(z.object({ node: z.string(), ssl_fingerprint: z.string().optional() }));
-    const listed = (await this.#cluster.get('/nodes', nodes)).find(({ node }) => node === first?.name);
+    const listed = (await this.#cluster.get('/nodes', nodes, first?.name)).find(
+      ({ node }) => node === first?.name,
+    );
     const options = {
-      cluster: CLUSTER,
+      cluster,
       endpoint: `https://${first?.address ?? ''}:8006`,
       fingerprint: listed?.ssl_fingerprint ?? '',
       'password-file': site.passwordFile,
-      'token-file': this.tokenFile,
+      'token-file': tokenFile,
       'backup-storage': site.storage.backup,
       'restore-storage': site.storage.local,
     };
@@ -131,8 +147,8 @@ export class ProxWarden {
   }
 
   /** Edits the inventory that `init` wrote. */
-  configure(settings: Settings): void {
-    const file = join(this.inventoryDirectory, `${CLUSTER}.yaml`);
+  configure(settings: Settings, cluster = CLUSTER): void {
+    const file = join(this.inventoryDirectory, `${cluster}.yaml`);
     const document = parseDocument(readFileSync(file, 'utf8'));
     for (const [path, value] of Object.entries(settings))
       if (value === undefined) document.deleteIn(path.split('.'));

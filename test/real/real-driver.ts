@@ -60,9 +60,10 @@ export class RealDriver implements Driver {
     await Promise.all(
       this.site.nodes.map(({ name }) => this.network(name, 'connect').then(() => this.#power(name, 'on'))),
     );
-    const first = this.site.nodes[0]?.name ?? '';
-    const ca = await until(this, `${first} accepts ssh`, () =>
-      this.root(first, 'cat /etc/pve/pve-root-ca.pem'),
+    const ca = await Promise.all(
+      this.#separateNodes().map((node) =>
+        until(this, `${node} accepts ssh`, () => this.root(node, 'cat /etc/pve/pve-root-ca.pem')),
+      ),
     );
     // Without pipelining each request has its own connection, so none outlives a power cut.
     this.dispatcher = new Agent({ connect: { ca }, pipelining: 0 });
@@ -88,8 +89,8 @@ export class RealDriver implements Driver {
     const { failure } = await $`test -e ${key} || ssh-keygen -q -t ed25519 -N '' -C ${MARK} -f ${key}`;
     if (failure !== null) throw new Error(`ssh-keygen: ${failure}`);
     const line = shellQuote(readFileSync(`${key}.pub`, 'utf8').trim());
-    // The nodes of a cluster share this file.
-    await this.root(this.site.nodes[0]?.name ?? '', `echo ${line} >>/etc/pve/priv/authorized_keys`);
+    for (const node of this.#separateNodes())
+      await this.root(node, `echo ${line} >>/etc/pve/priv/authorized_keys`);
     return { ssh: { key: `file:${key}`, knownHosts: this.#ssh.knownHosts } };
   }
 
@@ -120,6 +121,12 @@ export class RealDriver implements Driver {
 
   log(text: string): void {
     appendFileSync(this.transcript, `${new Date().toISOString().slice(11, 21)}  ${text}\n`);
+  }
+
+  /** One node for each /etc/pve, which the nodes of a cluster share. */
+  #separateNodes(): string[] {
+    const names = this.site.nodes.map(({ name }) => name);
+    return this.site.topology === 'standalone' ? names : names.slice(0, 1);
   }
 
   async #power(node: string, state: 'on' | 'off'): Promise<void> {

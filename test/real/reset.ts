@@ -33,7 +33,7 @@ async function ownVolumes(
   return volumes.filter(({ vmid }) => vmid !== undefined && isOwn(vmid));
 }
 
-function places({ site: { nodes, storage } }: Driver): { node: string; storage: string }[] {
+function places({ site: { storage } }: Driver, { nodes }: Cluster): { node: string; storage: string }[] {
   const ids = new Set([storage.local, storage.backup, storage.shared ?? storage.backup]);
   return nodes.flatMap(({ name }) => [...ids].map((id) => ({ node: name, storage: id })));
 }
@@ -48,7 +48,7 @@ export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
   if (!isClaimed) {
     if ((await cluster.column('/access/users', 'userid')).includes(USER))
       problems.push(`the user ${USER} exists`);
-    for (const place of places(driver))
+    for (const place of places(driver, cluster))
       for (const { volid } of await ownVolumes(cluster, place.node, place.storage))
         problems.push(`${volid} has a vmid that the suite uses`);
   }
@@ -57,6 +57,8 @@ export async function claim(driver: Driver, cluster: Cluster): Promise<void> {
   const named = [await cluster.column('/cluster/status', 'ip'), await cluster.column('/storage', 'server')];
   for (const address of named.flat())
     if (!known.has(address)) problems.push(`the cluster uses ${address}, which is not in the config`);
+  if ((await cluster.column('/cluster/status', 'type')).includes('cluster') === (topology === 'standalone'))
+    problems.push(`the nodes do not match the topology ${topology}`);
   const device = await cluster.get('/cluster/config/qdevice', z.record(z.string(), z.unknown()));
   if (Object.keys(device).length > 0 !== (topology === 'two-qdevice'))
     problems.push(`the cluster's QDevice does not match the topology ${topology}`);
@@ -73,8 +75,8 @@ export async function reset(driver: Driver, cluster: Cluster): Promise<void> {
   };
   await remove('/cluster/ha/resources', 'sid', (sid) => isOwn(Number(sid.split(':')[1])));
   await remove('/cluster/backup', 'id', (id) => id.startsWith('proxwarden'));
-  await Promise.all(driver.site.nodes.map(({ name }) => clearNode(driver, cluster, name)));
-  for (const { node, storage } of places(driver))
+  await Promise.all(cluster.nodes.map(({ name }) => clearNode(driver, cluster, name)));
+  for (const { node, storage } of places(driver, cluster))
     for (const volume of await ownVolumes(cluster, node, storage)) {
       const path = `/nodes/${node}/storage/${storage}/content/${encodeURIComponent(volume.volid)}`;
       if (volume.protected === true) await cluster.call('PUT', path, { protected: 0 });
@@ -84,7 +86,7 @@ export async function reset(driver: Driver, cluster: Cluster): Promise<void> {
   await remove('/access/roles', 'roleid', (id) => id.startsWith('ProxWarden'));
   const keys = '/etc/pve/priv/authorized_keys';
   const forget = `rm -rf /etc/pve/proxwarden; others=$(grep -v ' ${MARK}$' ${keys}); echo "$others" >${keys}`;
-  await cluster.root(driver.site.nodes[0]?.name ?? '', forget, () => undefined);
+  await cluster.root(cluster.nodes[0]?.name ?? '', forget, () => undefined);
   await remove('/pools', 'poolid', (id) => id === DRILL_POOL);
   await remove('/pools', 'poolid', (id) => id === MARK);
 }
@@ -103,6 +105,7 @@ async function clearNode(driver: Driver, cluster: Cluster, node: string): Promis
       `lxc-stop -k -n ${vmid}; while systemctl -q is-active pve-container@${vmid}; do sleep 0.2; done; ` +
         `rm -f /etc/pve/nodes/${node}/lxc/${vmid}.conf /etc/pve/firewall/${vmid}.fw`,
     );
+  await cluster.call('PUT', `/nodes/${node}/config`, { delete: 'startall-onboot-delay' });
   // An HA entry leaves the watchdog armed for ten minutes, which would reset the node in a later sequence.
   await root(
     `rm -f /etc/systemd/system/pve-guests.service.d/*proxwarden*; systemctl daemon-reload; ` +

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../lib/util/errors.ts';
 import { Cluster } from './cluster.ts';
-import { TOPOLOGIES, type Driver, type Site, type Topology } from './driver.ts';
+import { CLUSTER_TOPOLOGIES, type Driver, type Site, type Topology } from './driver.ts';
 import { createContainer, type ContainerOptions, type Guest } from './guest.ts';
 import { ACCESSES, ProxWarden, type Access } from './proxwarden.ts';
 import { assertNoSplitBrain, until, type Condition, type Patience } from './wait.ts';
@@ -38,7 +38,7 @@ export interface Context {
 }
 
 interface Options {
-  /** Default: all. */
+  /** Default: all clusters. */
   readonly topologies?: readonly Topology[];
   /** Default: both. */
   readonly access?: readonly Access[];
@@ -74,7 +74,7 @@ export async function loadVariants(): Promise<Variant[]> {
     sequences.push(...Object.values(exported).filter((one) => one instanceof Sequence));
   }
   return sequences.flatMap((sequence) =>
-    (sequence.options.topologies ?? TOPOLOGIES).flatMap((topology) =>
+    (sequence.options.topologies ?? CLUSTER_TOPOLOGIES).flatMap((topology) =>
       (sequence.options.access ?? ACCESSES).map((access) => {
         return { label: `${sequence.name}/${topology}/${access}`, sequence, topology, access };
       }),
