@@ -1,4 +1,6 @@
-/** Records copies that an operation gives up and cannot delete, so that later runs recognize them as ProxWarden's own. */
+/**
+ * Records copies that an operation abandons and cannot delete, so that later runs recognize them as ProxWarden's own.
+ */
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -7,7 +9,7 @@ import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './restore-once.ts';
 import { requestedRestoreStep } from './interrupted-restore.ts';
 
-/** The record of the present attempt's copy; null: the operation has not touched that vmid. */
+/** The record of the current attempt's copy; null if the operation has not touched that vmid. */
 export function asAttempt(
   context: OperationContext,
   copy: AttemptCopy,

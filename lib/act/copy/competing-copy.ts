@@ -1,11 +1,11 @@
-/** Finds copies of other runners, which have other vmids than a standby. */
+/** Finds copies restored by other ProxWarden hosts. Their vmids differ from a standby's, so the two do not conflict. */
 import { isCopyVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
-/** Whether another runner has made a copy of the same original, or is making one. */
+/** Whether another ProxWarden host has restored, or is restoring, a copy of the same original. */
 export async function hasCompetingCopy(
   context: OperationContext,
   { from }: FailoverAction,

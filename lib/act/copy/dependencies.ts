@@ -1,6 +1,6 @@
 /**
- * Starts a container after those that it needs (`needs:` in the inventory). A waiting container holds nobody up: unless the
- * others are being brought back, the run ends after a minute, and the next ones ask again.
+ * Starts a guest after its dependencies (`needs:` in the inventory). A waiting guest blocks no other: unless its
+ * dependencies are being recovered, the run ends after a minute and later runs check again.
  */
 import { DeferredError } from '../../util/errors.ts';
 import { dependenciesOf } from '../../decide/dependencies.ts';
@@ -13,18 +13,20 @@ import { probeOnce } from './verify.ts';
 import { holdsQueuePosition } from '../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 
-/** The name of the step, which is in the journal only if the container has to wait. */
+/** The name of the step, which is in the journal only if the guest has to wait. */
 export const DEPENDENCY_WAIT_STEP = 'wait for needs';
 const POLL_INTERVAL_MS = 2_000;
 const DEFER_AFTER_MS = 60_000;
-/** After this time the container is started all the same: late is better than never. */
+/** After this time the guest is started anyway, because a late start is better than none. */
 const WAIT_MAX_MS = 30 * 60_000;
 
-/** Waits until everything that the container needs answers. Returns when that wait was over (epoch ms); 0: there was none. */
+/**
+ * Waits until all of the guest's dependencies are up. Returns when the wait ended (epoch ms), or 0 if there was none.
+ */
 export async function waitForDependencies(context: OperationContext): Promise<number> {
   const { op } = context;
   const waited = (): StepRecord | undefined => op.steps.find(({ name }) => name === DEPENDENCY_WAIT_STEP);
-  // A container that ProxWarden has stopped for a move ran without the others, too.
+  // A guest that ProxWarden stopped for a move does not wait: it was already running without its dependencies.
   const isStart = (op.kind === 'failover' && !op.data.weStopped) || op.kind === 'start';
   if (isStart && (waited() !== undefined || (await unavailableDependencies(context)).length > 0))
     await runStep(context, { name: DEPENDENCY_WAIT_STEP, run: wait });
@@ -56,7 +58,7 @@ async function wait(context: OperationContext, { startedAt }: StepRecord): Promi
   }
 }
 
-/** Whether an operation, here or in another process, is bringing one of them back. That ends. */
+/** Whether an operation in any process is recovering one of these guests. The wait for such an operation is bounded. */
 function isBeingRecovered({ operations, runtime }: OperationContext, names: readonly string[]): boolean {
   const now = runtime.clock.now();
   return operations
@@ -64,7 +66,7 @@ function isBeingRecovered({ operations, runtime }: OperationContext, names: read
     .some((running) => names.includes(running.container) && holdsQueuePosition(running, now));
 }
 
-/** The needed containers that don't answer now. Those that somebody has stopped are not waited for. */
+/** The dependencies that currently fail their checks, except those that an operator has stopped. */
 async function unavailableDependencies(context: OperationContext): Promise<string[]> {
   const { guest, inventory, state } = context;
   const records = state.read().containers;

@@ -1,4 +1,4 @@
-/** Removes from a restored VM what ties it to its old node, and would keep it from starting: devices and CD-ROM images. */
+/** Removes the devices and CD-ROM images that tie a restored VM to its old node and would prevent its start. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
@@ -36,7 +36,7 @@ async function deleteDevices(context: OperationContext, api: PveApi, copy: Guest
   reporter.report({ kind: 'note', level: 'info', container: op.container, text });
 }
 
-/** Leaves images that are on a storage which all nodes share. Throws PveError: the token needs VM.Config.CDROM. */
+/** Keeps images that are on shared storage. Throws PveError: the token needs VM.Config.CDROM. */
 async function ejectMedia(context: OperationContext, api: PveApi, copy: GuestDetail): Promise<void> {
   const media = copy.config.vm?.media ?? [];
   if (media.length === 0) return;

@@ -1,4 +1,4 @@
-/** The last steps of a failover, after the copy has begun to serve people. They are never undone. */
+/** The final steps of a failover, after the copy has started serving clients. They are never rolled back. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { messageOf, rethrowUnlessStepFailed, isResumable } from '../../util/errors.ts';
@@ -23,12 +23,12 @@ export function finalSteps(copy: AttemptCopy): Step[] {
   ];
 }
 
-/** Runs the last steps. If one fails, the failover has still succeeded: returns the warnings. */
+/** Runs the final steps and returns their warnings. The failover has succeeded even if one of them fails. */
 export async function runFinalSteps(context: OperationContext, copy: AttemptCopy): Promise<string[]> {
   const { op } = context;
   const warnings: string[] = [];
   const steps = finalSteps(copy);
-  // The copy was made as a standby, in the test pool. It leaves that before the steps that may take long.
+  // The copy was created as a standby, in the test pool. Remove it from the pool before the slow steps.
   if (standbyVmids(context.guest.vmid).includes(copy.vmid))
     steps.splice(1, 0, { name: 'leave test pool', run: (c) => leaveTestPool(c, copy) });
   for (const step of steps) {
@@ -57,7 +57,7 @@ export async function setOnboot(context: OperationContext, copy: AttemptCopy): P
   return `${guestLabel(copy)} has onboot=1`;
 }
 
-/** After a long cut, another runner may have moved the container on. */
+/** During a long interruption, another ProxWarden host may have moved the guest again. */
 function isCurrent(context: OperationContext, detail: GuestDetail, copy: AttemptCopy): boolean {
   return isCopyOfOperation(context, detail, copy) && !isRetired(detail);
 }
@@ -76,7 +76,7 @@ async function runAfterHooks(context: OperationContext, copy: AttemptCopy): Prom
   }
 }
 
-/** Whether a later copy has taken over. If that can't be read now, the answer is no, as it was a moment ago. */
+/** Whether a newer copy has taken over. If that cannot be read, returns false, which was the case a moment ago. */
 async function isSuperseded(context: OperationContext, copy: AttemptCopy): Promise<boolean> {
   try {
     const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);
@@ -87,7 +87,7 @@ async function isSuperseded(context: OperationContext, copy: AttemptCopy): Promi
   }
 }
 
-/** Makes a backup of the copy at once, since from now on only its own backups count. A failure is a warning, and undoes nothing. */
+/** Backs up the copy immediately, because only its own backups count from now on. A failure is only a warning. */
 async function backUpCopy(
   context: OperationContext,
   record: StepRecord,

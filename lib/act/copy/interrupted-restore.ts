@@ -1,8 +1,7 @@
 /**
- * Recognises a restore that was cut short: its node rebooted in the middle of it, or its worker was killed. Its remains are
- * locked (`lock: create`) and have no lineage line, which a restore writes at its end. They look like another runner's copy in
- * the making. A virtual machine leaves remains after any restore that breaks off, and without a lock, so that somebody could
- * start them.
+ * Recognizes a restore that was interrupted by a node reboot or a killed worker. The partial copy is locked (`lock:
+ * create`) and has no lineage line, which a restore writes last, so it looks like another host's restore in progress. A
+ * VM leaves a partial copy after any failed restore, and without a lock, so someone could start it.
  */
 import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
@@ -14,7 +13,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 
-/** The step that has requested the restore of that very copy, even if the response was lost; null: there is none. */
+/** The step that requested the restore of this copy, even if the response was lost; null if there is none. */
 export function requestedRestoreStep(
   { op }: OperationContext,
   { node, vmid }: CopyLocation,
@@ -24,13 +23,13 @@ export function requestedRestoreStep(
   return op.steps.findLast(isRestoreOfCopy) ?? null;
 }
 
-/** The step in which PVE has begun to restore that very copy for us; null: there is none. */
+/** The step for which PVE started a restore task for this copy; null if there is none. */
 export function startedRestoreStep(context: OperationContext, copy: CopyLocation): StepRecord | null {
   const made = requestedRestoreStep(context, copy);
   return made?.task?.upid == null ? null : made;
 }
 
-/** Whether a task runs by its own status. For some seconds after a boot the task list still shows dead tasks as running. */
+/** Checks the task's own status, because for some seconds after a boot the task list shows dead tasks as running. */
 export async function isTaskRunning(
   { signal }: OperationContext,
   api: PveApi,
@@ -40,9 +39,9 @@ export async function isTaskRunning(
 }
 
 /**
- * What became of the operation's own restore, if `there` is half-restored. `interrupted`: the journaled task has ended, and is
- * the newest of that vmid. `unproven`: nobody is restoring it, but the task list does not show that. null: the copy is complete,
- * or another host's.
+ * The status of the operation's own restore, if `there` is a partial copy. `interrupted`: the journaled task has ended
+ * and is the newest task of that vmid. `unproven`: no restore is running, but the task list does not prove that the
+ * partial copy is ours. null: the copy is complete, or belongs to another host.
  */
 export async function ownRestoreStatus(
   context: OperationContext,
@@ -53,7 +52,7 @@ export async function ownRestoreStatus(
   if (task == null || there === null || !isHalfRestored(there) || there.node !== copy.node) return null;
   const api = await quorateApi(context, copy.cluster);
   const listed = await api.tasks(copy.node, { vmid: copy.vmid, since: 0 }, { signal: context.signal });
-  // A deletion of ours that has failed changes nothing about the remains.
+  // A failed deletion of ours leaves the partial copy unchanged.
   const tasks = listed
     .filter(
       (taskListEntry) =>
@@ -74,7 +73,7 @@ export async function ownRestoreStatus(
   return tasks[0]?.upid === task.upid ? 'interrupted' : 'unproven';
 }
 
-/** Whether a copy is proven to be only the remains of the operation's own restore. */
+/** Whether a copy is proven to be only what the operation's own interrupted restore left behind. */
 export async function isInterruptedRestore(
   context: OperationContext,
   copy: CopyLocation,

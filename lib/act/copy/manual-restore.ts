@@ -1,6 +1,7 @@
 /**
- * Restores a backup by hand. Without `start` the result is a stopped container that is nobody's incarnation (no lineage line);
- * with it, the next incarnation, which starts only if rule 1 holds as things are: nothing is stopped, fenced or retired here.
+ * Restores a backup manually. Without `start`, the result is a stopped, unmanaged guest with no lineage line. With
+ * `start`, it is the next copy, which starts only if rule 1 is already satisfied: nothing is stopped, fenced or retired
+ * here.
  */
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
@@ -28,7 +29,7 @@ export interface ManualRestoreRequest {
   readonly to: Target;
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
-  /** The incarnation after which the copy is started; null: it is only restored. */
+  /** The copy that the new one supersedes when it starts; null: restore without starting. */
   readonly startAfter: Copy | null;
   /** The epoch of the copy if it is started, above that of `startAfter`; else 0. */
   readonly epoch: number;
@@ -36,7 +37,7 @@ export interface ManualRestoreRequest {
   readonly sourceAlive: boolean;
 }
 
-/** Restores, and starts if asked to. Throws the error of the failing step; a copy that was not started is deleted again. */
+/** Restores, and starts if requested. Throws the failing step's error, after deleting a copy that was not started. */
 export async function restoreManually(context: ActContext, request: ManualRestoreRequest): Promise<string> {
   const { guest, backup, to, vmid, startAfter, epoch, sourceAlive } = request;
   const { runtime, state } = context;
@@ -92,7 +93,7 @@ export async function restoreManually(context: ActContext, request: ManualRestor
   try {
     for (const step of steps) await runStep(own, step);
   } catch (error) {
-    // A restore is not stopped in the middle, since nobody has measured what it would leave.
+    // A running restore is not stopped, because what that would leave behind has not been measured.
     if (context.signal?.aborted === true) leaveToNextRun(own);
     if (isResumable(error, context)) throw error;
     if (action !== null && !own.op.data.startAsked)

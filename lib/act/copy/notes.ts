@@ -1,4 +1,4 @@
-/** Marks a copy: with its tags, and its notes with the lineage line. */
+/** Builds the tags and the notes, including the lineage line, that mark a copy. */
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -6,18 +6,18 @@ import { composeDescription, RETIRED_TAG, PROXWARDEN_TAG, type Lineage } from '.
 import type { OperationContext } from '../operation/steps.ts';
 import type { AttemptCopy } from './restore-once.ts';
 
-/** The tags that a copy keeps from its original, and ours. */
+/** The tags that a copy inherits from its original, plus ProxWarden's tag. */
 export function copyTags(previous: readonly string[]): string[] {
   return [...new Set([...previous.filter((t) => t !== RETIRED_TAG), PROXWARDEN_TAG])];
 }
 
 interface LineageMark {
   readonly phase: Lineage['phase'];
-  /** The copy is given up, and waits (reusable.ts). */
+  /** The copy was abandoned and is kept for reuse (reusable.ts). */
   readonly kept?: boolean;
 }
 
-/** The lineage line of this copy, for its own place. */
+/** The lineage line of this copy, naming its own cluster, node and vmid. */
 function lineageOf(
   { op, runtime, guest }: OperationContext,
   copy: AttemptCopy,
@@ -41,7 +41,7 @@ function lineageOf(
   };
 }
 
-/** The notes of this copy: a sentence for people and a line for machines, above the earlier text. */
+/** The notes of this copy: a human-readable sentence and the lineage line, above the previous text. */
 export function copyNotes(
   context: OperationContext,
   copy: AttemptCopy,

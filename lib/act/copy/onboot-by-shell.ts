@@ -1,7 +1,8 @@
 /**
- * Keeps an original down whose node is dead, without a guard: a root shell on a living node writes `onboot: 0` into its config,
- * with a note of the old value (PROXMOX.md, “Keep a dead node’s container from starting”). A guard would arm the watchdog of
- * the node that returns, and if the last of two nodes then died, that one would reset itself.
+ * Keeps an original on a failed node stopped without an HA guard: a root shell on an online node writes `onboot: 0`
+ * into its config, with a note of the old value (PROXMOX.md, “Keep a dead node’s container from starting”). An HA guard
+ * would arm the watchdog of the recovered node. If the other of two nodes then failed, the recovered node would reset
+ * itself.
  */
 import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { allCopies, copiesOf } from '../../decide/copies/find-copies.ts';
@@ -32,7 +33,7 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 type CallerContext = ActContext & { readonly op?: Operation };
 
-/** The journal's entry in place of the group or rule that binds a guard. */
+/** Journaled in place of the HA group or rule that binds an HA guard. */
 export const BLOCKED_BY_SHELL = 'onboot';
 
 const TRIES = 4;
@@ -45,8 +46,8 @@ interface OnbootConfig {
 }
 
 /**
- * Turns off the onboot of an original whose node is proven to be without power; the start gate reads it back. Returns a
- * sentence; null: this is impossible, and a guard is needed. Idempotent.
+ * Clears onboot for an original whose node is proven powered off. The start gate reads it back. Returns a message, or
+ * null if this is impossible and an HA guard is needed. Idempotent.
  */
 export async function disableOnbootByShell(
   context: OperationContext,
@@ -57,7 +58,7 @@ export async function disableOnbootByShell(
   const { cluster, node } = original;
   if ((inventory.clusters[cluster]?.shell ?? null) === null || fencesOf(inventory, original).length === 0)
     return null;
-  // An existing guard is kept, and an HA entry that isn't ours forbids all of this.
+  // Keep an existing HA guard. An HA entry that is not ours rules this method out too.
   if ((await api.haResources({ signal })).some(({ sid }) => isHaSidOf(sid, original.vmid))) return null;
   const { guard } = op.data;
   if (guard !== null) op.data.guard = { ...guard, group: BLOCKED_BY_SHELL };
@@ -79,7 +80,7 @@ export async function disableOnbootByShell(
       : null;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    // It may have been written all the same, and then an undo has to revert it.
+    // If the outcome is unknown, the write may have succeeded, and a rollback must revert it.
     if (!(error instanceof PveError) || error.outcome !== 'unknown') op.data.guard = guard;
     const text = `${guestLabel(original)} gets an HA guard, since its onboot could not be turned off: ${messageOf(error)}`;
     reporter.report({ kind: 'note', level: 'info', container: op.container, text });
@@ -88,8 +89,8 @@ export async function disableOnbootByShell(
 }
 
 /**
- * Repeats the work when sshd drops a connection, as it may do when ten come at once (MaxStartups). A connection that hangs is
- * not repeated.
+ * Retries when sshd drops a connection, as it may when ten arrive at once (MaxStartups). A connection that hangs is not
+ * retried.
  */
 async function retryDroppedConnections<T>({ runtime }: CallerContext, work: () => Promise<T>): Promise<T> {
   const begun = runtime.clock.now();
@@ -103,12 +104,12 @@ async function retryDroppedConnections<T>({ runtime }: CallerContext, work: () =
 }
 
 /**
- * Whether the node is certainly without power. One that may still live would go on running its containers, and only a guard
- * would stop them when it can be reached again.
+ * Whether the node is proven powered off. A node that may still be up would keep running its guests, and only an HA
+ * guard would stop them when it becomes reachable again.
  */
 async function isPoweredOff(context: OperationContext, original: Copy): Promise<boolean> {
   const { guest, inventory, runtime, state } = context;
-  // The original's addresses have just been listened to, and will be again before the start.
+  // The original's addresses were just checked, and are checked again before the start.
   const observeOptions = { services: false, backups: false, suspects: [original] };
   const observation = await observeGuestFresh(context, guest, observeOptions);
   const { level } = proofOf({
@@ -123,8 +124,9 @@ async function isPoweredOff(context: OperationContext, original: Copy): Promise<
 }
 
 /**
- * Right before a start, adds to the observation which other copies on silent nodes have onboot=0, if nothing else keeps them
- * down. If this can't be read, it stays unknown. `from`: a copy that may be missing in the lists.
+ * Just before a start, adds to the observation which other copies on unresponsive nodes have onboot=0, if nothing else
+ * keeps them stopped. A value that cannot be read stays unknown. `from`: a copy that may be missing from the resource
+ * lists.
  */
 export async function addOnbootOff(
   context: CallerContext,

@@ -1,7 +1,7 @@
 /**
- * Gives a container that comes home its own vmid again. Then everything that names CT 101, and not the container, fits again:
- * permissions, pool, firewall, backup and replication jobs (PROXMOX.md, “A restore over a container”). The retired copy with
- * that vmid is replaced only if it holds nothing of its own.
+ * Gives a guest its original vmid back when it returns to its home node, so that everything that refers to the vmid
+ * applies again: permissions, pool, firewall, backup and replication jobs (PROXMOX.md, “A restore over a container”).
+ * The retired copy with that vmid is replaced only if it contains no unique data.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
@@ -21,7 +21,10 @@ import type { ActContext } from '../operation/context.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { whyMayHoldUniqueData } from './unique-data.ts';
 
-/** Whether a move to `to` leads to the container's own vmid, with a gate that gives the reason. Null: nobody would expect that. */
+/**
+ * Whether a move to `to` gives the guest its original vmid, with a gate that states the reason. Null if the question
+ * does not apply to this move.
+ */
 export async function decideOwnVmid(
   context: ActContext,
   guest: ProtectedGuest,
@@ -65,16 +68,16 @@ export async function decideOwnVmid(
 }
 
 /**
- * Decides right before the restore, by fresh reads, whether a retired copy is replaced. False: none of our copies has that
- * vmid, so Proxmox VE refuses the restore if anybody else has it. Throws BlockedError when the copy may hold something of its
- * own by now.
+ * Decides from fresh reads, just before the restore, whether to replace a retired copy. False if none of our copies has
+ * that vmid, so that Proxmox VE refuses the restore if another guest has it. Throws BlockedError if the copy may now
+ * contain unique data.
  */
 export async function replacesRetiredCopy(context: OperationContext, { over }: OwnVmid): Promise<boolean> {
   const { op, guest, state } = context;
   const observation = await observeGuestFresh(context, guest, { backups: false, services: false });
   const copies = copiesOf(guest, observation, state.read().containers[guest.name]);
   const old = copies.superseded.find((i) =>
-    // An earlier try of this very operation has left a placeholder (placeholder.ts).
+    // An earlier attempt of this operation left a placeholder (placeholder.ts).
     i.operation === op.id && i.phase === 'restored'
       ? i.vmid === guest.vmid
       : over !== null && isSameLocation(i, over) && i.epoch === over.epoch,

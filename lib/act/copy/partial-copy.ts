@@ -1,4 +1,4 @@
-/** Deletes or stops copies beside a running original that were cut off in the making, or have served their purpose. */
+/** Deletes or stops copies that exist next to a running original and are incomplete or no longer needed. */
 import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { destroyPartialCopyCommand } from '../../decide/copies/half-restored.ts';
 import {
@@ -16,17 +16,17 @@ import { runShellCommand } from '../operation/shell.ts';
 import { NoQuorumError, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { adoptTask } from '../operation/task.ts';
 
-/** How far an operation has come with its copy when the copy has to be removed. */
+/** How far an operation got with a copy that now has to be removed. */
 export interface LeftoverCopy {
   readonly what: string;
-  /** The step that has made the copy: a restore, or the start of a standby. */
+  /** The step that created the copy: a restore, or the start of a standby. */
   readonly by: 'restore' | 'start';
   readonly todo: 'delete' | 'stop';
 }
 
 /**
- * Lets `steps` delete or stop a copy. Returns null when nothing is left to do, else why it has to wait; the next run then tries
- * again. Throws errors that the cluster has not caused.
+ * Runs `steps` to delete or stop a copy. Returns null if nothing is left to do, or else why the cleanup is deferred to
+ * the next run. Rethrows errors that the cluster did not cause.
  */
 export async function cleanUpOrDefer(
   context: OperationContext,
@@ -36,7 +36,7 @@ export async function cleanUpOrDefer(
   const { op, operations } = context;
   const { target } = op.data;
   const made = op.steps.find(({ name }) => name === by);
-  // The restore or start was refused, or never asked for.
+  // The restore or start was refused, or never requested.
   if (target === null || made?.task == null) return null;
   const { cluster, node } = target;
   const later = `the next run has to ${todo} ${what} on ${node}`;
@@ -48,7 +48,7 @@ export async function cleanUpOrDefer(
     rethrowUnlessStepFailed(error, context.signal);
     if (!(error instanceof PveError || error instanceof NoQuorumError)) throw error;
     if (await hasLeftCluster(context, target)) return null;
-    // The steps begin anew, since somebody may have started the copy meanwhile.
+    // The steps must run again from the start, because someone may start the copy in the meantime.
     op.steps = op.steps.filter(({ name }) => steps.every((step) => step.name !== name));
     op.data.left = true;
     operations.save(op);
@@ -56,7 +56,7 @@ export async function cleanUpOrDefer(
   }
 }
 
-/** Whether a node has been removed from its cluster, with everything on it. If this can't be read now, the next run asks. */
+/** Whether a node was removed from its cluster, with all its guests. False if unreadable: the next run checks again. */
 async function hasLeftCluster(context: OperationContext, { cluster, node }: Target): Promise<boolean> {
   const { signal } = context;
   try {
@@ -69,7 +69,7 @@ async function hasLeftCluster(context: OperationContext, { cluster, node }: Targ
   }
 }
 
-/** Whether the copy is still being made, while nobody waits for it any more. */
+/** Whether the task that creates the copy is still running, although nothing waits for it any more. */
 async function isBeingCreated(
   context: OperationContext,
   record: StepRecord,
@@ -82,9 +82,9 @@ async function isBeingCreated(
 }
 
 /**
- * Deletes a copy whose restore was cut. This needs a root shell, since no token may do it. Returns a sentence; without such a
- * shell it says what a person has to do, and the journal keeps it, too. If `canWait`, it throws PveError, and the next run
- * tries once more.
+ * Deletes the copy left by an interrupted restore. This requires a root shell, because no token may do it. Returns a
+ * message. Without a shell, the message gives the operator's commands and is also journaled. With `canWait`, a failure
+ * throws PveError, and the next run retries once.
  */
 export async function discardPartialCopy(
   context: OperationContext,
@@ -110,7 +110,9 @@ export async function discardPartialCopy(
   return op.data.remains;
 }
 
-/** Orders the deletion. Idempotent. The node refuses while the restore runs, and if there is more than the remains of a restore. */
+/**
+ * Sends the delete command. Idempotent. The node refuses if the restore is running or the guest is not a partial copy.
+ */
 export async function runDiscardCommand(
   context: ActContext,
   api: PveApi,

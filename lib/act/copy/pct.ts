@@ -1,7 +1,7 @@
 /**
- * Runs `pct restore` as root on the target, for configs that a token cannot restore. It is an ordinary task of root@pam there,
- * which is found in the node's own list and waited for through the API like any other. PVE's refusal of a taken vmid stays the
- * mutex.
+ * Runs `pct restore` as root on the target, for configs that a token cannot restore. The result is an ordinary task of
+ * root@pam, which is found in the node's task list and awaited through the API like any other. PVE's refusal of a vmid
+ * that is in use still serves as the mutex.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
@@ -52,9 +52,9 @@ export function pctArguments({
 }
 
 /**
- * Begins the restore and returns the UPID of its task; `before`: the tasks that were there already. Throws PveError: `refused`
- * with pct's own words, `not-sent` when the node can't be reached or isn't trusted, `unknown` when the restore may be under
- * way.
+ * Starts the restore and returns its task's UPID. `before`: the tasks that already existed. Throws PveError: `refused`
+ * with pct's error message, `not-sent` if the node is unreachable or untrusted, `unknown` if the restore may be
+ * running.
  */
 export async function restoreByPct(
   context: OperationContext,
@@ -105,7 +105,7 @@ export async function restoreByPct(
   );
 }
 
-/** pct's message, without the usage that it adds after a wrong call. */
+/** pct's error message, without the usage text that it appends after an invalid call. */
 function pctErrorText(output: string, exitCode: number): string {
   const lines = output
     .split('\n')

@@ -71,7 +71,7 @@ export async function keepAsPlaceholder(
   return `${name} stays on ${node}, unstarted, and keeps the permissions of its vmid until the next failback replaces it`;
 }
 
-/** A change of an empty container's config is answered with `missing 'arch'`, and is written anyway. */
+/** PVE responds to a change of an empty container's config with `missing 'arch'`, but writes the change anyway. */
 async function ignoreMissingArch(write: Promise<unknown>, isWritten: () => Promise<boolean>): Promise<void> {
   try {
     await write;

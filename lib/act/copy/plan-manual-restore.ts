@@ -1,4 +1,4 @@
-/** Plans a restore by hand, from a fresh look. */
+/** Plans a manual restore from a fresh observation. */
 import { dataLossMs } from '../../decide/backups/choose.ts';
 import { refusalBeforeRestore } from '../../decide/proof/before-restore.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -20,9 +20,9 @@ import { addOnbootOff } from './onboot-by-shell.ts';
 import { findCurrentCopy, refuseOutdated, usableBackup } from '../operation/current-copy.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
-/** The request as a person types it. */
+/** The options as given on the command line. */
 export interface RestoreOptions {
-  /** `NODE` or `CLUSTER/NODE`; undefined: the first node of the container's list that can take it. */
+  /** `NODE` or `CLUSTER/NODE`; undefined: the first node in the guest's list that can take it. */
   readonly to?: string | undefined;
   readonly vmid?: number | undefined;
   /** A volid; undefined: the newest usable one. */
@@ -97,7 +97,10 @@ export async function planRestore(
   return plan;
 }
 
-/** Asks the start gate before the restore, which may take hours. Its reads have to be fresh, so it takes its own. */
+/**
+ * Evaluates the start gate before the restore, which may take hours. Observes again, because the gate needs fresh
+ * reads.
+ */
 async function assertCouldStart(
   context: ActContext,
   { guest, backup, to, vmid, epoch }: RestorePlan,

@@ -1,6 +1,6 @@
 /**
- * Makes a standby the next copy: one write to its config gives it the lineage line, the network of its original and its tags.
- * The write holds only for the config that was read, so of two runners that want the standby only one gets it.
+ * Promotes a standby to the next copy: one config write sets the lineage line, the original's network and the tags. The
+ * write is conditional on the config's digest, so only one of two competing ProxWarden hosts gets the standby.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
@@ -29,20 +29,21 @@ import type { StepNote } from '../../model/step-note.ts';
 import { markRestored } from '../../model/phase.ts';
 import { assertBridges } from './bridges.ts';
 
-/** Somebody may change the config at the same moment, but not again and again. */
+/** A concurrent config change may happen once, but is unlikely to recur. */
 const TRIES = 3;
 
-/** The standby can't be used, and nothing of it has been changed, so the backup is restored instead. */
+/** The standby is unusable and has not been changed, so the backup is restored instead. */
 export class StandbyUnusableError extends FailedError {}
 
-/** Whether the present attempt starts a standby; else it restores. */
+/** Whether the current attempt starts a standby instead of restoring a backup. */
 export function startsStandby({ attempt, data }: Operation, { standby }: FailoverAction): boolean {
   return standby !== undefined && attempt === 0 && data.standbyGone !== true;
 }
 
 /**
- * Takes the standby, and reads back that it has the network of its original. After a cut it recognises its copy by the line.
- * Throws StandbyUnusableError when the standby has changed since the decision, Cancelled when another runner has it.
+ * Claims the standby and verifies that it has the original's network. After an interruption, recognizes its copy by the
+ * lineage line. Throws StandbyUnusableError if the standby has changed since the decision, and CancelledError if
+ * another ProxWarden host has claimed it.
  */
 export async function promoteStandby(
   context: OperationContext,
@@ -57,7 +58,7 @@ export async function promoteStandby(
     if (refused === null) break;
     if (tries === TRIES) throw unusableError(copy, refused);
   }
-  // From now on other runners see the standby as taken.
+  // From now on other ProxWarden hosts see the standby as claimed.
   op.data.takenAt ??= runtime.clock.now();
   operations.save(op);
   const nets = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
@@ -86,7 +87,10 @@ export async function protectStandbyBackup(
   }
 }
 
-/** Writes to the config. Returns the refusal, perhaps because the config had changed since it was read; null: the standby is ours. */
+/**
+ * Writes the config. Returns null if the standby is now ours, or else the refusal, which may mean that the config
+ * changed after it was read.
+ */
 async function tryPromote(
   context: OperationContext,
   api: PveApi,
@@ -95,7 +99,7 @@ async function tryPromote(
 ): Promise<PveError | null> {
   const { op, operations } = context;
   const there = await readCopy(context, api, copy);
-  // It was taken before a cut.
+  // This operation claimed it before an interruption.
   if (there !== null && isCopyOfOperation(context, there, copy)) return null;
   const line = there === null ? null : parseLineage(there.description);
   if (line?.container === op.container)
@@ -122,7 +126,7 @@ async function tryPromote(
     });
   } catch (error) {
     if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
-    // A right is missing, or only administrators may set our tag, without which other runners would not find the copy.
+    // A privilege is missing, or only administrators may set our tag, which other hosts need to find the copy.
     if (error.status === 403) throw unusableError(copy, error);
     return error;
   }
@@ -136,7 +140,9 @@ function unusableError(copy: AttemptCopy, cause: PveError): StandbyUnusableError
   });
 }
 
-/** Whether the original started with its node. If no run has seen that, its backup says so; else the answer is yes. */
+/**
+ * Whether the original had onboot set, according to its backup. Used if no run has seen the value. Defaults to true.
+ */
 export async function originalHadOnboot(
   { op, guest, signal }: OperationContext,
   api: PveApi,

@@ -1,7 +1,7 @@
 /**
- * Deletes copies, in the same way for all purposes. Each purpose has its own checks, which are made right before every request.
- * Here are those for a copy that was never started; for a test copy see ../drill/clear.ts, for a standby ../standby/remove.ts,
- * for a superseded copy ../original/cleanup.ts.
+ * The shared way to delete a copy. Each caller supplies its own checks, which run just before every request. This file
+ * has the checks for a copy that was never started. Drills and standbys have theirs in lib/features, and superseded
+ * copies in ../original/cleanup.ts.
  */
 import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -24,15 +24,15 @@ import { markCopyRemoved } from '../../model/phase.ts';
 export interface CopyRemoval extends Pick<TaskRequest, 'endsWithNode'> {
   readonly copy: Omit<AttemptCopy, 'epoch'>;
   /**
-   * Checks the copy as its node has just described it, and removes obstacles such as a protection. Returns null when the copy
-   * may be deleted, else a sentence about what happens to it instead. Throws BlockedError when a person has to decide.
+   * Checks the copy as its node has just reported it, and removes obstacles such as protection. Returns null if the
+   * copy may be deleted, or else a message on what happens to it instead. Throws BlockedError if an operator must
+   * decide.
    */
   readonly release: (there: GuestDetail, api: PveApi) => Promise<string | null>;
 }
 
 /**
- * Deletes a stopped copy, and returns null; else why nothing was deleted, as a sentence. Throws the errors of `release`, and
- * PveError.
+ * Deletes a stopped copy and returns null, or returns why nothing was deleted. Throws PveError and errors of `release`.
  */
 export async function removeCopy(
   context: OperationContext,
@@ -60,7 +60,7 @@ export async function removeCopy(
         instead = await inspect(api);
         if (instead !== null) throw new BlockedError(instead);
       },
-      // Neither `force` nor `purge` is set: the copy must be stopped, and jobs that name its vmid belong to people.
+      // Neither `force` nor `purge` is set: the copy must be stopped, and jobs that name its vmid are the operator's.
       issue: (api) => api.destroy(node, vmid, { signal: context.signal }),
     });
   } catch (error) {
@@ -69,7 +69,7 @@ export async function removeCopy(
   return instead;
 }
 
-/** Deletes a copy that has never been asked to start. Refuses copies that aren't ours. `madeBy`: the operation that made it. */
+/** Deletes a copy whose start was never requested, but only if it is ours. `madeBy`: the operation that created it. */
 export async function removeUnstarted(
   context: OperationContext,
   record: StepRecord,
@@ -85,7 +85,7 @@ export async function removeUnstarted(
         ? `${name} has not been replaced`
         : `${name} belongs to somebody else, and stays`;
     await assertUnused(context, api, there);
-    // The protection came with the archive.
+    // The protection flag was restored from the archive.
     if (there.protection) await setConfig(context, api, there, { protection: false });
     return hasOwnVmid(context, copy) ? keepAsPlaceholder(context, api, there) : null;
   };
@@ -96,9 +96,9 @@ export async function removeUnstarted(
 }
 
 /**
- * Deletes the remains of a virtual machine whose restore broke off. They have no lock, so a token may do it; only root can
- * delete locked remains (partial-copy.ts). If the restore's worker was killed, disks remain as well, which no config names and
- * only root can delete.
+ * Deletes the partial VM left by a failed restore. It has no lock, so a token may delete it, whereas only root can
+ * delete a locked partial copy (partial-copy.ts). If the restore's worker was killed, it also leaves disks that no
+ * config refers to and that only root can delete.
  */
 export async function removePartialVm(
   context: OperationContext,
@@ -121,7 +121,7 @@ export async function removePartialVm(
     if (disks.length === 0) return null;
     if (await discardByShell(context, api, copy)) return done;
     const free = disks.map((volid) => `pvesm free ${volid}`).join(' && ');
-    // This is in the journal before the copy is deleted, since a run that goes on after a cut can't find it out any more.
+    // Journal this before the deletion, because a run that resumes after an interruption can no longer determine it.
     op.data.remains = `${done}, but only root can delete its disks: on ${copy.node}, \`${free}\``;
     op.data.disksLeftBy = copy.vmid;
     return null;
@@ -131,7 +131,7 @@ export async function removePartialVm(
     const left = leftoverDisksNote(op.data, copy);
     return instead ?? (left === null ? done : warning(left));
   } catch (error) {
-    // The copy may still be there. After an interrupted run the next one finds out.
+    // The copy may still exist. After an interruption, the next run finds out.
     if (signal?.aborted !== true) {
       delete op.data.remains;
       delete op.data.disksLeftBy;
@@ -140,7 +140,7 @@ export async function removePartialVm(
   }
 }
 
-/** The disks that a restore has made and not removed, according to its log. */
+/** The disks that a restore created and did not remove, according to its log. */
 function disksLeftBy(log: readonly string[]): string[] {
   const named = (pattern: RegExp): string[] => log.flatMap((line) => pattern.exec(line)?.[1] ?? []);
   const removed = named(/^temporary volume '([^']+)' successfully removed/);
@@ -148,8 +148,8 @@ function disksLeftBy(log: readonly string[]): string[] {
 }
 
 /**
- * Whether a root shell has deleted the copy with its disks. For the container's own vmid it isn't tried: other disks of that
- * vmid may hold unique data.
+ * Deletes the copy and its disks through a root shell, and returns whether that succeeded. Not attempted for the
+ * guest's own vmid, because other disks of that vmid may contain unique data.
  */
 async function discardByShell(
   context: OperationContext,
@@ -168,7 +168,7 @@ async function discardByShell(
   }
 }
 
-/** Throws BlockedError when a copy may hold data that its backup does not. */
+/** Throws BlockedError if a copy may contain data that its backup does not. */
 async function assertUnused(
   { op, signal }: OperationContext,
   api: PveApi,
@@ -180,7 +180,7 @@ async function assertUnused(
     throw new BlockedError(`${what} has been asked to start: it is not destroyed`);
   if (status !== 'stopped')
     throw new BlockedError(`${what} is ${status ?? 'of unknown state'}: it is not destroyed`);
-  // A person who starts a copy doesn't change its line, so the node's task list is read.
+  // A manual start does not change the lineage line, so read the node's task list.
   const started = startedSinceRestore(await api.tasks(node, { vmid, since: 0 }, { signal }), op.data.tested);
   if (started !== undefined)
     throw new BlockedError(

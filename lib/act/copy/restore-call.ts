@@ -1,4 +1,4 @@
-/** Makes the restore call, after a last look at what would be lost. */
+/** Builds the restore call, after a final check of what would be lost. */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../decide/target/guest-issues.ts';
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
@@ -13,9 +13,10 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { TaskRequest } from '../operation/task.ts';
 
 /**
- * Builds the request of a restore, for `runTask` with the same record. The archive may be a fresh one whose config nobody has
- * read yet. `replaces`: called right before each request, tells whether the container with that vmid is to be replaced. Throws
- * BlockedError when the archive can't be restored whole, or only with a loss that the inventory doesn't accept.
+ * Builds a restore request for `runTask` with the same record. The archive may be new, with a config that has not been
+ * checked yet. `replaces` is called just before each request and returns whether to overwrite the guest with that vmid.
+ * Throws BlockedError if the archive cannot be restored completely, or only with a loss that the inventory does not
+ * accept.
  */
 export function buildRestoreCall(
   context: OperationContext,
@@ -57,7 +58,7 @@ export function buildRestoreCall(
           return await api.restore(node, whole(), { signal });
         } catch (error) {
           if (!isTagRefused(error)) throw error;
-          // The request was refused, so nothing was begun. The copy keeps the archive's tags, which nobody checks.
+          // The request was refused, so no task started. The copy keeps the archive's tags, which PVE does not check.
           context.operations.assertLease(op);
           return api.restore(node, { ...whole(), tags: null }, { signal });
         }
@@ -71,7 +72,7 @@ export function buildRestoreCall(
   };
 }
 
-/** Leaves USB devices out: in place of each, the copy gets a port for a viewer. */
+/** Omits USB devices by replacing each with a SPICE redirection port. */
 export function usbOverrides(devices: ArchivedConfig['devices']): Record<string, string> {
   return Object.fromEntries(devices.map(({ key }) => [key, 'spice']));
 }

@@ -34,7 +34,7 @@ export interface AttemptCopy {
   readonly epoch: number;
 }
 
-/** Tries a restore once. Throws as `restoreCopy` does, and PveError when the restore breaks off. */
+/** Attempts one restore. Throws like `restoreCopy`, and throws PveError if the restore fails partway. */
 export async function restoreOnce(
   context: OperationContext,
   record: StepRecord,
@@ -98,7 +98,10 @@ export async function restoreOnce(
   return `${volid} restored on ${copy.node} as ${guestLabel(copy)}${over === null ? '' : `, in the place of the one before`}`;
 }
 
-/** Notes whether the backup holds all data of the source that was stopped for it. If so, the source may be removed some day. */
+/**
+ * Records whether the backup contains all data of the source that was stopped for it. If so, the source may later be
+ * removed automatically.
+ */
 async function recordBackupCompleteness(
   { op, apis, guest, signal }: OperationContext,
   { from }: FailoverAction,
@@ -106,21 +109,21 @@ async function recordBackupCompleteness(
 ): Promise<void> {
   const { volid, ownBackup, whole } = op.data;
   if (volid === null || ownBackup == null || whole === volid) return;
-  // Another cluster may call its storage otherwise, so only the archives are compared.
+  // Another cluster may use a different storage name, so compare only the archives.
   if (archiveOf(volid) !== archiveOf(ownBackup)) return;
   const { storage } = guestForCluster(guest, from.cluster).backup;
   try {
     const leftOut = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
     if (leftOut !== undefined && dataNotInBackup(config, leftOut).length === 0) op.data.whole = volid;
   } catch (error) {
-    // If this is not known, only a person may remove the source.
+    // If completeness is unknown, only an operator may remove the source.
     rethrowUnlessRequestFailed(error, signal);
   }
 }
 
 /**
- * Throws when the vmid is taken, or when a restore that was adopted after a lost answer turns out to be another runner's:
- * Cancelled when that runner is making the same copy, BlockedError when the container is somebody else's.
+ * Throws if the vmid is in use, or if a restore adopted after a lost response turns out to be another host's:
+ * CancelledError if that host is restoring the same copy, BlockedError if the guest is unrelated.
  */
 function assertOwnCopy(
   context: OperationContext,
@@ -130,7 +133,7 @@ function assertOwnCopy(
 ): void {
   const { op } = context;
   const line = parseLineage(there.description);
-  // Another runner may be restoring from this backup, so it stays protected.
+  // Another host may be restoring from this backup, so it stays protected.
   if (!isCopyOfOperation(context, there, copy)) op.data.weProtected = false;
   if (
     line !== null &&
@@ -153,7 +156,7 @@ function assertOwnCopy(
     );
 }
 
-/** The copy as its node says, or null when it isn't there. */
+/** The copy as its node reports it, or null if it does not exist. */
 export async function readCopy(
   context: OperationContext,
   api: PveApi,
@@ -164,7 +167,7 @@ export async function readCopy(
   try {
     return await api.guestDetail(listed?.node ?? copy.node, copy.vmid, { signal: context.signal });
   } catch (error) {
-    // After `pvecm delnode` the config stays. The refusal to read it must not pass for its absence.
+    // The config remains after `pvecm delnode`. A refusal to read it must not be mistaken for its absence.
     if (listed !== undefined && isUnknownNode(error))
       throw new PveError(error.message, { outcome: 'not-sent', cause: error });
     if (error instanceof PveError && error.outcome === 'refused') return null;
@@ -173,8 +176,8 @@ export async function readCopy(
 }
 
 /**
- * Whether the copy is ours: a journalled operation made it, by default this one (its line says so), and the line names this
- * very cluster, node and vmid.
+ * Whether the copy is ours: its lineage line names the operation `madeBy` (by default this one) and the copy's actual
+ * cluster, node and vmid.
  */
 export function isCopyOfOperation(
   { op }: OperationContext,

@@ -1,4 +1,4 @@
-/** Restores a copy, with other backups if one can't be read. */
+/** Restores a copy, falling back to other backups if one is unreadable. */
 import type { FailoverAction } from '../../model/decision.ts';
 import { PveError } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -10,9 +10,9 @@ import { keepPartialAsPlaceholder } from './placeholder.ts';
 import { hasOwnVmid, removePartialVm } from './remove.ts';
 
 /**
- * Restores the chosen backup as `copy`, or the next usable one if it turns out to be damaged; with onboot=0 and the lineage
- * line in the same call. After a cut it recognises its own copy by that line. Throws BlockedError when the vmid belongs to
- * somebody else: PVE's refusal is the mutex that all runners share.
+ * Restores the chosen backup as `copy`, or the next usable one if it is damaged. The same call sets onboot=0 and the
+ * lineage line, by which a resumed operation recognizes its copy. Throws BlockedError if another guest has the vmid:
+ * PVE's refusal is the mutex that all ProxWarden hosts share.
  */
 export async function restoreCopy(
   context: OperationContext,
@@ -32,14 +32,14 @@ export async function restoreCopy(
 const CLEAR_RESTORE_STEP = 'clear restore';
 
 /**
- * Deletes the remains of a virtual machine, which would keep the vmid from the next attempt. A container's restore that breaks
- * off removes its own remains. Under the guest's own vmid they are kept, and the next attempt replaces them.
+ * Deletes a partial VM, which would block the vmid for the next attempt. A failed container restore cleans up after
+ * itself. A partial VM with the guest's own vmid is kept, and the next attempt replaces it.
  */
 async function clearPartialVm(context: OperationContext, copy: AttemptCopy): Promise<void> {
   const { op } = context;
   if (copy.type !== 'qemu') return;
   const steps = op.steps.filter(({ name }) => name.startsWith(CLEAR_RESTORE_STEP));
-  // A deletion that was cut off has to end first. Otherwise its task would be taken for the deletion of later remains.
+  // Finish an interrupted deletion first. Otherwise its task would be mistaken for the deletion of a later partial VM.
   const open = steps.find(({ status }) => status === 'started');
   if (open === undefined) {
     const there = await readCopy(context, await quorateApi(context, copy.cluster), copy);

@@ -1,6 +1,7 @@
 /**
- * Keeps a copy that was restored for a dead node, but may not be started since the original is back. It stays until the
- * container answers (decide/copies/reusable.ts). Its line says so to all runners; only those that share this state take it over.
+ * Keeps a copy that was restored after a node failure but must not start, because the original is back. It is kept
+ * until the guest is healthy (decide/copies/reusable.ts). Its lineage line shows this to all ProxWarden hosts, but only
+ * those that share this state reuse it.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
@@ -20,7 +21,9 @@ import { removeUnstarted } from './remove.ts';
 import { forgetAttemptAt, recordAttempt } from './abandoned.ts';
 import { copyNotes } from './notes.ts';
 
-/** Keeps the copy of an operation that is being undone, and says so; null: the copy has to be deleted. Idempotent. */
+/**
+ * Keeps the copy of an operation that is rolling back. Returns a message, or null if it must be deleted. Idempotent.
+ */
 export async function retainForReuse(
   context: OperationContext,
   copy: AttemptCopy,
@@ -60,8 +63,8 @@ export async function retainForReuse(
 }
 
 /**
- * Whether the copy is worth keeping: nothing is wrong with it, and its backup may be needed unchanged, since the source was
- * dead and nobody has backed it up since.
+ * Whether the copy is worth keeping: it is intact, and the same backup may be needed again, because the source was
+ * offline and has not been backed up since.
  */
 function isReusable({ op }: OperationContext, copy: AttemptCopy, action: FailoverAction): boolean {
   const { restored, startAsked, moved, undoing } = op.data;
@@ -77,8 +80,8 @@ function isReusable({ op }: OperationContext, copy: AttemptCopy, action: Failove
 }
 
 /**
- * Makes a kept copy the next one, if it holds the very backup that would be restored there; null: it does not. After a cut it
- * recognises its copy by the line.
+ * Reuses a kept copy as the next copy if it contains the same backup that would be restored there. Otherwise returns
+ * null. After an interruption, recognizes its copy by the lineage line.
  */
 export async function adoptReusableCopy(
   context: OperationContext,
@@ -110,7 +113,7 @@ export async function adoptReusableCopy(
   return `${guestLabel(copy)} on ${copy.node} holds ${op.data.volid ?? '?'} already, restored by ${kept.operation ?? '?'}`;
 }
 
-/** Deletes a kept copy that can't be used, since it has the vmid and the room of the next one. */
+/** Deletes a kept copy that cannot be reused, because it occupies the vmid and the disk space of the next copy. */
 export async function removeConflictingCopy(
   context: OperationContext,
   copy: AttemptCopy,
@@ -128,7 +131,7 @@ function matchesRestore({ op }: OperationContext, copy: AttemptCopy, kept: Copy)
   );
 }
 
-/** Deletes a kept copy that nobody needs any more. */
+/** Deletes a kept copy that is no longer needed. */
 export async function removeReusableCopy(
   context: OperationContext,
   record: StepRecord,

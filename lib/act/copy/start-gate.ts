@@ -1,6 +1,6 @@
 /**
- * Applies rule 1 at the moment of a start: by reads less than ten seconds old, every other incarnation is proven not to run,
- * none of the container's addresses answers, and no original can start by itself later.
+ * Enforces rule 1 at the moment of a start. Reads less than ten seconds old must prove that no other copy is running,
+ * that none of the guest's addresses responds, and that no original can start automatically later.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
@@ -25,15 +25,18 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { addOnbootOff } from './onboot-by-shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
-/** How often to check whether another runner's copy runs, or is gone. */
+/** How often to check whether another host's copy is running or has been removed. */
 const POLL_INTERVAL_MS = 2_000;
 
 export interface StartGateInput extends Omit<PlannedStart, 'ranHere'> {
-  /** Set if the copy ran right there until this very operation stopped it. Called with whatever still answers at its address. */
+  /**
+   * Set if the copy ran at this location until this operation stopped it. Called with any check that still gets a
+   * response from its address.
+   */
   readonly putBack?: ((answering: ProbeResult) => void) | undefined;
 }
 
-/** No answer forbids the start, but some answers were missing or too old. `ofCopy`: only about the copy and its node. */
+/** No evidence forbids the start, but some is missing or stale. `ofCopy`: it concerns only the copy and its node. */
 export class MissingEvidenceError extends BlockedError {
   readonly ofCopy: boolean;
   constructor(message: string, ofCopy = false, hint?: string) {
@@ -42,13 +45,13 @@ export class MissingEvidenceError extends BlockedError {
   }
 }
 
-/** Only a cluster that can't be seen now, and may hold a later copy, forbids the start. */
+/** The only objection to the start is an unreachable cluster that may contain a newer copy. */
 export class HiddenClusterError extends MissingEvidenceError {}
 
 /**
- * Resolves to the time (epoch ms) until which these reads allow the start. Throws with every reason when it is not allowed:
- * Unheard when asking again may help, HiddenClusterError when all reasons are clusters that can't be seen, FailedError when all are
- * about the copy and its node, else BlockedError.
+ * Resolves to the time (epoch ms) until which these reads allow the start. Otherwise throws with all reasons:
+ * HiddenClusterError if all are unreachable clusters, MissingEvidenceError if a retry may help, FailedError if all
+ * concern the copy and its node, and BlockedError in any other case.
  */
 export async function startGate(context: ActContext, input: StartGateInput): Promise<number> {
   for (;;) {
@@ -58,7 +61,7 @@ export async function startGate(context: ActContext, input: StartGateInput): Pro
   }
 }
 
-/** Looks once. `waitMs`: for how long another runner may still start a copy of its own. */
+/** Evaluates the gate once. `waitMs`: for how long another ProxWarden host may still start its own copy. */
 async function evaluateOnce(
   context: ActContext,
   input: StartGateInput,
@@ -93,8 +96,8 @@ async function evaluateOnce(
 }
 
 /**
- * The start of a copy as a task's `prepare` and `issue`: the gate comes first, and again when its reads have grown old
- * meanwhile (a suspended runner, a slow write, another endpoint). `sending` is called right before the POST.
+ * A copy's start as the `prepare` and `issue` of a task. The gate runs first, and again if its reads have become stale
+ * (a suspended host, a slow write, a change of endpoint). `sending` is called just before the POST.
  */
 export function gatedStart(
   context: OperationContext,

@@ -1,6 +1,6 @@
 /**
- * Orders starts by `priority`, above all after a power cut: containers that others need answer before those start. The journals
- * hold this order over all processes, like the turns of restores.
+ * Orders starts by `priority`, mainly after a power failure, so that guests that others depend on are up first. As with
+ * restore slots, the journals enforce the order across processes.
  */
 import { lowestEpochOf } from '../../decide/copies/next-copy.ts';
 import { dependsOn } from '../../decide/dependencies.ts';
@@ -18,13 +18,13 @@ import {
 } from '../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 
-/** Each earlier container has its verify time. After this time the start is made all the same: late is better than never. */
+/** Leaves each earlier guest its verify time. After this, the guest starts anyway: a late start is better than none. */
 const WAIT_MAX_MS = 600_000;
-/** Nodes that had no power together are up within this many seconds of each other. Slower ones are not waited for. */
+/** Nodes that lost power together boot within this many seconds of each other. Slower ones are not waited for. */
 const BOOT_SPREAD_S = 180;
 const POLL_INTERVAL_MS = 5_000;
 
-/** Waits until the earlier containers answer, or have failed to. */
+/** Waits until the guests ahead of this one have passed their checks or failed to start. */
 export async function waitForHigherPriority(context: OperationContext): Promise<void> {
   if (earlierStarts(context).length > 0)
     await runStep(context, { name: SLOT_WAIT_STEP, run: waitForEarlierStarts });
@@ -46,7 +46,7 @@ async function waitForEarlierStarts(context: OperationContext): Promise<string> 
   }
 }
 
-/** Names earlier containers that have not started. Others that need them may fail for that reason. */
+/** Names the earlier guests that did not start. Guests that depend on them may fail for that reason. */
 function overtakenText({ operations }: OperationContext, before: ReadonlySet<string>): string {
   const not = operations.list().operations.filter(({ id, status }) => before.has(id) && status !== 'done');
   return not.length === 0
@@ -55,8 +55,8 @@ function overtakenText({ operations }: OperationContext, before: ReadonlySet<str
 }
 
 /**
- * Repeats the start while the node of an older copy still boots after a power cut: until that node answers, nothing proves that
- * copy off. Meanwhile containers with a later priority don't overtake. Rejects as `start` does.
+ * Retries the start while an older copy's node is still booting after a power failure: until that node responds,
+ * nothing proves that copy stopped. Lower-priority guests keep waiting meanwhile. Rejects like `start`.
  */
 export async function retryWhileNodeBoots<T>(
   context: OperationContext,
@@ -79,7 +79,7 @@ export async function retryWhileNodeBoots<T>(
   }
 }
 
-/** The silent node of another copy, if this copy's node has just booted; null: there is none to wait for. */
+/** The unresponsive node of another copy, if this copy's node has just booted; null if there is none to wait for. */
 async function bootingNode(context: OperationContext, at: Copy): Promise<string | null> {
   const { guest, signal } = context;
   const api = await quorateApi(context, at.cluster);
@@ -100,7 +100,7 @@ function earlierStarts({ op, operations, runtime, inventory }: OperationContext)
     (other) =>
       other.kind === 'start' &&
       holdsQueuePosition(other, now) &&
-      // An operation that waits for something else holds nobody up.
+      // An operation that is waiting for its dependencies blocks no other.
       !other.steps.some(({ name, status: how }) => name === DEPENDENCY_WAIT_STEP && how === 'started') &&
       !dependsOn(inventory.guests, other.container, op.container) &&
       priorityOf(other) < priorityOf(op),

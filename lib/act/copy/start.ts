@@ -1,4 +1,4 @@
-/** Lets the copy take over: it is started or, if the original was stopped, stays stopped. From then on it wins. */
+/** Makes the copy take over. It is started, unless the original was stopped. From then on it takes precedence. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -23,9 +23,8 @@ import { retryUntilEvidence } from './wait-for-evidence.ts';
 import { gatedStart, startGate, MissingEvidenceError } from './start-gate.ts';
 
 /**
- * Starts the copy. Reads that are fresh at the moment of the call prove rule 1, and the lineage line says `live` before the
- * start is asked for: from then on the copy wins over an original that returns. If answers are missing or too old, it asks
- * again.
+ * Starts the copy. Fresh reads prove rule 1, and the lineage line is set to `live` before the start is requested: from
+ * then on the copy takes precedence over a recovered original. Retries if evidence is missing or stale.
  */
 export async function startCopy(
   context: OperationContext,
@@ -72,10 +71,10 @@ async function startNow(
       issue: (to) => gated.issue(to, () => (sent = true)),
     });
   } catch (error) {
-    // A gate has closed after the copy was marked. Nothing has been sent, so the original may still win.
+    // A gate failed after the copy was marked live. Nothing was sent, so the original may still take precedence.
     if (!wasStartRequested && !sent && op.data.startAsked && !isResumable(error, context))
       await unmarkLive(context, copy, action);
-    // The copy counts as asked to start, and would win over an original that returns meanwhile.
+    // The copy's start still counts as requested, so it would take precedence over an original that recovers meanwhile.
     if (error instanceof MissingEvidenceError && !wasStartRequested && op.data.startAsked)
       throw new BlockedError(messageOf(error), { cause: error });
     if (sent && mayStillStart(error))
@@ -89,8 +88,8 @@ async function startNow(
 }
 
 /**
- * Makes the copy of a stopped container the current one without a start, after a planned move. It has to pass the same gate as
- * a start, since from the moment its line says `live` it wins over an original that somebody starts. Idempotent.
+ * Makes the copy of a stopped guest current without starting it, after a planned move. It must pass the start gate,
+ * because once its lineage line is `live` it takes precedence over an original that someone starts. Idempotent.
  */
 export async function takeOverStopped(
   context: OperationContext,
@@ -129,8 +128,8 @@ export async function takeOverStopped(
 }
 
 /**
- * Whether the start may still happen. Before another copy is started, not even a proven absence of the task is enough: a daemon
- * that hangs may go on at any time.
+ * Whether the start may still happen. Even a task that is proven absent does not make it safe to start another copy: a
+ * hung daemon may resume at any time.
  */
 function mayStillStart(error: unknown): boolean {
   return (
@@ -155,7 +154,9 @@ async function markLive(
   await setConfig(context, api, copy, { description });
 }
 
-/** Reverts `markLive`, in the opposite order: the line first. Does nothing when that can't be read back. */
+/**
+ * Reverts `markLive` in reverse order, lineage line first. Leaves the journal unchanged if that write is not confirmed.
+ */
 async function unmarkLive(
   context: OperationContext,
   copy: AttemptCopy,
@@ -169,7 +170,7 @@ async function unmarkLive(
     const description = copyNotes(context, copy, action, { phase: 'restored', previous: detail.description });
     await setConfig(context, api, copy, { description });
   } catch (error) {
-    // Then the copy counts as asked to start, and nothing is destroyed.
+    // The copy's start then still counts as requested, and nothing is destroyed.
     rethrowUnlessStepFailed(error, context.signal);
     if (!(error instanceof PveError || error instanceof FailedError)) throw error;
     return;

@@ -1,4 +1,4 @@
-/** Finds out what an older copy may hold that exists nowhere else. */
+/** Determines whether an older copy may contain data that exists nowhere else. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { whyNotRedundant } from '../../decide/leftovers/redundant-copies.ts';
 import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
@@ -7,7 +7,7 @@ import type { Copy } from '../../model/decision.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** Why a superseded copy may hold something of its own, by its node's answer now; null: it holds nothing. */
+/** Why a superseded copy may contain unique data, from a fresh read of its node; null if it contains none. */
 export async function whyMayHoldUniqueData(
   { apis, signal }: ActContext,
   { guest, copies, observation }: Pick<LeftoverInput, 'guest' | 'copies' | 'observation'>,

@@ -1,4 +1,4 @@
-/** Checks whether the copy serves people, by asking from outside as they do. */
+/** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { anyServiceResponse } from '../../decide/health/responses.ts';
 import { usualStartMs } from '../../decide/health/start-times.ts';
@@ -17,13 +17,10 @@ import type { StepNote } from '../../model/step-note.ts';
 import { markVerified } from '../../model/phase.ts';
 
 const VERIFY_EVERY_MS = 1_000;
-/** A copy that has stayed up for this long has come back, and not only been started. */
+/** A copy that has stayed up for this long has recovered, not merely started. */
 export const MIN_UPTIME_MS = 10_000;
 
-/**
- * Waits for success, which means that the service answers: PVE says that the copy runs on the target, and the container's own
- * probes pass (rule 8).
- */
+/** Waits until the service is up: PVE reports the copy running on the target, and the guest's checks pass (rule 8). */
 export async function verifyCopy(
   context: OperationContext,
   { name: step }: Pick<StepRecord, 'name'>,
@@ -91,7 +88,7 @@ export async function verifyCopy(
   }
 }
 
-/** The copy as its node says; undefined when the node doesn't answer now, which says nothing about the copy yet. */
+/** The copy as its node reports it; undefined if the node does not respond, which proves nothing about the copy yet. */
 async function readStatus({ apis, signal }: OperationContext, copy: AttemptCopy) {
   try {
     return await apis.get(copy.cluster)?.guestDetail(copy.node, copy.vmid, { signal });
@@ -101,7 +98,7 @@ async function readStatus({ apis, signal }: OperationContext, copy: AttemptCopy)
   }
 }
 
-/** Asks the container's checks once. `at`: the copy whose guest agent is asked; undefined: the current one. */
+/** Runs the guest's checks once. `at`: the copy whose guest agent is queried; undefined: the current copy. */
 export async function probeOnce(
   { guest, runtime, signal }: Pick<OperationContext, 'guest' | 'runtime' | 'signal'>,
   at?: AttemptCopy,

@@ -1,6 +1,6 @@
 /**
- * Lets a restored copy wait for missing facts about its start, so that it is not deleted only because something did not answer.
- * A waiting copy holds nobody up: others restore meanwhile, and after five minutes the run ends and the next ones ask again.
+ * Lets a restored copy wait for the evidence that its start requires, so that a missing response does not get it
+ * deleted. A waiting copy blocks no other restore. After five minutes the run ends, and later runs retry.
  */
 import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
@@ -10,17 +10,17 @@ import { NoQuorumError, type OperationContext } from '../operation/steps.ts';
 import { MissingEvidenceError } from './start-gate.ts';
 
 const POLL_INTERVAL_MS = 2_000;
-/** After this time people are told why the copy waits. */
+/** After this time the reason for the wait is reported. */
 const REPORT_AFTER_MS = 5 * 60_000;
 /**
- * If the cluster still sees a node, but the node doesn't answer for its copy for this long, it may be too busy, and another one
- * is tried. A container that ran until it was stopped for its move also waits only this long, and then goes back.
+ * A node that is in the cluster but does not report on its copy for this long may be overloaded, so another node is
+ * tried. A guest that was stopped for its move also waits only this long before the move is rolled back.
  */
 const BUSY_NODE_TIMEOUT_MS = 60_000;
 
 /**
- * Repeats `work` of a step as long as it throws Unheard, or there is no quorum. Throws DeferredError when the step has taken too long,
- * FailedError when the copy's own node does not answer, and all other errors of `work`.
+ * Retries a step's `work` while it throws MissingEvidenceError or NoQuorumError. Throws DeferredError if the step has
+ * taken too long, FailedError if the copy's own node does not respond, and any other error of `work`.
  */
 export async function retryUntilEvidence<T>(
   { op, runtime: { clock }, signal }: OperationContext,

@@ -1,4 +1,4 @@
-/** For `cleanup: 7d`: automatically removes older copies that hold nothing of their own (decide/leftovers/redundant-copies.ts). */
+/** For `cleanup: 7d`: automatically removes older copies without unique data (decide/leftovers/redundant-copies.ts). */
 import { cleanupPlan, removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
@@ -13,8 +13,8 @@ const DAY_MS = 86_400_000;
 const REMINDER_INTERVAL_MS = 30 * DAY_MS;
 
 /**
- * Checks one container per run, and each at most once a day, since this is never urgent. `held`: names of containers that are
- * busy, or that a person holds. People are told of failures, and they are tried again the next day.
+ * Checks one guest per run, and each at most once a day, because cleanup is never urgent. `held`: whether a guest is
+ * busy or suspended. Failures are reported and retried the next day.
  */
 export async function removeRedundantCopies(
   context: ActContext,
@@ -50,14 +50,16 @@ export async function removeRedundantCopies(
       });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    // Another run is doing it.
+    // Another run is already cleaning up.
     if (error instanceof LockedError) return;
     const text = `its older copies could not be looked after (${messageOf(error)}); tried again tomorrow`;
     reporter.report({ kind: 'note', level: 'warn', container: due.name, text });
   }
 }
 
-/** Tells people once in a while which copies only a person may delete, and their size: above all those that a dead node has left. */
+/**
+ * Periodically reports the copies that only an operator may delete, with their sizes. Most are left by node failures.
+ */
 async function remindOfOldCopies(
   { runtime, state, reporter }: ActContext,
   { name }: ProtectedGuest,
@@ -80,7 +82,7 @@ async function remindOfOldCopies(
   reporter.report({ kind: 'note', level: 'warn', container: name, title, text });
 }
 
-/** Plans like `cleanup` by hand, but keeps copies that may hold something of their own. */
+/** Plans like a manual `cleanup`, but keeps copies that may contain unique data. */
 async function planAutoCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupPlan> {
   const cleanupInput = await observeForCleanup(context, guest);
   const { gates, entries } = cleanupPlan({ ...cleanupInput, afterMs: guest.cleanupMs ?? undefined });

@@ -1,6 +1,6 @@
 /**
- * Clears up after a backup that was cut short. It leaves a lock, with which nobody can stop or back up the container. For a
- * stopped virtual machine it also leaves a QEMU without a guest, which Proxmox VE calls running.
+ * Cleans up after an interrupted backup. It leaves a lock that prevents stopping or backing up the guest. For a stopped
+ * VM it also leaves a QEMU process with no guest OS, which Proxmox VE reports as running.
  */
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -19,7 +19,7 @@ import type { ReconcileFinding } from './finding.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 
-/** The finding about such a lock or QEMU. A root shell can remove the lock, but no token may. Null: there is neither. */
+/** The finding for such a lock or QEMU process, or null. A root shell can remove the lock, but a token cannot. */
 export function staleLockFinding(
   { inventory }: Pick<ActContext, 'inventory'>,
   guest: ProtectedGuest,
@@ -73,7 +73,7 @@ export async function removeBackupLock(
   return `${guestLabel({ vmid, type })} on ${node} is locked no more`;
 }
 
-/** Ends the QEMU, unless somebody has started the virtual machine meanwhile, so that the QEMU has a guest. */
+/** Stops the QEMU process, unless someone has started the VM in the meantime. */
 async function stopLeftoverQemu(
   context: OperationContext,
   record: StepRecord,

@@ -1,6 +1,6 @@
 /**
- * Spares a virtual machine whose system is at work when it is to be switched off: it may be installing updates, or checking its
- * disks, and would be damaged. Then it neither serves anybody nor obeys a shutdown.
+ * Delays the hard stop of a busy VM. It may be installing updates or checking its disks, and a hard stop would damage
+ * it. In that state it neither serves clients nor responds to a shutdown request.
  */
 import { probesPass } from '../../decide/health/verdict.ts';
 import { FailedError } from '../../util/errors.ts';
@@ -10,13 +10,13 @@ import { formatDuration } from '../../util/units.ts';
 import { probeOnce } from '../copy/verify.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
-/** Bytes per second. A system that has nothing to do reads and writes less. */
+/** Bytes per second. An idle system reads and writes less. */
 const BUSY_BYTES_PER_SECOND = 500_000;
 const POLL_INTERVAL_MS = 30_000;
 
 /**
- * Waits until the system has come to rest, at most for the time that a boot may take (rebootGrace). `before`: the machine before
- * its shutdown was asked for. Throws FailedError when its service answers again.
+ * Waits until the VM is idle, for at most the time that a boot may take (rebootGrace). `before`: its status before the
+ * shutdown was requested. Throws FailedError if its service passes its checks again.
  */
 export async function waitUntilVmIdle(
   context: OperationContext,

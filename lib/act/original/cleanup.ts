@@ -26,16 +26,16 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 interface CleanupStrategy {
   readonly reason: string;
-  /** Makes the plan, again before each delete. */
+  /** Computes the plan. Called again before each deletion. */
   readonly plan: (context: ActContext, guest: ProtectedGuest) => Promise<CleanupPlan>;
 }
 
-/** The copies that could be deleted now, by a fresh look. Throws InputError for a container that is `mode: off`. */
+/** The copies that could be deleted now, from a fresh observation. Throws InputError for a guest with `mode: off`. */
 export async function planManualCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupPlan> {
   return cleanupPlan(await observeForCleanup(context, guest));
 }
 
-/** A fresh look for such a plan. Throws InputError for a container that is `mode: off`. */
+/** Makes a fresh observation for a cleanup plan. Throws InputError for a guest with `mode: off`. */
 export async function observeForCleanup(context: ActContext, guest: ProtectedGuest): Promise<CleanupInput> {
   const observation = await observeGuestFresh(context, guest);
   const state = context.state.read();
@@ -63,7 +63,7 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
   return { guest, copies, verdict, observation, inventory, state, backup, macs, now, replicationJobs };
 }
 
-/** Deletes these copies, oldest first, each after one more look. Throws errors that keep the operation from beginning at all. */
+/** Deletes these copies, oldest first, rechecking each. Throws errors that prevent the operation from starting. */
 export async function deleteSupersededCopies(
   context: ActContext,
   guest: ProtectedGuest,
@@ -85,7 +85,7 @@ export async function deleteSupersededCopies(
   });
 }
 
-/** Notes the container's home. Only its original, and the copy that took over from it, show that, and they may be deleted now. */
+/** Records the guest's home node. Only the original and its successor show it, and they may be about to be deleted. */
 async function recordHome(context: OperationContext): Promise<string> {
   const { guest, signal } = context;
   if (guest.home !== null) return `the inventory says ${guest.home}`;

@@ -1,15 +1,15 @@
-/** A problem with an older copy, and the way to solve it. */
+/** A problem with an older copy, and how to fix it. */
 import type { ActContext } from '../operation/context.ts';
 
 export interface ReconcileFinding {
   readonly container: string;
   readonly text: string;
-  /** Two copies run, or are about to. People have to hear of that, even if it is being solved. */
+  /** Two copies are running, or are about to. This must be alerted even if it is being fixed. */
   readonly loud?: boolean;
-  /** Solves the problem, and returns whether that has worked; null: a person has to. */
+  /** Fixes the problem and returns whether that succeeded; null: an operator must fix it. */
   readonly act: ((context: ActContext) => Promise<boolean>) | null;
-  /** The problem is solved as soon as a node is back, so it is reported, but nobody is called. */
+  /** The problem resolves when a node recovers, so it is reported but requires no action. */
   readonly later?: true;
-  /** Acting keeps a second copy from running (rule 1), so it happens whatever people's brakes say. */
+  /** The fix prevents a second running copy (rule 1), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
 }

@@ -1,11 +1,12 @@
 /**
- * Sets and removes the inert guard (PROXMOX.md, “Keep a dead node’s container from starting”). A `disabled` entry that nothing
- * binds to its dead node would have its container moved to a living one within a minute or so. So there is none at any instant,
- * even if a run is killed. With a group (8.x) the entry names it from its first moment on. A rule (9.x) can only be made for an
- * existing entry, so the entry begins as `ignored`, which guards nothing and does no harm.
+ * Sets and removes the HA guard, an inert HA entry that blocks autostart (PROXMOX.md, “Keep a dead node’s container
+ * from starting”). If a `disabled` entry is not bound to its failed node, HA moves the guest to an online node within
+ * about a minute. An unbound `disabled` entry therefore never exists, even if a run is killed. With a group (8.x), the
+ * entry names the group from its creation. A rule (9.x) requires an existing entry, so the entry starts as `ignored`,
+ * which blocks nothing and is harmless.
  *
- * A cluster that was upgraded to 9.x refuses rules until its groups have been migrated, and a dead node holds that up. There
- * the guard uses a group, which the migration turns into a strict rule.
+ * A cluster upgraded to 9.x refuses rules until its groups are migrated, and a failed node delays that. There the guard
+ * uses a group, which the migration converts to a strict rule.
  */
 import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import {
@@ -28,8 +29,8 @@ import { writeAndVerify } from '../operation/read-back.ts';
 type Original = Pick<Copy, 'node' | 'vmid' | 'type'>;
 
 /**
- * Sends a write, unless its result exists already. Another runner may have been faster, or the answer been lost, so only the
- * state that is read back counts.
+ * Sends a write and tolerates "already exists". Another host may have been faster, or the response may have been lost,
+ * so only the state that is read back counts.
  */
 async function writeUnlessPresent(
   context: ActContext,
@@ -45,8 +46,8 @@ async function writeUnlessPresent(
 }
 
 /**
- * Sets the guard and reads it back. Idempotent: it completes a guard that a killed run has left half-made. Returns a sentence.
- * Throws FailedError when the guard isn't there afterwards, PveError when Proxmox refuses it.
+ * Sets the guard and reads it back. Idempotent: completes a partial guard left by a killed run. Returns a message.
+ * Throws FailedError if the guard is missing afterwards, and PveError if Proxmox VE refuses it.
  */
 export async function setGuard(
   context: ActContext,
@@ -60,7 +61,7 @@ export async function setGuard(
   return `guard ${haSid(original)} is in place: ${guestLabel(original)} will not start when ${node} returns`;
 }
 
-/** Makes another runner's guard this operation's own, so that it stays when that runner gives way and reverts its changes. Idempotent. */
+/** Takes ownership of another host's guard, so that it remains when that host yields and rolls back. Idempotent. */
 export async function takeOverGuard(
   context: ActContext,
   api: PveApi,
@@ -135,7 +136,7 @@ async function setRuleGuard(
   if (entry === undefined || !hasGuardComment(entry) || !['ignored', 'disabled'].includes(entry.state))
     throw new FailedError(`the guard of ${sid} on ${node} reads back as ${describeEntry(entry)}`);
   if ((await findRule()) === undefined) {
-    // The entry is disabled already, so somebody has removed its rule.
+    // If the entry is already `disabled`, someone has removed its rule.
     await setState(context, api, entry, 'ignored');
     const rule = guardRule(original);
     try {
@@ -145,7 +146,7 @@ async function setRuleGuard(
       });
     } catch (error) {
       if (!isGroupsInForce(error)) throw error;
-      // An entry can only be put into a group when it is made.
+      // An entry can be assigned to a group only when it is created.
       await removeEntry(context, api, sid);
       return setGroupGuard(context, api, original, operation);
     }
@@ -160,7 +161,7 @@ async function setRuleGuard(
   assertStrict(bound, original);
 }
 
-/** The rule that binds the guard; else the one with the name of ours, whatever it says. */
+/** The rule that binds the guard, or else the rule with our name, whatever it contains. */
 async function ruleOf({ signal }: ActContext, api: PveApi, original: Original): Promise<HaRule | undefined> {
   const rules = await api.haRules({ signal });
   return (
@@ -201,11 +202,11 @@ async function setState(
 }
 
 /**
- * Removes our guard, half-made or whole, and the group or rule that binds it, even if its entry has gone already. Entries that
- * aren't ours stay. `setBy`: removes only the guard of that very operation, since another runner may have been first, and rely
- * on its own. Idempotent. Resolves to whether there was anything.
+ * Removes our guard, partial or complete, and the group or rule that binds it, even if its entry is already gone.
+ * Leaves entries that are not ours. With `setBy`, removes only that operation's guard, because another host may have
+ * set one first and rely on it. Idempotent. Resolves to whether there was anything to remove.
  *
- * Without the guard the container starts with its node, so a superseded one needs onboot=0 first.
+ * Without the guard the guest starts with its node, so a superseded copy needs onboot=0 first.
  */
 export async function removeGuard(
   context: ActContext,
@@ -224,7 +225,7 @@ export async function removeGuard(
   if (found === null) return false;
   const { entry, rule, group } = found;
   if (entry !== null && setBy !== undefined && !entry.comment.includes(setBy)) return false;
-  // The entry's rule is deleted with it or, if it holds others, too, only loses this entry.
+  // Deleting the entry also deletes its rule, or only removes it from a rule that has other entries.
   if (entry !== null) await removeEntry(context, api, entry.sid);
   if (entry === null && rule !== null) await removeRule(context, api, rule.rule);
   if (group !== null) await removeGroup(context, api, group.group);
@@ -269,7 +270,7 @@ async function removeGroup(context: ActContext, api: PveApi, group: string): Pro
       isApplied: async () => !(await api.haGroups({ signal })).some((g) => g.group === group),
     });
   } catch (error) {
-    // Somebody has put another entry into the group meanwhile. An empty group that stays does no harm.
+    // Someone has added another entry to the group. A leftover empty group is harmless.
     if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
     context.reporter.report({
       kind: 'note',

@@ -1,4 +1,6 @@
-/** Finds the remains of ended operations: copies that were never started, and guards of a copy that is current. */
+/**
+ * Finds what ended operations left behind: copies that were never started, and autostart blocks on the current copy.
+ */
 import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { attemptOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { copyName, copyKey } from '../../decide/copies/names.ts';
@@ -23,7 +25,10 @@ import { unretire } from './retire.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 
-/** A restored copy that was never started. If its operation has ended here, the copy is deleted; otherwise people are told. */
+/**
+ * A restored copy that was never started. It is deleted if its operation is known to have ended, and otherwise
+ * reported.
+ */
 export function unstartedCopyFinding(
   context: ActContext,
   guest: ProtectedGuest,
@@ -60,7 +65,7 @@ export function unstartedCopyFinding(
   if (detail !== undefined && parseLineage(detail.description) === null)
     return partialRestoreFinding(context, guest, { remains: attempt ?? pending, detail, op });
   if (op === undefined) return unknown;
-  // Anybody can change lines in the GUI, and a person's start leaves them as they are.
+  // Anyone can edit the lineage line in the GUI, and a manual start does not update it.
   if (op.steps.some(({ task }) => isTask(task, 'start') && task.vmid === pending.vmid))
     return toFinding(`was started by ${op.id}, but its line says that it never was: ${manual}`);
   if (detail?.status === 'running')
@@ -85,7 +90,7 @@ export function unstartedCopyFinding(
   };
 }
 
-/** A config that an operation has moved aside, and could not move back when it was undone. */
+/** A config that an operation moved aside and could not move back during its rollback. */
 export function movedConfigFinding(
   context: ActContext,
   guest: ProtectedGuest,
@@ -130,8 +135,8 @@ function moveConfigBackStep(op: Operation): Step {
 }
 
 /**
- * A current copy that a failed failover has left marked as superseded: with onboot=0 it would stay down when its node boots. It
- * is put back only if the journal has the old values, and says that no copy was ever asked to start.
+ * A current copy that a failed failover left marked as superseded. With onboot=0 it would not start when its node
+ * boots. It is reverted only if the journal has the old values and shows that no copy's start was ever requested.
  */
 export function wronglyRetiredFinding(
   context: ActContext,
@@ -161,7 +166,7 @@ export function wronglyRetiredFinding(
     (op.status === 'error' || op.status === 'failed' || op.status === 'cancelled') &&
     !op.data.startAsked &&
     op.data.started.length === 0;
-  // Another runner may be moving a stopped copy.
+  // Another ProxWarden host may be moving a stopped copy.
   if (!wasUnsuccessful && listed.status !== 'running') return null;
   if (!wasUnsuccessful)
     return {
@@ -189,8 +194,8 @@ export function wronglyRetiredFinding(
 }
 
 /**
- * A current copy with onboot=1 although the inventory leaves its start to ProxWarden: its node could start it beside a later
- * copy. The onboot is turned off ahead of time, even if a person has turned it on.
+ * A current copy with onboot=1 although the inventory leaves its start to ProxWarden. Its node could start it next to a
+ * newer copy, so onboot is cleared as a precaution, even if an operator set it.
  */
 export function unwantedOnbootFinding(
   guest: ProtectedGuest,
@@ -220,16 +225,16 @@ export function unwantedOnbootFinding(
 }
 
 /**
- * A guard of the current copy, whose node is back: an operation could not remove it when it ended. A start of a guarded
- * container would put it under the HA manager (PROXMOX.md, “Keep a dead node’s container from starting”), and without a start
- * it would stay down.
+ * An HA guard that an operation could not remove from the current copy, whose node has recovered. Starting a guarded
+ * guest would put it under the HA manager's control (PROXMOX.md, “Keep a dead node’s container from starting”), and
+ * without a start it would stay stopped.
  */
 export function leftoverGuardFinding(
   guest: ProtectedGuest,
   { current, pending, problems }: Copies,
   observation: Observation,
 ): ReconcileFinding | null {
-  // While another copy is being made, its runner may rely on the guard.
+  // While another copy is being restored, the host that restores it may rely on the guard.
   if (current === null || pending.length > 0 || problems.length > 0) return null;
   const view = observation.clusters[current.cluster];
   const guard = view === undefined ? null : findGuard(view, current);
@@ -252,7 +257,7 @@ export function leftoverGuardFinding(
   };
 }
 
-/** The same for an onboot that a root shell has turned off, and that no operation has given back. */
+/** Like `leftoverGuardFinding`, for an onboot that was cleared through a root shell and never restored. */
 function leftoverOnbootFinding(
   guest: ProtectedGuest,
   current: Copy,

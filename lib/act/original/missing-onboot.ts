@@ -1,4 +1,4 @@
-/** Gives a container the onboot that it had before a failover which did not get as far as giving it back. */
+/** Restores the onboot that a guest had before a failover, if the failover ended before restoring it. */
 import { onbootReturnObstacle } from '../../decide/copies/onboot-return.ts';
 import type { Copy } from '../../model/decision.ts';
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -15,8 +15,8 @@ import type { ReconcileFinding } from './finding.ts';
 import { RETIRED_TAG } from '../../model/copies/lineage.ts';
 
 /**
- * A current copy that runs with onboot=0 because a failover has turned it off, or never turned it on: after the next boot of
- * its node it would stay down. It gets its onboot back once no person has to look at that failover any more (`ack`).
+ * A current copy that runs with onboot=0 because a failover cleared it or never set it, so it would not start after its
+ * node's next boot. Its onboot is restored once the guest is out of the error state (`ack`).
  */
 export function missingOnbootFinding(
   record: GuestState | undefined,
@@ -28,7 +28,7 @@ export function missingOnbootFinding(
   if (current === null || pending.length > 0 || problems.length > 0) return null;
   const detail = detailOfCopy(observation, current);
   if (detail?.status !== 'running' || detail.onboot || detail.lock !== null) return null;
-  // leftovers.ts puts such a copy back as a whole.
+  // leftovers.ts reverts such a copy completely.
   if (detail.tags.includes(RETIRED_TAG)) return null;
   const key = copyName(current, guest.cluster);
   const text = `${key} has onboot=0, and had onboot=1 before it was last moved: it gets onboot=1 back`;

@@ -1,7 +1,8 @@
 /**
- * For `same-vmid`: a root shell on a node with quorum moves the original's config aside inside the cluster's file system
- * (PROXMOX.md, “What can cost you data”), so that nothing can start the original and the copy can have its vmid. The disks
- * stay. An undo moves the config back. The file's name explains it to people, and lets a cut operation recognise its own file.
+ * For `same-vmid`: a root shell on a quorate node moves the original's config aside within the cluster file system
+ * (PROXMOX.md, “What can cost you data”), so that nothing can start the original and the copy can take its vmid. The
+ * disks remain. A rollback moves the config back. The file name explains the file to operators, and lets a resumed
+ * operation recognize it.
  */
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { copyKey } from '../../decide/copies/names.ts';
@@ -29,21 +30,24 @@ function configPaths(op: Operation, { cluster, node, vmid, epoch }: Copy): { fro
   };
 }
 
-/** Tells a person where the config is that was moved aside. */
+/** The path of the config that was moved aside, for messages. */
 export function movedConfigText({ op }: Pick<OperationContext, 'op'>): string {
   return `/etc/pve/${op.data.moved?.to ?? ''}`;
 }
 
 /**
- * Checks, before anything is stopped, fenced or moved, that there is a root shell, and that the config belongs to the
- * container. Throws BlockedError.
+ * Checks, before anything is stopped, fenced or moved, that a root shell is available and that the config belongs to
+ * the guest. Throws BlockedError.
  */
 export async function checkConfigMovable(context: OperationContext, action: FailoverAction): Promise<string> {
   const { key } = await readConfigByShell(context, action);
   return `${key} is where it is believed to be, and can be moved aside`;
 }
 
-/** Moves the config, after a proof (P2 or P3) that is fresh at that moment. Idempotent. Throws BlockedError. */
+/**
+ * Moves the config, after a fresh proof that the source is stopped (P2) or fenced (P3). Idempotent. Throws
+ * BlockedError.
+ */
 export async function moveConfig(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, operations, runtime } = context;
   const { from } = action;
@@ -71,7 +75,7 @@ export async function moveConfig(context: OperationContext, action: FailoverActi
   return `${proof}; the config of ${guestLabel(from)} is in ${movedConfigText(context)} now, its disks are untouched on ${from.node}`;
 }
 
-/** Asks for the move in the journal, and reads back that no list has the vmid any more. */
+/** Requests the journaled move, and verifies that the vmid is no longer listed on its node. */
 async function moveAndVerify(context: OperationContext, action: FailoverAction, api: PveApi): Promise<void> {
   const { op } = context;
   const { moved } = op.data;
@@ -90,7 +94,7 @@ async function moveAndVerify(context: OperationContext, action: FailoverAction, 
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'not-sent') {
-      // Only the list shows the result of an earlier run's move. So that stays in the journal, and is moved back.
+      // An earlier run may have moved it. Unless it is still listed, keep the move journaled for the rollback.
       if ((await nodeOf(api, vmid, context)) === node) forget();
       throw new BlockedError(messageOf(error), { hint: error.hint, cause: error });
     }
@@ -111,8 +115,8 @@ async function moveAndVerify(context: OperationContext, action: FailoverAction, 
 }
 
 /**
- * Moves the config back, if the vmid is free. Idempotent, also if nobody knows whether the first move was carried out. Throws
- * BlockedError when the config has to stay where it is.
+ * Moves the config back if the vmid is free. Idempotent, even if it is unknown whether the first move happened. Throws
+ * BlockedError if the config cannot be moved back.
  */
 export async function moveConfigBack(
   context: OperationContext,
@@ -131,7 +135,7 @@ export async function moveConfigBack(
     return text;
   };
   if ((await isBack()) === true) {
-    // The move may still be under way.
+    // The first move may still be in flight.
     const gone = await pollForEffect(context, {
       sentAt: moved.askedAt,
       what: `move of the config of ${guestLabel(from)}`,
@@ -174,7 +178,9 @@ export async function moveConfigBack(
   );
 }
 
-/** Reads the present config through a root shell, since the API can't read that of a dead node. Throws BlockedError. */
+/**
+ * Reads the current config through a root shell, because the API cannot read it for a failed node. Throws BlockedError.
+ */
 async function readConfigByShell(
   context: OperationContext,
   action: FailoverAction,
@@ -225,8 +231,8 @@ async function readConfigByShell(
 }
 
 /**
- * Why the file is not that of the copy in the decision; null: it is. Without a network interface netstat could never show the
- * copy running.
+ * The reasons why the file is not the config of the decided copy; empty if it is. Without a network interface, netstat
+ * could never show the copy as running.
  */
 function configMismatches(
   facts: ConfigFacts,
@@ -234,8 +240,7 @@ function configMismatches(
 ): string[] {
   const other = macs.length === 0 ? NO_MACS : macMismatch(facts.macs, macs);
   const line = parseLineage(facts.description);
-  // A line that was written for another place came with an archive that somebody has restored by hand, and says nothing about
-  // this guest.
+  // A lineage line for another location came from a manually restored archive, and does not describe this guest.
   const own = line !== null && lineageMatchesGuest(line, from) ? line : null;
   const fits = from.epoch === 0 ? own === null : own?.container === name && own.epoch === from.epoch;
   return [
@@ -254,7 +259,7 @@ async function replicatedVmids(api: PveApi, { signal }: OperationContext): Promi
   }
 }
 
-/** The node on which the cluster's list has a vmid; null: on none. */
+/** The node on which the cluster lists a vmid; null if it is not listed. */
 async function nodeOf(api: PveApi, vmid: number, { signal }: OperationContext): Promise<string | null> {
   const { guests } = await api.resources({ signal });
   return guests.find((g) => g.vmid === vmid)?.node ?? null;

@@ -1,6 +1,6 @@
 /**
- * Ends copies that run without a config, as the inventory allows: with `lxc-stop` through a root shell, or with a reboot
- * through the API.
+ * Stops orphans, copies that run without a config, as the inventory allows: with `lxc-stop` through a root shell, or
+ * with a node reboot through the API.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeInMaintenance } from '../../decide/suspensions.ts';
@@ -26,10 +26,13 @@ import type { ReconcileFinding } from './finding.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
-/** A reboot takes a node some 20 s down and as long up again (PROXMOX.md, “A node dies”). For this long no other one is asked for. */
+/**
+ * A rebooting node takes about 20 s to go down and as long to come up (PROXMOX.md, “A node dies”). No second reboot is
+ * requested within this time.
+ */
 const REBOOT_MS = 180_000;
 
-/** The finding about an orphan, and how it is ended. */
+/** The finding for an orphan, with the action that stops it. */
 export function orphanFinding(
   context: ActContext,
   guest: ProtectedGuest,
@@ -70,7 +73,7 @@ export function orphanFinding(
         `${policy === 'stop' ? 'end' : `reboot ${node} to end`} the orphan ${guestLabel(orphan)} on ${node}`,
         () => [stopOrphanStep(guest, orphan, view.cluster, policy)],
       ),
-    // A reboot ends more than the orphan, so it waits for the end of a pause.
+    // A reboot stops more than the orphan, so it waits until a pause ends.
     neverTwo: policy === 'stop',
   };
 }
@@ -79,7 +82,7 @@ function stepName({ node, vmid }: Orphan, policy: OrphanPolicy): string {
   return policy === 'stop' ? `lxc-stop ${vmid} on ${node}` : `reboot ${node}`;
 }
 
-/** Why a node is not rebooted now: somebody works on it, or an operation of ours needs it; null: it may be. */
+/** Why a node must not be rebooted now (maintenance, or one of our operations needs it); null if it may be. */
 function whyNoReboot(
   { operations, state, runtime }: ActContext,
   {
@@ -103,7 +106,10 @@ function whyNoReboot(
   return needs === undefined ? null : `${needs.id} (${needs.container}) is at work on ${node}`;
 }
 
-/** Whether somebody asked for a reboot lately. A node goes down only after a while, and the run that asked may have been cut. */
+/**
+ * Describes a recent reboot request, if any. A node takes a while to go down, and the requesting run may have been
+ * killed.
+ */
 function recentRebootRequest(
   { operations, runtime }: ActContext,
   guest: ProtectedGuest,
@@ -131,7 +137,7 @@ function stopOrphanStep(
     async run(c) {
       const { node, vmid } = orphan;
       const api = await quorateApi(c, cluster);
-      // Looks once more: it may have been a migration, or somebody was faster.
+      // Observe again: the apparent orphan may have been a migration, or someone may have stopped it already.
       const observation = await observeGuestFresh(c, guest, { backups: false });
       const view = observation.clusters[cluster];
       if (view === undefined) throw new BlockedError(`cluster ${cluster} can't be seen`);
@@ -153,7 +159,7 @@ function stopOrphanStep(
   };
 }
 
-/** Stops the orphan with the node's own lxc-stop. Only the node's netstat afterwards counts. */
+/** Stops the orphan with lxc-stop on its node. Success is judged only by the node's netstat afterwards. */
 async function stop(context: OperationContext, api: PveApi, { node, vmid, type }: Orphan): Promise<void> {
   const sentAt = context.runtime.clock.now();
   const what = `lxc-stop of ${guestLabel({ vmid, type })} on ${node}`;
@@ -182,7 +188,7 @@ async function stop(context: OperationContext, api: PveApi, { node, vmid, type }
     );
 }
 
-/** Asks once for a reboot. The node, and with it the container, goes down some seconds later, and the next run looks. */
+/** Requests one reboot. The node and the orphan go down some seconds later, and the next run checks the result. */
 async function reboot(context: OperationContext, api: PveApi, { node }: Orphan): Promise<void> {
   const { signal } = context;
   await writeAndVerify(context, {

@@ -1,4 +1,4 @@
-/** Proves that a container's other copies are off, right before a step that depends on it. */
+/** Proves that a guest's other copies are not running, just before a step that depends on it. */
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
@@ -11,8 +11,8 @@ import type { OperationContext } from '../operation/steps.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 /**
- * Proves, by fresh reads, that no other copy runs. Throws BlockedError with the missing parts. `at`: the time of the oldest
- * read (epoch ms); `answers`: whether the source's node answers now; `isOff`: it is proven off (P3).
+ * Proves from fresh reads that no other copy is running. Throws BlockedError with the missing evidence. `at`: the time
+ * of the oldest read (epoch ms). `answers`: the source's node is online. `isOff`: that node is fenced (P3).
  */
 export async function proveOtherCopiesOff(
   context: OperationContext,
@@ -25,7 +25,7 @@ export async function proveOtherCopiesOff(
 }> {
   const { guest, inventory, runtime, state } = context;
   const observeOptions = { neighbours: true, backups: false };
-  // The word of a living node needs no other sign. Meanwhile the container's addresses are listened to.
+  // An online node's report needs no further evidence. The guest's addresses are checked in the background meanwhile.
   const brief = action.sourceAlive
     ? await observeGuestFresh(context, guest, { ...observeOptions, services: false })
     : null;

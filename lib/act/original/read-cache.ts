@@ -1,4 +1,4 @@
-/** Notes which copies rest, and which one runs, as their own nodes have just said (decide/copies/read-cache.ts). */
+/** Caches which copies are stopped and which is running, as their nodes just reported (decide/copies/read-cache.ts). */
 import { attemptsOf, withAttempts, type AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
@@ -10,14 +10,14 @@ import { isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 
-/** The copies that rest. For those that were not read again now, the earlier facts stay. */
+/** The stopped copies. Those that this poll did not read keep their cached entries. */
 export function cacheStoppedCopies(
   { resting: before }: Pick<GuestState, 'resting'>,
   { guest, copies }: Pick<Assessment, 'guest' | 'copies'>,
   { clusters }: Observation,
 ): GuestState['resting'] {
   const after: GuestState['resting'] = {};
-  // The last onboot=0 has to be known from right before a node dies.
+  // Do not cache: onboot=0 must be known from just before a node fails.
   if (guest.failover.autostart === 'proxwarden') return after;
   for (const old of copies.superseded) {
     const key = `${old.cluster}/${old.node}/${old.vmid}`;
@@ -29,7 +29,7 @@ export function cacheStoppedCopies(
     }
     const { status, onboot, lock, readAt, tags, description } = detail;
     const view = clusters[old.cluster];
-    // A copy with a guard is read each time, since a run that was cut off may have left a part of the guard.
+    // A guarded copy is read every time, because an interrupted run may have left part of the guard.
     const guarded = view !== undefined && findGuard(view, old) !== null;
     const isCacheable = status === 'stopped' && !onboot && lock === null && isRetired(detail) && !guarded;
     if (isCacheable && mayHaveVmid(guest, old.cluster, old.vmid))
@@ -38,7 +38,7 @@ export function cacheStoppedCopies(
   return after;
 }
 
-/** Forgets copies that were given up but not deleted, as soon as their cluster no longer has them. */
+/** Forgets copies that were abandoned but not deleted, as soon as their cluster no longer has them. */
 export function dropDeletedAttempts(record: GuestState, observation: Observation): GuestState {
   const still = attemptsOf(record).flatMap((attempt): AbandonedCopy[] => {
     if (observation.clusters[attempt.cluster]?.quorate !== true) return [attempt];
@@ -53,7 +53,10 @@ export function dropDeletedAttempts(record: GuestState, observation: Observation
   return withAttempts(record, still);
 }
 
-/** The current copy, while it runs and needs nothing. For an original the inventory says everything. */
+/**
+ * Caches the current copy while it is running and needs no action. An original needs no entry: the inventory describes
+ * it.
+ */
 export function cacheRunningCopy(
   { running: before, onbootOwed }: Pick<GuestState, 'running' | 'onbootOwed'>,
   { guest, copies: { current } }: Pick<Assessment, 'guest' | 'copies'>,

@@ -1,7 +1,7 @@
 /**
- * Lets the original take over again, after copies of it were started and given up. Those are kept, and their lines say `live`,
- * so the original gets an epoch above theirs, and with it a line of its own: every runner then keeps them down as superseded
- * ones.
+ * Reinstates the original after copies were started and abandoned. Those copies are kept and their lineage lines are
+ * `live`, so the original gets its own lineage line with a higher epoch. Every ProxWarden host then treats the copies
+ * as superseded and keeps them stopped.
  */
 import { copyKey } from '../../decide/copies/names.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
@@ -10,7 +10,7 @@ import type { PveApi } from '../../pve/api.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { setConfig } from '../operation/read-back.ts';
 
-/** The incarnation as which the original runs on: itself, unless copies were started. Idempotent. */
+/** Returns the original as it continues to run: unchanged, or with a new epoch if copies were started. Idempotent. */
 export async function reinstateOriginal(
   context: OperationContext,
   api: PveApi,

@@ -1,4 +1,4 @@
-/** Gives an original its onboot back that was turned off while its node was dead (onboot-by-shell.ts), if its failover has failed. */
+/** After a failed failover, restores the onboot that was cleared on the original's failed node (onboot-by-shell.ts). */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -12,9 +12,9 @@ import { BLOCKED_BY_SHELL, readOnbootConfig, writeOnbootConfig } from '../copy/o
 import { startCurrentCopy } from './source.ts';
 
 /**
- * Removes this operation from the note of an original that it has kept off. If no other operation relies on it, the container
- * gets its onboot back, and is started at once if its node answers by now. Returns a sentence; null: there is no note of ours.
- * Idempotent.
+ * Removes this operation from the onboot note of an original that it kept stopped. If no other operation relies on the
+ * note, restores onboot, and starts the guest immediately if its node responds. Returns a message, or null if there is
+ * no note of ours. Idempotent.
  */
 export async function restoreOnbootByShell(
   context: OperationContext,
@@ -46,8 +46,8 @@ export async function restoreOnbootByShell(
 }
 
 /**
- * Does the same through the original's own node, which answers. `operation`: the one to remove from the note; undefined: all,
- * since none relies on it any more. Idempotent.
+ * Like `restoreOnbootByShell`, through the API of the original's node, which responds. `operation`: the one to remove
+ * from the note; undefined: all, because none relies on it any more. Idempotent.
  */
 export async function restoreOnbootByApi(
   context: OperationContext,
@@ -79,7 +79,9 @@ export async function restoreOnbootByApi(
   }
 }
 
-/** Starts an original that its guard has kept down since its node booted; null: there is nothing to start. Idempotent. */
+/**
+ * Starts an original that its guard has kept stopped since its node booted; null if there is none to start. Idempotent.
+ */
 export async function startUnguarded(
   context: OperationContext,
   record: StepRecord,
@@ -89,7 +91,7 @@ export async function startUnguarded(
   const { node, vmid } = original;
   const { signal } = context;
   try {
-    // A question to a dead node itself would have to wait.
+    // Query the cluster, because a request to a failed node would wait for a timeout.
     const view = await firstQuorate(api.endpoints.map((e) => api.endpointView(e, { signal })));
     if (view?.online.includes(node) !== true) return null;
     const { onboot, status } = await api.guestDetail(node, vmid, { signal });

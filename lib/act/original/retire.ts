@@ -1,6 +1,6 @@
 /**
- * Makes sure that an original cannot start again by itself: sets onboot=0. If its node is dead, a root shell writes that
- * (onboot-by-shell.ts); if there is none, an inert HA guard is set (ha-guard.ts).
+ * Blocks an original's autostart by setting onboot=0. If its node has failed, a root shell writes that
+ * (onboot-by-shell.ts). Without a root shell, an inert HA guard is set instead (ha-guard.ts).
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -20,8 +20,8 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
 
 /**
- * Sets onboot=0 with a sentence about what happened, and then a tag, which may be refused. `next`: the copy that takes over, if
- * that has the container's own vmid. Idempotent.
+ * Sets onboot=0 with an explanatory note, and then a tag, which may be refused. `next`: the copy that takes over, if it
+ * has the guest's own vmid. Idempotent.
  */
 export async function retireOnline(
   context: ActContext,
@@ -33,7 +33,7 @@ export async function retireOnline(
   const { node, vmid } = original;
   const detail = await api.guestDetail(node, vmid, { signal: context.signal });
   const tags = [...new Set([...detail.tags, RETIRED_TAG])];
-  // A copy keeps its line. Without it nobody would know that it is an incarnation which has to stay down.
+  // A copy keeps its lineage line. Without it, nothing would identify it as a copy that must stay stopped.
   const own = parseLineage(detail.description);
   const line = own === null || next === undefined ? own : { ...own, next };
   const description = composeDescription({ sentence, line, previous: detail.description });
@@ -41,7 +41,7 @@ export async function retireOnline(
   await setTags(context, api, original, tags);
 }
 
-/** Reverts `retireOnline` when the failover is undone. `onboot`: the value from before. Idempotent. */
+/** Reverts `retireOnline` when the failover is rolled back. `onboot`: the previous value. Idempotent. */
 export async function unretire(
   context: ActContext,
   api: PveApi,
@@ -68,8 +68,9 @@ export async function unretire(
 }
 
 /**
- * Keeps an original down whose node is dead, without a guard if possible. If the inventory accepts that the original may start
- * when the node returns, a guard that can't be set is only a warning; else this throws as `setGuard` does.
+ * Blocks the autostart of an original on a failed node, without an HA guard if possible. If the inventory accepts that
+ * the original may start when its node recovers, failing to set the guard is only a warning. Otherwise throws like
+ * `setGuard`.
  */
 export async function guardOriginal(
   context: OperationContext,
@@ -91,9 +92,9 @@ export async function guardOriginal(
 }
 
 /**
- * Guards the superseded incarnations whose nodes are silent, since their onboot=0 can't be read there and doesn't count. Throws
- * FailedError when one can't be guarded. These guards stay when the operation is undone; `reconcile` removes them when the node
- * is back.
+ * Blocks the autostart of superseded copies on unresponsive nodes, where their onboot=0 cannot be read and so does not
+ * count. Throws FailedError if one cannot be blocked. These blocks survive a rollback: `reconcile` removes them when
+ * the node recovers.
  */
 export async function guardSuperseded(
   context: OperationContext,

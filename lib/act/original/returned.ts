@@ -1,4 +1,4 @@
-/** Handles an older copy whose node is back: it is kept down, and loses its guard once it stays down by itself. */
+/** Handles an older copy on a recovered node: keeps it stopped, and removes its guard once it has onboot=0. */
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { Copies } from '../../decide/copies/find-copies.ts';
@@ -58,9 +58,9 @@ export function returnedCopyFinding(
   const view = observation.clusters[old.cluster];
   const detail = detailOf(view, old);
   if (view === undefined || detail === undefined || current === null) return null;
-  // With two copies of one epoch, a person has to say which one holds the newer data.
+  // If two copies have the same epoch, an operator must decide which has the newer data.
   if (old.epoch >= current.epoch) return null;
-  // Only the state says that this copy is older, and it may be the only one that runs.
+  // Only the state shows this copy as older, and it may be the only one that is running.
   const outdated = outdatedCopy(observation, current);
   if (outdated !== undefined && !runsWithoutConfig(observation, outdated)) return null;
   const guard = findGuard(view, old);
@@ -86,8 +86,8 @@ export function returnedCopyFinding(
   return {
     container: guest.name,
     text: `${what}: ${[...(unlock ? ['it is unlocked'] : []), ...todo].join(', ')}`,
-    // A start of a guarded container turns into a request to the HA manager, which then keeps the container running
-    // (PROXMOX.md, “Keep a dead node’s container from starting”).
+    // Starting a guarded guest becomes a request to the HA manager, which then keeps the guest running (PROXMOX.md,
+    // “Keep a dead node’s container from starting”).
     loud: detail.status === 'running' || isHaStartRequested(guard?.entry),
     act: (context) =>
       keepStopped(context, guest, { old, current, unlock, isRunning: detail.status === 'running' }),
@@ -137,8 +137,8 @@ async function keepStopped(
 /** The steps that stop an older copy and keep it stopped. */
 export function keepStoppedSteps(old: Copy, current: Copy): Step[] {
   return [
-    // With a guard, a stop is answered with "OK" but the container runs on (PROXMOX.md, “Keep a dead node’s container from
-    // starting”), so the guard is removed first.
+    // With a guard, a stop returns "OK" but the guest keeps running (PROXMOX.md, “Keep a dead node’s container from
+    // starting”), so remove the guard first.
     { name: 'remove guard before the stop', run: (c) => removeGuardBeforeStop(c, old) },
     { name: 'stop original', run: (c, r: StepRecord) => stopReturned(c, r, old) },
     { name: 'onboot off', run: (c) => markRetired(c, old, current) },
@@ -147,8 +147,8 @@ export function keepStoppedSteps(old: Copy, current: Copy): Step[] {
 }
 
 /**
- * Removes the guard of a copy that runs, or that the HA manager is about to start. Until the copy has onboot=0, only its guard
- * keeps it down when its node boots again, so the onboot comes first.
+ * Removes the guard of a copy that is running, or that the HA manager is about to start. Sets onboot=0 first, because
+ * until then only the guard keeps the copy stopped if its node reboots.
  */
 async function removeGuardBeforeStop(context: OperationContext, old: Copy): Promise<string> {
   const { signal } = context;
@@ -162,7 +162,7 @@ async function removeGuardBeforeStop(context: OperationContext, old: Copy): Prom
   return (await removeGuard(context, api, old)) ? 'removed, so that the stop takes effect' : 'there is none';
 }
 
-/** Stops the copy. If a start is under way (autostart, the HA manager), it waits for that first. */
+/** Stops the copy, after waiting for any start in progress (autostart, the HA manager). */
 async function stopReturned(context: OperationContext, record: StepRecord, old: Copy): Promise<string> {
   const { runtime, signal } = context;
   const api = await quorateApi(context, old.cluster);
@@ -195,8 +195,8 @@ async function assertOnbootOff(context: OperationContext, old: Copy): Promise<st
 }
 
 /**
- * Closes the node's watchdog, which a guard may have armed: with two nodes it would reset the one that is left. By itself it
- * closes after ten minutes.
+ * Disarms the node's watchdog, which a guard may have armed: in a two-node cluster it would reset the surviving node.
+ * Otherwise it disarms automatically after ten minutes.
  */
 async function disarmNodeWatchdog(context: OperationContext, { cluster, node }: Copy): Promise<string> {
   if (!(await armedNodes(context, cluster)).includes(node)) return `that of ${node} is not armed`;

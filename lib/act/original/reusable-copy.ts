@@ -1,4 +1,7 @@
-/** Deletes a copy that was kept in case its original's node died again (decide/copies/reusable.ts), when nobody needs it any more. */
+/**
+ * Deletes a copy that was kept in case the original's node failed again (decide/copies/reusable.ts), once it is no
+ * longer needed.
+ */
 import { whyNoLongerReusable } from '../../decide/copies/reusable.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
@@ -10,10 +13,10 @@ import type { ActContext } from '../operation/context.ts';
 import { runReconcileOperation } from '../operation/reconcile-operation.ts';
 import type { ReconcileFinding } from './finding.ts';
 
-/** Until then the copy's own runner deletes it, unless its state is lost. */
+/** For this long, deletion is left to the host that restored the copy. It will do so unless it has lost its state. */
 const OTHER_HOST_GRACE_MS = 86_400_000;
 
-/** Null: the copy may still be needed, its node is silent, or another runner has to delete it. */
+/** Null if the copy may still be needed, its node is not responding, or another ProxWarden host must delete it. */
 export function reusableCopyFinding(
   { operations, runtime }: Pick<ActContext, 'operations' | 'runtime'>,
   assessment: Assessment,

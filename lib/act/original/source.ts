@@ -1,4 +1,4 @@
-/** Stops and backs up the source on a living node, and starts it again when the failover is undone. */
+/** Stops and backs up the source on an online node, and restarts it if the failover is rolled back. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import { targetLabel } from '../../decide/copies/clusters-and-vmids.ts';
@@ -26,13 +26,13 @@ import { blockOlderCopies } from './unreachable-copies.ts';
 import { reinstateOriginal } from './reinstate.ts';
 import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
 
-/** How long the guest's system has to shut down. A virtual machine may run more, and may be installing updates. */
+/** How long the guest OS has to shut down. A VM may run more services, and may be installing updates. */
 const SHUTDOWN_SECONDS = { lxc: 60, qemu: 180 } as const;
 
 /**
- * Shuts a container down (hard: stops it at once), and reads from its node that it is stopped. `hangs`: its service does not
- * answer, so a virtual machine is switched off if its system does not react. It is also switched off if its QEMU is silent,
- * unless its service answers; that takes more than a minute. Idempotent.
+ * Shuts a guest down (`hard`: stops it immediately) and verifies on its node that it is stopped. `hangs`: its service
+ * is not responding, so a VM is stopped hard if its OS ignores the shutdown. A VM is also stopped hard if its QEMU
+ * process does not respond, unless its service does. That takes more than a minute. Idempotent.
  */
 export async function stopSource(
   context: OperationContext,
@@ -71,14 +71,14 @@ export async function stopSource(
           : to.shutdown(node, vmid, SHUTDOWN_SECONDS[from.type ?? 'lxc'], { signal }),
     });
   } catch (error) {
-    // "CT 101 not running": somebody was faster. Only the node's next answer counts.
+    // "CT 101 not running": someone stopped it first. Only the status that the node reports next counts.
     rethrowUnlessRequestFailed(error, context.signal);
     const now = await api.guestDetail(node, vmid, { signal });
     const ignoresShutdown = from.type === 'qemu' && /powerdown failed/.test(error.message);
     if (now.status !== 'stopped' && !hard && ignoresShutdown) {
       if (
         now.standstill === 'silent' &&
-        // A person's move can wait: a busy QEMU is silent for a moment, and a guest that installs updates serves nobody.
+        // A planned move can wait: a busy QEMU is briefly unresponsive, and so is a service during updates.
         (hangs ||
           (before.standstill === 'silent' &&
             anyServiceResponse(context.guest, await probeOnce(context)) === null))
@@ -96,15 +96,15 @@ export async function stopSource(
     throw new FailedError(
       `${guestLabel(from)} on ${node} is ${after.status ?? 'of unknown state'} after it was stopped`,
     );
-  // The listening goes on during the backup and the restore.
+  // Start the checks now, so that they run during the backup and the restore.
   if (context.silences !== undefined) prestartChecks(context.guest, context.runtime, context.silences);
   return `${guestLabel(from)} on ${node} is stopped`;
 }
 
 /**
- * Stops the source of a move. Right before, it checks whether a backup would be accepted, whether the source could be started
- * again, and whether its target still lives; if not, nothing is stopped, and BlockedError is thrown. `look`: throws when the
- * move must not be done any more.
+ * Stops the source of a move. First checks that a backup would be accepted, that the source could be restarted, and
+ * that the target is still online. If not, stops nothing and throws BlockedError. `look` throws if the move must no
+ * longer proceed.
  */
 export async function stopToMove(
   context: OperationContext,
@@ -115,7 +115,7 @@ export async function stopToMove(
   const { apis, guest, signal } = context;
   const { from, target } = action;
   if (record.task === null) {
-    // This may take a while, so it comes first. Meanwhile the service may be back.
+    // This may be slow, so it comes first. The service may recover meanwhile.
     if (await ensureBackupPossible(context, action)) await look();
     await assertBackupSlotFree(context, action);
     await stopGate(context, guest, from);
@@ -132,7 +132,7 @@ export async function stopToMove(
   }
 }
 
-/** For a planned move of a stopped container: ProxWarden has not stopped it, so it must still be stopped. Throws BlockedError. */
+/** For a planned move of a stopped guest: verifies that it is still stopped. Throws BlockedError. */
 export async function assertStillStopped(context: OperationContext, action: FailoverAction): Promise<string> {
   const { op, signal } = context;
   const { cluster, node, vmid } = action.from;
@@ -142,7 +142,7 @@ export async function assertStillStopped(context: OperationContext, action: Fail
     throw new BlockedError(
       `${guestLabel(action.from)} on ${node} is ${detail.status ?? 'of unknown state'}, and a stopped one was to be moved`,
     );
-  // After it has been retired, its onboot is the one that we have set.
+  // Keep the first value: once the source is retired, its onboot is the one that we set.
   op.data.onboot ??= detail.onboot;
   return `${guestLabel(action.from)} on ${node} is stopped, and so will be its copy`;
 }
@@ -182,7 +182,7 @@ export async function backUpSource(
   return `${op.data.volid}, nothing is lost${but}`;
 }
 
-/** Puts the source back as it was, and starts it again if ProxWarden has stopped it. Rule 1 holds here, too. */
+/** Reverts the source's retirement, and restarts it if ProxWarden stopped it. Rule 1 applies here too. */
 export async function restartSource(
   context: OperationContext,
   record: StepRecord,
@@ -200,7 +200,7 @@ export async function restartSource(
 }
 
 /**
- * Starts the current copy on its node, unless it runs. Rule 1 holds here, too. `ranHere`: it ran there until this very
+ * Starts the current copy on its node unless it is running. Rule 1 applies here too. `ranHere`: it ran there until this
  * operation stopped it.
  */
 export async function startCurrentCopy(
@@ -229,7 +229,7 @@ export async function startCurrentCopy(
     });
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    // Somebody was faster, and the copy runs as wanted.
+    // Someone may have started it first, which is the intended result.
     const now = await api.guestDetail(node, vmid, { signal });
     if (now.status !== 'running') throw error;
     return `${guestLabel(copy)} runs on ${node}`;

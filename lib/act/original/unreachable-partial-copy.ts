@@ -1,7 +1,7 @@
 /**
- * Handles a half-made copy whose target died in the middle of its restore, so that nobody can look at it. If the original's
- * node comes back meanwhile, the guard keeps the original down as long as that copy counts, since another runner may be at work
- * on it.
+ * Handles a partial copy that cannot be inspected, because its target node failed during the restore. If the original's
+ * node recovers meanwhile, the guard keeps the original stopped for as long as that copy may take over, because another
+ * ProxWarden host may be working on it.
  */
 import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { copyName } from '../../decide/copies/names.ts';
@@ -36,7 +36,9 @@ export function copiesThatMayTakeOver(
   });
 }
 
-/** Why an original stays down although its node is back, and the command that ends this; null: this copy is not the reason. */
+/**
+ * Why an original stays stopped on a recovered node, and the command that fixes it; null if this copy is not the cause.
+ */
 export function keptStoppedFinding(
   context: Context,
   guest: ProtectedGuest,
