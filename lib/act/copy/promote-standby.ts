@@ -63,7 +63,7 @@ export async function promoteStandby(
   operations.save(op);
   const nets = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
   const wrong = netsMismatch(nets, macs);
-  if (wrong !== null || firstConnectedNet(nets) === null)
+  if (wrong !== null || (Object.keys(nets).length > 0 && firstConnectedNet(nets) === null))
     throw new FailedError(
       `${guestLabel(copy)} on ${copy.node} does not have the network of its original: ${wrong ?? 'its link is down'}`,
     );

@@ -20,12 +20,12 @@ export interface StandbyChoice {
 
 /** `macs`: the container's MACs. */
 export function usableStandbys(
-  { name, cluster, standby }: ProtectedGuest,
+  { name, cluster, standby: settings }: ProtectedGuest,
   { clusters }: Pick<Observation, 'clusters'>,
   macs: readonly string[],
 ): StandbyChoice {
-  if (standby === undefined) return { ready: [], unused: [] };
-  const { target } = standby;
+  if (settings === undefined) return { ready: [], unused: [] };
+  const { target } = settings;
   const view = clusters[target.cluster];
   const found = (view?.standbys ?? []).filter(
     (candidate) => candidate.container === name && candidate.node === target.node,
