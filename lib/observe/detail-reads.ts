@@ -193,7 +193,11 @@ export async function readDetails(
         addDetails(view, details.get(name) ?? [], d).then(() => addBackupLocks(view, d)),
         addFences(view, unresponsiveNodesOf(view, troubled), input.state, d),
         // Once a node of a pair is down, nobody can tell that it was shut down on purpose.
-        addPowerTasks(view, d.cluster.pair === undefined ? (failing.get(name) ?? new Set()) : new Set([d.cluster.pair.node]), d),
+        addPowerTasks(
+          view,
+          d.cluster.pair === undefined ? (failing.get(name) ?? new Set()) : new Set([d.cluster.pair.node]),
+          d,
+        ),
         ...(input.backups === false ? [] : [addRunningBackups(view, moving.get(name) ?? new Set(), d)]),
         // The version decides how a guard is made. If one may be needed now, the version is read now.
         addVersions(view, input.state.nodeVersions, d, {

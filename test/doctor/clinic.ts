@@ -220,6 +220,10 @@ export async function visit(
     const inventory = loadInventory(folder, { env: {} });
     const [lab] = labs;
     if (lab === undefined) throw new Error('no lab');
+    const plugs: Pick<StagedLab, 'handle'> = {
+      handle: (name, request) =>
+        (labs.find((other) => other.hasNode(request.path.split('/')[2] ?? '')) ?? lab).handle(name, request),
+    };
     const runtime: Runtime = {
       clock,
       env: { PROXWARDEN_TOKEN: TOKEN },
@@ -245,7 +249,7 @@ export async function visit(
       },
       mail: () => Promise.reject(new Error('no mail is sent here')),
       detach: () => Promise.reject(new Error('no process is started here')),
-      httpDispatcher: () => Promise.resolve(labDispatcher(lab, clock, () => PLUGS)),
+      httpDispatcher: () => Promise.resolve(labDispatcher(plugs, clock, () => PLUGS)),
       probe: (spec, signal) => probeLab(spec, { labs, network, clock, signal }),
       exec: execFile,
       shell: ({ node }) => Promise.resolve(patient.shell(node)),

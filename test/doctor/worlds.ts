@@ -226,6 +226,30 @@ export const WORLDS: readonly Fault[] = [
       p.files['home.yaml'] = healthyInventory([1]);
     },
   ],
+  [
+    // The tokens lack Sys.AccessNetwork.
+    'pair-unready',
+    (p) => {
+      const worldOfNode = (n: number): typeof p.world => {
+        const world = healthyWorld([n], null);
+        return {
+          ...world,
+          storages: world.storages.map((s) => (s.id === 'nas' ? { ...s, export: 'nas' } : s)),
+        };
+      };
+      const file = (n: number, other: number): string =>
+        healthyInventory([n])
+          .replace('cluster: home', `cluster: pve${n}`)
+          .replace(`nodes: [pve${n}]`, `nodes: [pve${other}/pve${other}]`);
+      p.world = worldOfNode(1);
+      p.others.push(worldOfNode(2));
+      p.files['home.yaml'] = file(1, 2);
+      p.files['other.yaml'] = file(2, 1);
+      p.files['pair.yaml'] =
+        'pair: { nodes: [pve1, pve2], acceptRisk: unseen-power-on, plugsRestoreLastState: true }\n';
+    },
+    'pair-risk',
+  ],
   ['unread', (p) => trap(p, /GET .cluster.backup /, () => reply(null, 500, 'no such thing'))],
   [
     'node-offline',

@@ -124,11 +124,12 @@ export const FAILOVERS: readonly Story[] = [
       'wait 15m',
       'cron',
       'cut pve1',
+      // A node that is powered on while it is unreachable is the accepted risk.
+      'once the plug of pve1 is off: mend pve1',
       'cron 2',
     ],
     cut: 'cron',
     inventory: (yaml) => yaml,
-    afterwards: ['cron 2', 'mend pve1'],
     meanwhile: [['mend pve1', 'wait 40s'], ['kill pve2', 'wait 40s'], ['wait 3h'], ['wipe state']],
   },
   {

@@ -84,7 +84,11 @@ export interface Grant {
  * The places where each role is given, no further up than needed. `storages`: those of backups, and of the disks of copies.
  * `zones`: the SDN zones of the guests' vnets. `isPaired`: the node is the witness of another.
  */
-export function grantsFor(storages: readonly string[], zones: readonly string[] = [], isPaired = false): Grant[] {
+export function grantsFor(
+  storages: readonly string[],
+  zones: readonly string[] = [],
+  isPaired = false,
+): Grant[] {
   const places: readonly (readonly [string, Role])[] = [
     ['/', 'ProxWardenSee'],
     ['/', 'ProxWardenGuard'],

@@ -80,7 +80,10 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
         other?.cluster === cluster && other.vmid === vmid && inventory.guests[name]?.mode === 'protect',
     )?.[0] ?? null;
   const peer = inventory.clusters[cluster]?.pair?.peer;
-  const used = [...view.guests, ...(peer === undefined ? [] : (observation.clusters[peer.cluster]?.guests ?? []))];
+  const used = [
+    ...view.guests,
+    ...(peer === undefined ? [] : (observation.clusters[peer.cluster]?.guests ?? [])),
+  ];
   const vmids = Array.from({ length: VMID_COUNT }).reduce<number[]>((taken) => {
     const next = drillVmid(FIRST_VMID, [...used.map(({ vmid }) => vmid), ...taken]);
     return next === null ? taken : [...taken, next];

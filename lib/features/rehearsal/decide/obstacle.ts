@@ -42,7 +42,10 @@ export function rehearsalObstacle(
       why: `${node} is alone, and nobody else can say that it is off`,
       fix: `\`proxwarden fence off ${node} --yes ${node}\` tries its fence`,
     };
-  const trouble = whyBackgroundWorkWaits(input) ?? unreadyNodeProblem(input, place) ?? (peer === undefined ? null : whyNodeCannotRestore(input, peer));
+  const trouble =
+    whyBackgroundWorkWaits(input) ??
+    unreadyNodeProblem(input, place) ??
+    (peer === undefined ? null : whyNodeCannotRestore(input, peer));
   if (trouble !== null) return { why: trouble, fix: 'rehearse when that is over: `proxwarden status`' };
   const held = input.decisions.flatMap(({ container, current }) => {
     const isHere = current?.cluster === cluster && current.node === node;

@@ -85,7 +85,12 @@ export async function grantMissingPrivileges(
   {
     tokenId,
     ...about
-  }: { readonly cluster: string; readonly tokenId: string; readonly storages: readonly string[]; readonly isPaired?: boolean },
+  }: {
+    readonly cluster: string;
+    readonly tokenId: string;
+    readonly storages: readonly string[];
+    readonly isPaired?: boolean;
+  },
   context: InitContext,
 ): Promise<boolean> {
   const [user = tokenId, token] = tokenId.split('!');

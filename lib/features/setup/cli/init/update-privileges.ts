@@ -71,7 +71,11 @@ async function currentToken(
 export async function updateClusterPrivileges(context: InitContext): Promise<string> {
   const { cluster, tokenId, storages } = await currentToken(context);
   const changed = await withRootClient(cluster, context, (root) =>
-    grantMissingPrivileges(root, { cluster: cluster.name, tokenId, storages, isPaired: cluster.pair !== undefined }, context),
+    grantMissingPrivileges(
+      root,
+      { cluster: cluster.name, tokenId, storages, isPaired: cluster.pair !== undefined },
+      context,
+    ),
   );
   if (!changed) return `${tokenId} has all rights that it needs in ${cluster.name}`;
   return context.flags.dryRun

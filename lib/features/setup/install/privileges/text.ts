@@ -56,7 +56,12 @@ function privilegeLines(role: Role, { before9 }: PrivilegePlan, only?: readonly 
  * The same as commands for a node of any version: Proxmox VE 8 refuses privileges of 9, and then runs the part after `||`.
  * `storages`: those of backups, and of the disks of copies. `again`: some parts may exist already.
  */
-export function privilegeCommands(user: string, storages: readonly string[], isUpdate: boolean, isPaired = false): string[] {
+export function privilegeCommands(
+  user: string,
+  storages: readonly string[],
+  isUpdate: boolean,
+  isPaired = false,
+): string[] {
   const grants = grantsFor(storages, [], isPaired);
   // The other roles come with Proxmox VE.
   const roles = new Set(grants.map(({ role }) => role).filter((role) => !role.startsWith('PVE')));
