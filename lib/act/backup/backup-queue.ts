@@ -1,4 +1,6 @@
-/** Lets a container run on until its node can make its backup. A node makes one backup at a time, and the others may wait for hours. */
+/**
+ * Keeps a guest running until its node can back it up. A node runs one backup at a time, and others may wait for hours.
+ */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { waitingFor } from '../../util/waits.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
@@ -15,14 +17,15 @@ import { runStep, type OperationContext } from '../operation/steps.ts';
 /** The name of the step, which is in the journal only if the operation has to wait. */
 const WAIT_STEP = 'wait for backup';
 const POLL_INTERVAL_MS = 5_000;
-/** How often a waiting move checks whether it is still wanted. */
+/** How often a waiting move checks that it is still needed. */
 const RECHECK_MS = 60_000;
 /** How long Proxmox VE itself lets a backup wait for another one. */
 const WAIT_MAX_MS = 3 * 3_600_000;
 
 /**
- * Waits until the node of a living source has no other backup to make. `look` is called now and then meanwhile, and throws when
- * the move must not be done any more. Throws Cancelled when nobody is there to wait: the next run decides anew.
+ * Waits until the node of an online source has no other backup to run. `recheck` is called periodically during the
+ * wait, and throws if the move must no longer proceed. An automatic or interrupted move throws CancelledError instead
+ * of waiting, and the next run decides again.
  */
 export async function waitForBackupSlot(
   context: OperationContext,
@@ -79,7 +82,7 @@ async function wait(context: OperationContext, from: Copy, recheck: () => Promis
   }
 }
 
-/** Checks right before the stop that no other backup has begun meanwhile. Throws BlockedError. */
+/** Checks just before the stop that no other backup has started in the meantime. Throws BlockedError. */
 export async function assertBackupSlotFree(context: OperationContext, action: FailoverAction): Promise<void> {
   if (!isBackedUpFirst(action)) return;
   const why = await blockingBackup(context, action.from).catch((error: unknown) =>
@@ -91,7 +94,7 @@ export async function assertBackupSlotFree(context: OperationContext, action: Fa
     );
 }
 
-/** Whether PVE has refused a backup that must not wait, since another one is running. */
+/** Whether PVE refused a no-wait backup because another backup is running. */
 export function isBackupBusyError(error: unknown): boolean {
   return error instanceof PveError && error.message.includes("can't acquire lock '/var/run/vzdump.lock'");
 }
@@ -105,7 +108,7 @@ function ignorePveError(error: unknown, { signal }: OperationContext): null {
   return null;
 }
 
-/** Names the backup that comes before that of `from` on its node; null: there is none. Throws PveError when the node can't be asked. */
+/** Describes the backup that is ahead of `from` on its node, or returns null. Throws PveError if the query fails. */
 async function blockingBackup(context: OperationContext, from: Copy): Promise<string | null> {
   const { apis, operations, signal } = context;
   const { cluster, node } = from;
@@ -116,7 +119,7 @@ async function blockingBackup(context: OperationContext, from: Copy): Promise<st
   return runningBackupText({ node, guest: task.id });
 }
 
-/** Whether another operation of ours, begun before this one, stops and backs up a container of that node. */
+/** Whether an earlier operation of ours has yet to stop and back up a guest on that node. */
 function isAheadInQueue({ op, runtime }: OperationContext, from: Copy, other: Operation): boolean {
   const { action, steps } = other;
   return (

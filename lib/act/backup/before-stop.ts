@@ -1,4 +1,4 @@
-/** Tries whether a container's backup would be accepted, before the living container is stopped to be backed up and moved. */
+/** Checks that a running guest's backup would be accepted, before the guest is stopped to be backed up and moved. */
 import type { FailoverAction } from '../../model/decision.ts';
 import { rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { withLastBackupAdvice } from './last-backup-advice.ts';
@@ -7,9 +7,9 @@ import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
 
 /**
- * Returns when a backup server accepts backups of the source. If asking proves nothing, it makes one while the source runs; the
- * backup of the stopped source then only adds the changes. Resolves to whether one was made, which may have taken hours. Throws
- * BlockedError, or the error of a failed backup of a living source.
+ * Returns once the backup server is known to accept backups of the source. If the write check is inconclusive, backs up
+ * the running source, so that the backup after the stop adds only the changes. Resolves to whether it created a backup,
+ * which may have taken hours. Throws BlockedError, or the error of that backup.
  */
 export async function ensureBackupPossible(
   context: OperationContext,

@@ -1,7 +1,7 @@
 /**
- * Handles a failover whose restore breaks off inside its archive. Another node gets the second try. If two nodes can't read the
- * archive, it is marked as damaged, and the next usable backup is taken. If only one node is left, the next backup is taken,
- * too, but nothing is marked.
+ * Handles a failover whose restore fails while reading the archive. A second node retries. If two nodes cannot read the
+ * archive, it is marked as damaged and the next usable backup is used. If only one node is left, the next backup is
+ * used too, but nothing is marked.
  */
 import { acceptLossCommand, chooseBackup, type BackupRules } from '../../decide/backups/choose.ts';
 import { withDamageMark } from '../../decide/backups/damaged.ts';
@@ -19,13 +19,13 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /** How often a node tries the archive if there is no other node. */
 const TRIES_PER_NODE = 2;
-/** Older marks are about archives that retention has removed. */
+/** Older marks refer to archives that retention has removed. */
 const MARKS_MAX = 200;
 
 /**
- * After a failed restore, tells whether to try again on the same node, with the same archive or with the next usable one, which
- * is then in `op.data.volid` and protected. false: the archive is not the reason. Throws FailedError when another node is to
- * try it, Cancelled when there is no other backup to use, and BlockedError when the backup is that of a living source.
+ * Returns whether to retry a failed restore on the same node, with the same archive or with the next usable one, which
+ * is then protected and set in `op.data.volid`. False if the archive is not the cause. Throws FailedError if another
+ * node should try, CancelledError if there is no other usable backup, and BlockedError if the source is online.
  */
 export async function prepareRestoreRetry(
   context: OperationContext,
@@ -37,7 +37,7 @@ export async function prepareRestoreRetry(
   const { volid, unreadable } = op.data;
   if (volid === null) return false;
   if (unreadable?.upids.includes(record.task?.upid ?? '') === true && unreadable.volid !== volid) {
-    // The backup was replaced before a cut.
+    // The backup was already replaced before an interruption.
     await protectBackup(context, action);
     record.task = null;
     return true;
@@ -76,7 +76,7 @@ function hasAnotherNode({ op, guest }: OperationContext, { alternatives }: Failo
   return op.attempt + 1 < Math.min(1 + alternatives.length, guest.failover.maxAttempts);
 }
 
-/** Later failovers leave this node out for the archive, instead of repeating the same restore forever. */
+/** Makes later failovers skip this node for the archive, instead of repeating the same restore forever. */
 async function recordUnreadable(
   { state, runtime }: OperationContext,
   volid: string,
@@ -110,7 +110,7 @@ export async function markDamaged(context: OperationContext, volid: string, why:
   if (target === undefined) return;
   try {
     const api = await quorateApi(context, target.cluster);
-    // Reads all lines, since a list may have shown only the first.
+    // Read the full notes, because a listing may show only their first line.
     const notes = await api.inspect.backupNotes(target.node, volid, { signal });
     const marked = withDamageMark(notes, why);
     if (marked !== notes) await api.noteBackup(target.node, volid, marked, { signal });
@@ -125,7 +125,9 @@ export async function markDamaged(context: OperationContext, volid: string, why:
   }
 }
 
-/** Replaces a backup that can't be read by the next usable one. Throws Cancelled or BlockedError when none may be used. */
+/**
+ * Replaces an unreadable backup with the next usable one. Throws CancelledError or BlockedError if none may be used.
+ */
 async function switchToNextBackup(
   context: OperationContext,
   action: FailoverAction,
@@ -133,7 +135,7 @@ async function switchToNextBackup(
   warn: (text: string) => void,
 ): Promise<void> {
   const { op, guest, runtime, state } = context;
-  // While the source lives, only a person may go back to an older backup.
+  // While the source is online, only an operator may fall back to an older backup.
   if (action.sourceAlive)
     throw new BlockedError(`${op.container}: ${is}`, {
       hint: `\`proxwarden failover ${op.container} --planned\` makes a new one; look after the storage that it is on`,
@@ -147,10 +149,10 @@ async function switchToNextBackup(
   const isDamagedBackup = (b: BackupView | null): boolean =>
     b !== null && archiveOf(b.volid) === archiveOf(readFailure);
   const withoutMark = backups.map((b): BackupView => (isDamagedBackup(b) ? { ...b, damaged: null } : b));
-  // The broken backup was chosen automatically, and not by a person.
+  // Fall back only if the unreadable backup was chosen automatically, not named by an operator.
   const replaced = action.volid !== null && archiveOf(action.volid) !== archiveOf(readFailure);
   const ours = replaced || isDamagedBackup(chooseBackup(withoutMark, rules).chosen);
-  // Newer backups were skipped, or can't be used.
+  // Newer backups were skipped or are unusable.
   const at = backups.find(isDamagedBackup)?.at ?? op.data.backupAt ?? now;
   const { chosen, tooOld } = chooseBackup(
     backups.filter((b) => b.at < at),

@@ -1,4 +1,4 @@
-/** Checks, in the runs that need it, whether backup and replication jobs cover guests that were moved to another vmid. Reads only. */
+/** Checks, when due, whether backup and replication jobs cover guests that were moved to another vmid. Read-only. */
 import { findUncoveredCopies } from '../../decide/backups/job-coverage.ts';
 import { missingReplication } from '../../decide/backups/replicas.ts';
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
@@ -8,12 +8,12 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** After this time an uncovered copy is checked again, since somebody may have changed the job. */
+/** After this time an uncovered copy is checked again, because the job may have been changed. */
 const RECHECK_MS = 15 * 60_000;
 
 /**
- * Reads the jobs of each cluster once, if a copy there has not been checked yet or was not covered. People are told once of an
- * uncovered copy, and the state remembers it until it is covered. `seen`: only these clusters; undefined: all.
+ * Reads a cluster's jobs once if a copy there is unchecked or was not covered. An uncovered copy is reported once, and
+ * stays recorded in the state until it is covered. `seen`: the clusters to check; undefined: all.
  */
 export async function checkJobCoverage(context: ActContext, seen?: ReadonlySet<string>): Promise<void> {
   const moved = movedCopiesIn(context).filter(({ copy }) => seen?.has(copy.cluster) ?? true);
@@ -49,7 +49,7 @@ function movedCopiesIn({ inventory, state, runtime }: ActContext): MovedCopy[] {
   });
 }
 
-/** By guest: the replication job that its copy lacks, or null. A cluster is asked only if a node of it can replicate. */
+/** Maps each guest to the replication job that its copy lacks, or null. Queries only clusters that can replicate. */
 async function findUnreplicated(
   { apis, state, signal }: ActContext,
   cluster: string,

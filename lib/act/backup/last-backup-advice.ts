@@ -1,4 +1,4 @@
-/** Advises a person when a living source can't be stopped or backed up: the last backup can still be used. */
+/** Advises the operator to use the last backup when an online source cannot be stopped or backed up. */
 import { chooseBackup } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -13,9 +13,9 @@ import { fencesOf } from '../../model/cluster/node-key.ts';
 const HOUR_MS = 3_600_000;
 
 /**
- * Chooses the error to throw when a step on a living source has failed: `error` itself if its node has died meanwhile, or if
- * the source was healthy; else ActionRequiredError, whose text names the one command that uses the last backup. ProxWarden never powers
- * off a node whose API answers, and never takes an older backup of a living source by itself.
+ * Chooses the error to throw after a step on an online source fails: `error` itself if the node has since failed or the
+ * source was healthy, otherwise an ActionRequiredError that names the command to use the last backup. ProxWarden never
+ * automatically fences a node whose API responds, or falls back to an older backup of an online source.
  */
 export async function withLastBackupAdvice(
   context: OperationContext,
@@ -42,8 +42,8 @@ export async function withLastBackupAdvice(
   const off = drivers.some(switchesPower)
     ? `\`proxwarden fence off ${from.node} --yes ${from.node}\``
     : `power ${from.node} off, then \`proxwarden fence confirm ${from.cluster}/${from.node}\``;
-  // A container that can't be stopped runs on until its node is off. Then a run fails it over by itself, if the backup's age is
-  // accepted.
+  // A guest that cannot be stopped keeps running until its node is off. The next run then fails it over automatically,
+  // if the backup's age is acceptable.
   const advice = failed === 'backup' ? `\`${accept}\`` : chosen === null ? `${off}, then \`${accept}\`` : off;
   return new ActionRequiredError(
     `${lead}. The last one, ${backup.volid}, is ${formatDuration(age)} old; this uses it: ${advice}`,

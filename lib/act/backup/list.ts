@@ -1,4 +1,4 @@
-/** Lists all backups of a container on its backup storage, of any copy, with the configs inside. Reads only. */
+/** Lists the backups of all of a guest's copies on its backup storage, with their archived configs. Read-only. */
 import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
@@ -18,7 +18,7 @@ export interface GuestBackups {
   readonly current: Copy;
   /** Why it is not certain which copy is the current one. */
   readonly problems: readonly string[];
-  /** MACs that identify the container's backups; empty: not known. */
+  /** The MACs that identify the guest's backups; empty if unknown. */
   readonly macs: readonly string[];
   readonly backups: readonly BackupView[];
   /** The lineage line of the current copy; null: it has none. */
@@ -28,8 +28,8 @@ export interface GuestBackups {
 }
 
 /**
- * Throws InconclusiveError without a quorate view, FailedError when the container isn't in the cluster or no node that
- * answers can list its backup storage.
+ * Throws InconclusiveError without a quorate view, and FailedError if the guest is not in the cluster or no responding
+ * node can list its backup storage.
  */
 export async function listGuestBackups(context: ActContext, guest: ProtectedGuest): Promise<GuestBackups> {
   const { name, vmid } = guest;
@@ -43,7 +43,7 @@ export async function listGuestBackups(context: ActContext, guest: ProtectedGues
     throw new FailedError(`${name}: cluster ${cluster} is not in the inventory any more`);
   const macs = knownMacs(guest, current, observation, record);
   const remoteVmids = Object.values(guest.elsewhere).flatMap((there) => there.vmids);
-  // The vmids that copies may have had; earlier versions took the first nine in turn.
+  // The vmids that copies may have had. Earlier versions cycled through the first nine.
   const pool = Array.from({ length: Math.min(current.epoch, poolSize(guest)) }, (_, index) =>
     vmidOfEpoch(guest, index + 1),
   );
@@ -62,7 +62,7 @@ export async function listGuestBackups(context: ActContext, guest: ProtectedGues
     signal: context.signal,
   });
   if (node === null) throw new FailedError(`${name}: ${problem ?? 'its backups could not be listed'}`);
-  // A backup job may also have backed up a standby while it waited, which is no backup of the guest.
+  // A backup job may also have backed up an idle standby, which is not a backup of the guest.
   const backups = found.filter(
     (listed) => vmids.has(listed.vmid) || listed.archived?.lineage?.container === name,
   );

@@ -1,4 +1,4 @@
-/** Makes a backup by hand. Like everything that asks PVE for something, it is journalled. */
+/** Creates a manual backup. Like every operation that sends requests to PVE, it is journaled. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
@@ -19,7 +19,7 @@ import { createBackup, resolveBackupMode } from './vzdump.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { refuseOutdated } from '../operation/current-copy.ts';
 
-/** Finds the container's current copy. Throws FailedError when it can't be backed up there. */
+/** Finds the guest's current copy. Throws FailedError if it cannot be backed up where it is. */
 async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Promise<Copy> {
   const observation = await observeGuestFresh(context, guest, { backups: false });
   const record = context.state.read().containers[guest.name];
@@ -47,8 +47,8 @@ export async function describeBackup(context: ActContext, guest: ProtectedGuest)
 }
 
 /**
- * Backs up the current incarnation, waits, and returns the volid that is really there. Throws FailedError. When interrupted, it
- * stops the vzdump, unless that has stopped the container for the backup.
+ * Backs up the current copy, waits, and returns the volid as read back from the storage. Throws FailedError. If
+ * interrupted, stops the vzdump, unless vzdump has stopped the guest for the backup.
  */
 export async function backUpNow(context: ActContext, guest: ProtectedGuest): Promise<string> {
   const { runtime } = context;

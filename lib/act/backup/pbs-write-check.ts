@@ -1,6 +1,6 @@
 /**
- * Asks a Proxmox Backup Server whether it accepts a backup, before a container is stopped for one. It may refuse backups while
- * its storage looks active: in maintenance, for a user who may only read, for a group of another owner.
+ * Checks that a Proxmox Backup Server accepts backups before a guest is stopped for one. It may refuse them while its
+ * storage appears active: in maintenance mode, for a read-only user, or for a group with another owner.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestForCluster } from '../../decide/copies/clusters-and-vmids.ts';
@@ -9,9 +9,9 @@ import { BlockedError, messageOf, rethrowUnlessRequestFailed } from '../../util/
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 /**
- * Writes the notes of the container's newest backup back unchanged, which takes the same rights as a new backup. false: this
- * proves nothing, since the container has no backup there. Throws BlockedError when the server refuses. Other kinds of storage
- * aren't asked.
+ * Rewrites the notes of the guest's newest backup unchanged, which requires the same privileges as a new backup.
+ * Returns false (inconclusive) if the guest has no backup there. Throws BlockedError if the server refuses. Other
+ * storage types are not checked.
  */
 export async function pbsAcceptsBackups(
   context: OperationContext,

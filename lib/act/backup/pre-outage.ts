@@ -1,6 +1,6 @@
 /**
- * Protects the last backup from before an outage, whatever else is done about the outage, and lifts the protection when nobody
- * needs the backup any more.
+ * Protects the last backup from before an outage, however the outage is handled, and removes the protection when the
+ * backup is no longer needed.
  */
 import { assess } from '../../decide/decide.ts';
 import { lastBackupBefore } from '../../decide/backups/pre-outage.ts';
@@ -17,8 +17,8 @@ import type { ActContext } from '../operation/context.ts';
 import { NoQuorumError, quorateApi } from '../operation/steps.ts';
 
 /**
- * Protects and releases backups, and returns the new state. If a storage doesn't answer now, the next run continues with all
- * its backups: one that hangs must not hold up a failover once for each container.
+ * Protects and releases backups, and returns the new state. If a storage does not respond, all of its backups are left
+ * to the next run: a hung storage must not delay a failover once per guest.
  */
 export async function protectPreOutageBackups(
   context: ActContext,
@@ -56,8 +56,8 @@ export async function protectPreOutageBackups(
 }
 
 /**
- * The state with entries that an older version has dropped. Such a version, sharing the state, drops `kept` but leaves the
- * notes in `told`. Without them nobody would lift the protection.
+ * Returns the state with entries restored that an older version dropped. An older version that shares the state drops
+ * `kept` but preserves the notes in `told`. Without those notes the protection would never be removed.
  */
 async function restoreDroppedEntries(state: ActContext['state']): Promise<State> {
   const now = state.read();
@@ -79,11 +79,11 @@ function keyOf(guest: string): string {
 
 type GuestContext = ActContext & { readonly observation: Observation; readonly guest: ProtectedGuest };
 
-/** False: it is not known now whether the backup is protected. */
+/** Returns false if it is unknown whether the backup is protected. */
 async function protect(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
   const { guest, state, reporter } = context;
   const before = state.read().containers[guest.name]?.kept?.find((kept) => isSameArchive(kept, backup));
-  // Noted first, so that if this runner dies now, the next one knows about the protection.
+  // Record it first, so that the next run knows about the protection if this process is killed now.
   if (before === undefined) await storeEntry(context, backup, backup);
   const refused = await setProtection(context, backup, true);
   if (refused === undefined) return false;
@@ -99,7 +99,7 @@ async function protect(context: GuestContext, backup: PreOutageBackup): Promise<
   return true;
 }
 
-/** False: it is not known now whether the backup is released. */
+/** Returns false if it is unknown whether the backup is released. */
 async function release(context: GuestContext, backup: PreOutageBackup): Promise<boolean> {
   const refused = backup.refused === undefined ? await setProtection(context, backup, false) : null;
   if (refused === undefined) return false;
@@ -112,7 +112,7 @@ async function release(context: GuestContext, backup: PreOutageBackup): Promise<
   return true;
 }
 
-/** Null: it is done; a text: why it is refused; undefined: not known now. */
+/** Returns null on success, the reason if the request is refused, and undefined if the result is unknown. */
 async function setProtection(
   context: GuestContext,
   { cluster, volid }: PreOutageBackup,
@@ -133,8 +133,8 @@ async function setProtection(
 }
 
 /**
- * Whether the next backup would push this one out, since the storage keeps only so many unprotected ones. If nobody can say,
- * the answer is yes.
+ * Whether the next backup would prune this one, because the storage keeps a limited number of unprotected backups.
+ * Returns true if the retention settings cannot be read.
  */
 async function wouldBePruned(
   { apis, guest, observation, signal }: GuestContext,
@@ -155,7 +155,7 @@ async function wouldBePruned(
   }
 }
 
-/** Notes since when the service has answered. Each failure begins its day anew. */
+/** Records since when the service has been healthy. Each failure restarts the one-day period. */
 async function recordHealthySince(
   context: GuestContext,
   kept: PreOutageBackup,
@@ -178,7 +178,7 @@ async function storeEntry(
     if (record === undefined) return;
     const before = record.kept ?? [];
     const kept = before.flatMap((earlier) => (isSameArchive(earlier, backup) ? (now ?? []) : [earlier]));
-    // After several outages, the backups from before the first and the last one are kept, since a token may protect only five.
+    // After several outages, keep only the backups from before the first and the last: a token may protect only five.
     if (now !== null && !before.some((earlier) => isSameArchive(earlier, backup)))
       kept.splice(1, Infinity, ...kept.slice(1).map((older) => ({ ...older, released: true as const })), now);
     if (kept.length > 0) record.kept = kept;

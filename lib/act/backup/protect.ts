@@ -1,4 +1,4 @@
-/** Protects the backup that a copy was restored from against pruning, until the copy has a backup of its own. */
+/** Protects the backup that a copy was restored from against pruning, until the copy has its own backup. */
 import type { FailoverAction } from '../../model/decision.ts';
 import { guestForCluster, volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
@@ -18,7 +18,7 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   const { cluster } = action.target;
   const api = await quorateApi(context, cluster);
   const { storage } = guestForCluster(guest, cluster).backup;
-  // Another cluster may have another storage, so the backup is looked for there before the source is retired.
+  // Another cluster may use a different storage, so look for the backup there before the source is retired.
   const volid = volidInCluster(guest, cluster, chosen);
   // Any node can protect the backup. If the target has just lost the storage, its restore fails, and the next target is tried.
   const nodes = [action.target, ...action.alternatives]
@@ -33,10 +33,10 @@ export async function protectBackup(context: OperationContext, action: FailoverA
         : `${volid} is not on ${storage} as cluster ${cluster} sees it`,
     );
   op.data.volid = volid;
-  // By this machine's clock, like all times that it is compared with.
+  // Use this host's clock, like all times that this one is compared with.
   op.data.backupAt = chosen === action.volid ? (action.backupAt ?? entry.at) : entry.at;
   op.data.backupSize = entry.size;
-  // We also lift the protection that was left by an operation which ended in error.
+  // Also take over a protection left by an operation that ended in an error, so that it gets removed.
   const left = stillProtectedBackups(operations.list().operations);
   const earlier = left.some((leftVolid) => archiveOf(leftVolid) === archiveOf(volid));
   if (entry.protected && earlier) op.data.weProtected = true;
@@ -47,9 +47,9 @@ export async function protectBackup(context: OperationContext, action: FailoverA
     await setProtection(context, api, { node, storage, volid }, true);
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    // The storage has a limit, the token lacks a right, or the server is old. Without the protection a job may prune the backup
-    // meanwhile; but with a service that is down, that is the smaller evil. If the protection may have been set, it is lifted
-    // in the end as if it had been.
+    // The storage has a limit, the token lacks a privilege, or the server is too old. A job may prune the unprotected
+    // backup, but that risk is better than leaving the service down. If the protection may have been set, it is removed
+    // at the end as if it had been.
     if (error.outcome !== 'unknown') op.data.weProtected = false;
     return warning(
       `${volid} could not be protected from being pruned while it is in use (${messageOf(error)})`,
@@ -59,8 +59,8 @@ export async function protectBackup(context: OperationContext, action: FailoverA
 }
 
 /**
- * Backups (volids) that we have protected, and that operations (oldest first) of this container have left so. The newest
- * operation on a backup knows its state.
+ * The backups (volids) that this guest's operations protected and left protected. `operations` is ordered oldest first,
+ * and the newest operation on a backup determines its state.
  */
 export function stillProtectedBackups(operations: readonly Operation[], guest?: string): string[] {
   const newest = new Map<string, Operation>();
@@ -71,16 +71,16 @@ export function stillProtectedBackups(operations: readonly Operation[], guest?: 
   );
 }
 
-/** Lifts the protection that we have set, and no other; not while the copy lacks a backup of its own. */
+/** Removes the protection only if we set it, and not while the copy lacks its own backup. */
 export async function removeBackupProtection(context: OperationContext): Promise<StepNote> {
   const { op, guest } = context;
-  // If the operation was undone before its first attempt, it only has the target of the decision.
+  // An operation that was rolled back before its first attempt has only the decision's target.
   const target = op.data.target ?? op.action?.target ?? null;
   if (!op.data.weProtected || op.data.volid === null || target === null) return 'nothing to lift';
   const unprotectedCopy = op.steps.some((s) => s.name === 'backup copy' && isWarning(s));
   if (unprotectedCopy)
     return warning(`${op.data.volid} stays protected until the copy has a backup of its own`);
-  // After an undone move the target may be dead, but the source's node can reach the backup, since it made it.
+  // After a rolled-back move the target may be offline, but the source's node can reach the backup that it created.
   const { cluster, node } =
     op.data.undoing !== null && op.action?.sourceAlive === true ? op.action.from : target;
   const api = await quorateApi(context, cluster);
@@ -91,7 +91,7 @@ export async function removeBackupProtection(context: OperationContext): Promise
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     if (error.outcome === 'refused') throw error;
-    // The target has died, but any other node with this storage can do it.
+    // The target has failed, but any other node with this storage can remove the protection.
     const other = await onlineNodeWithStorage(context, api, { node, storage });
     if (other === null) throw error;
     await setProtection(context, api, { node: other, storage, volid }, false);
@@ -100,7 +100,7 @@ export async function removeBackupProtection(context: OperationContext): Promise
   return `${op.data.volid} is no longer protected`;
 }
 
-/** Another node that answers and has the storage; null: there is none. */
+/** Another responding node that has the storage; null if there is none. */
 async function onlineNodeWithStorage(
   { signal }: OperationContext,
   api: PveApi,

@@ -12,10 +12,10 @@ import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 
-/** Removing even a large file is quick, and a backup server only forgets a name. */
+/** Removing even a large file is quick, and a backup server only removes a reference. */
 const REMOVAL_LIMIT_MS = 10 * 60_000;
 
-/** Plans which backups to remove, and why the others stay. Throws BlockedError when it isn't clear which copy is the current one. */
+/** Plans which backups to remove, and why the others are kept. Throws BlockedError if the current copy is ambiguous. */
 export function planPrune(
   { operations, runtime }: Pick<ActContext, 'operations' | 'runtime'>,
   guest: ProtectedGuest,
@@ -29,12 +29,12 @@ export function planPrune(
   return prunePlan(backups, { guest, current, macs, line, keep, all, inUse, now: runtime.clock.now() });
 }
 
-/** Backups that operations under way restore from, or have just made. */
+/** The backups that running operations are restoring from or have just created. */
 function volidsInUse(running: readonly Operation[]): Set<string> {
   return new Set(running.flatMap((op) => [op.data.volid, op.action?.volid]).filter((volid) => volid != null));
 }
 
-/** Removes the marked entries, oldest first. Throws an error that keeps the operation from beginning at all. */
+/** Removes the marked entries, oldest first. Throws errors that prevent the operation from starting. */
 export async function pruneNow(
   context: ActContext,
   guest: ProtectedGuest,
@@ -73,7 +73,7 @@ async function removeBackup(
   const api = await quorateApi(context, current.cluster);
   const entry = await findListedBackup(context, api, node, volid);
   if (entry === undefined) return `${volid} is gone already`;
-  // The decision is some seconds old, and somebody may have begun to use the backup.
+  // The decision is some seconds old, and the backup may have come into use since.
   if (entry.protected) throw new FailedError('it has been protected meanwhile');
   const inUse = volidsInUse(operations.running().filter(({ id }) => id !== op.id));
   if ([...inUse].some((used) => archiveOf(used) === archiveOf(volid)))
@@ -97,7 +97,7 @@ async function removeBackup(
     record.task.exitstatus = 'OK';
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    // Whatever became of the request, it counts only whether the backup is still there.
+    // Whatever happened to the request, all that matters is whether the backup still exists.
     if ((await findListedBackup(context, api, node, volid)) !== undefined) throw error;
   }
   return `${volid} is removed`;

@@ -1,6 +1,6 @@
 /**
- * Lifts a failover's protection of its backup. A failover protects it until the copy has a backup of its own. If that was made
- * only later, or the storage was silent at the end, the backup is still protected when nobody needs it any more.
+ * Removes the protection that a failover left on its backup. A failover protects the backup until the copy has its own.
+ * If that backup was created later, or the storage did not respond at the end, the protection outlasts its purpose.
  */
 import type { BackupChoice } from '../../decide/backups/choose.ts';
 import { isRecoveredAndBackedUp } from '../../decide/backups/pre-outage.ts';
@@ -25,8 +25,8 @@ interface ReleaseInput {
 }
 
 /**
- * Releases backups that are no longer needed. `looks`: the containers as they are now. A backup is needed until a failover
- * would use another one and all is well.
+ * Releases backups that are no longer needed. `guests`: their current status. A backup is needed until a failover would
+ * choose another one, and the guest is neither busy nor in the error state.
  */
 export async function releaseBackups(context: ActContext, guests: readonly ReleaseInput[]): Promise<void> {
   const { operations } = context.operations.list();
@@ -59,7 +59,10 @@ export async function releaseBackups(context: ActContext, guests: readonly Relea
   }
 }
 
-/** Lets the next run release the backups from before an outage: the outage is over, and a newer backup has all data written since. */
+/**
+ * Marks pre-outage backups for release by the next run, once the outage is over and a newer backup contains all data
+ * written since.
+ */
 async function releasePreOutageBackups(
   { state, runtime }: ActContext,
   name: string,

@@ -1,4 +1,6 @@
-/** Judges a restore that has broken off inside its archive: is it the archive that is damaged, or does the node read it wrongly? */
+/**
+ * Diagnoses a restore that failed while reading its archive: either the archive is damaged, or the node misreads it.
+ */
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import { readErrorIn } from '../../decide/backups/damaged.ts';
 import { PveError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -8,23 +10,25 @@ import { parseUpid } from '../../pve/replies/upid.ts';
 import { drillJournals, standbyJournals } from '../operation/journals.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
-/** Within this time a node does not try again to restore a backup in which it has broken off. */
+/** Within this time a node does not retry a backup that it failed to read. */
 const RECENT_MS = 3_600_000;
 
 export interface RestoreReadFailure {
-  /** The place where the restore broke off. */
+  /** Where the restore failed. */
   readonly why: string;
-  /** The node that read it. */
+  /** The node that read the archive. */
   readonly node: string;
-  /** A second node has broken off in the backup, too, or the backup server lacks a part of it. Else this node may read it wrongly. */
+  /**
+   * A second node also failed to read the backup, or the server lacks part of it. Otherwise the node may be at fault.
+   */
   readonly damaged: boolean;
-  /** How often this node has broken off in the backup within the hour, in operations of this kind. */
+  /** How often this node failed to read the backup within the hour, in operations of this kind. */
   readonly times: number;
 }
 
 /**
- * Why the restore of `record` has failed, if its archive is the reason; null: it is not. The journal remembers this, so that
- * all later restores of the same archive find it, whatever they are for.
+ * Why the restore of `record` failed, if its archive is the cause; otherwise null. The failure is journaled, so that
+ * every later restore of the same archive finds it, whatever its purpose.
  */
 export async function diagnoseReadFailure(
   context: OperationContext,
@@ -41,7 +45,7 @@ export async function diagnoseReadFailure(
   if (found === null) return null;
   if (found.gone && !(await isConfigReadable(context, cluster, { node: task.node, volid }))) return null;
   const { unreadable } = op.data;
-  // After a cut the same task is found again.
+  // After an interruption, the same task is found again.
   if (unreadable?.upids.includes(task.upid) !== true) {
     const before = unreadable?.volid === volid ? unreadable.upids : [];
     op.data.unreadable = { volid, upids: [...before, task.upid] };
@@ -59,8 +63,8 @@ export async function diagnoseReadFailure(
 }
 
 /**
- * Whether the backup's config can still be read. A datastore whose disk is away lacks all chunks of all backups, and their
- * manifests, but that is no damage.
+ * Whether the backup's config is still readable. A datastore whose disk is disconnected lacks the chunks and manifests
+ * of all backups, which does not mean that they are damaged.
  */
 async function isConfigReadable(
   context: OperationContext,
@@ -77,7 +81,7 @@ async function isConfigReadable(
   }
 }
 
-/** All restores that have broken off in the backup, by the journals of everything that restores. */
+/** All restores that failed to read the backup, from the journals of failovers, drills and standbys. */
 function readFailuresOf(
   context: OperationContext,
   volid: string,
@@ -89,7 +93,7 @@ function readFailuresOf(
       ? unreadable.upids.map((upid) => [upid, kind] as const)
       : [],
   );
-  // The present restore is in a journal on disk, too.
+  // Deduplicate: the current restore is also in a journal on disk.
   return [...new Map(breaks)].flatMap(([upid, kind]) => {
     const parsed = parseUpid(upid);
     return parsed === null ? [] : [{ kind, node: parsed.node, at: parsed.startedAt }];

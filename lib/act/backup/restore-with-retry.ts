@@ -1,4 +1,4 @@
-/** Tests a backup during a restore that nobody waits for, so that a damaged archive is found before a failover needs it. */
+/** Tests a backup during a non-urgent restore, so that a damaged archive is found before a failover needs it. */
 import { FailedError } from '../../util/errors.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
@@ -6,11 +6,11 @@ import type { OperationContext } from '../operation/steps.ts';
 import { diagnoseReadFailure, type RestoreReadFailure } from './restore-read-errors.ts';
 import { markDamaged } from './damaged.ts';
 
-/** The restore has broken off inside its backup. */
+/** The restore failed while reading its backup. */
 export class DamagedBackupError extends FailedError {
   /**
-   * The backup is marked, so no failover uses it any more. Else only one node has failed to read it, and that node itself may
-   * be broken.
+   * The backup is marked as damaged, so failovers no longer use it. If false, only one node failed to read it, and that
+   * node may be at fault.
    */
   readonly marked: boolean;
 
@@ -21,8 +21,8 @@ export class DamagedBackupError extends FailedError {
 }
 
 /**
- * Lets `restore` ask for the task of `record`. If it breaks off inside the archive, it is tried once more; for a test, another
- * node has to try it. Throws DamagedBackupError when the second try has broken off, too.
+ * Runs `restore`, which requests the task of `record`. If it fails to read the archive, it is retried once, except in a
+ * drill, where another node must retry. Throws DamagedBackupError if the retry fails too.
  */
 export async function restoreWithRetry(
   context: OperationContext,
@@ -50,7 +50,7 @@ export async function restoreWithRetry(
     }
 }
 
-/** Reports that a single node has failed to restore a backup. */
+/** Describes a restore that failed on a single node. */
 export function singleNodeFailureText({ node, why }: RestoreReadFailure, volid: string): string {
   return `the restore breaks off inside ${volid} on ${node} (${why}). No other node has tried it, so it is not marked as damaged: the memory of ${node}, or its way to ${storageOf(volid)}, may be what is broken`;
 }

@@ -1,4 +1,4 @@
-/** Makes a backup of a container with vzdump, and reads it back from its storage. */
+/** Backs up a guest with vzdump, and verifies that the backup is listed on its storage. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestKind } from '../../model/cluster/guest-kind.ts';
 import { backupMode, type BackupMode, type BackupModeChoice } from '../../decide/backups/vzdump-mode.ts';
@@ -24,11 +24,11 @@ export interface BackupRequest {
   /** `stop` for a source that has been stopped; undefined: the mode follows from the inventory and the storages. */
   readonly mode?: BackupMode;
   readonly purpose: BackupPurpose;
-  /** The backup fails if its node is making another one, instead of waiting for it. */
+  /** Fails instead of waiting if the node is running another backup. */
   readonly now?: boolean;
 }
 
-/** Waits for the vzdump. Throws FailedError when there is no archive after it, PveError when it fails. */
+/** Runs vzdump and waits for it. Throws PveError if it fails, and FailedError if it leaves no archive. */
 export async function createBackup(
   context: OperationContext,
   record: StepRecord,
@@ -38,7 +38,7 @@ export async function createBackup(
   const { cluster, node, vmid } = what;
   const { storage } = guestForCluster(guest, cluster).backup;
   const mode = what.mode ?? (await chooseAndReportMode(context, what));
-  // In this case vzdump itself stops the container.
+  // In this case vzdump itself stops the guest.
   if (what.mode === undefined && mode === 'stop') await pbsAcceptsBackups(context, what);
   const notes = formatBackupNotes({
     container: guest.name,
@@ -60,7 +60,8 @@ export async function createBackup(
     });
   await dump(false).catch((error: unknown) => {
     if (!(error instanceof PveError) || !isBackupLimitError(error)) throw error;
-    // The first vzdump ended before it wrote anything. Only a run that lets PVE prune by its own retention is accepted.
+    // The first vzdump ended before it wrote anything. PVE accepts only a backup that may prune by its retention
+    // settings.
     record.task = null;
     context.reporter.report({
       kind: 'note',
@@ -89,8 +90,8 @@ export async function createBackup(
 }
 
 /**
- * Whether PVE refused `remove=0` because the storage is full: `There is a max backup limit of 3 enforced by the target storage`
- * (its source; unmeasured).
+ * Whether PVE refused `remove=0` because the storage's backup limit is reached: `There is a max backup limit of 3
+ * enforced by the target storage` (from PVE's source code, not measured).
  */
 function isBackupLimitError(error: PveError): boolean {
   return /max backup limit of \d+ enforced/.test(error.message);
@@ -105,14 +106,13 @@ async function chooseAndReportMode(context: OperationContext, what: BackupReques
     what,
     signal,
   );
-  // A person who asks for a backup wants to know what it does to the service. At the end of a failover, only a loss is worth
-  // telling.
+  // For a manual backup, report the effect on the service. At the end of a failover, report only a loss.
   const level = warn ? 'warn' : what.purpose === 'by hand' ? 'info' : 'debug';
   if (message !== null) reporter.report({ kind: 'note', level, container: guest.name, text: message });
   return mode;
 }
 
-/** The mode in which a container would be backed up now. If its storages can't be read, PVE chooses. */
+/** The mode in which a guest would be backed up now. If its storages cannot be read, PVE chooses. */
 export async function resolveBackupMode(
   api: PveApi,
   guest: ProtectedGuest,

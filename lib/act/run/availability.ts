@@ -1,4 +1,7 @@
-/** Adds what a run has seen of each container to the summary of its day. The summary is for people, so a run goes on without it. */
+/**
+ * Adds each guest's health in this run to the daily summary. The summary is informational, so a run does not depend on
+ * it.
+ */
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -8,11 +11,11 @@ import { withRun } from '../../state/hours.ts';
 import { bucketOf } from '../../state/latency.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** If two runs are more than this many intervals apart, and longer than the time below, nobody knows what happened in between. */
+/** If runs are more than this many intervals and more than GAP_MS apart, the health between them is unknown. */
 const GAP_INTERVALS = 3;
 const GAP_MS = 180_000;
 
-/** Adds the findings about each container to its day. If that can't be written, people are told. */
+/** Adds each guest's sample to the day's summary. A failed write is reported as a warning. */
 export function recordAvailability(
   {
     inventory,
@@ -25,7 +28,7 @@ export function recordAvailability(
   },
   { at, probes }: Observation,
   decisions: readonly Decision[],
-  /** When all services last answered since the last run, epoch ms; null: nobody has asked them. */
+  /** When all services last passed their checks since the previous run, in epoch ms; null if they were not checked. */
   answeredAt: number | null = null,
 ): void {
   const { containers } = state.read();
@@ -49,15 +52,14 @@ export function recordAvailability(
 interface HealthSample {
   readonly guest: ProtectedGuest;
   readonly healthy: boolean;
-  /** How long the container has been out, including runs that could not say why. */
+  /** How long the guest has been down, including inconclusive runs. */
   readonly outMs: number;
-  /** The latency of the slowest probe, when the container is healthy. */
+  /** The latency of the slowest check, if the guest is healthy. */
   readonly latencyMs: number | null;
 }
 
 /**
- * Whether the time counts for the availability. It doesn't while a container is stopped by hand, down in maintenance, or out of
- * sight.
+ * Whether the time counts toward availability: not while a guest is stopped manually, in maintenance or unobservable.
  */
 function countsForAvailability({ verdict: { kind }, gates }: Decision): boolean {
   return (

@@ -1,6 +1,6 @@
 /**
- * Carries out the decisions of a run: by priority, and as many at the same time as the limits allow. Each one begins when its
- * turn comes, and is checked again then (preflight), however old the decision is.
+ * Executes a run's decisions by priority, as many at a time as the limits allow. Each starts when it gets a slot, and
+ * is rechecked then (preflight), however old the decision is.
  */
 import type { Decision } from '../../model/decision.ts';
 import { LockedError, messageOf } from '../../util/errors.ts';
@@ -16,9 +16,9 @@ interface DueAction {
 }
 
 /**
- * Begins the decisions, and carries them out at the same time with `carry` (undefined: in processes of their own). If one does
- * not get its turn while an operation of this run goes on, nor within `waitMs`, it is left to the next run. When all have
- * ended, it throws the first of their errors; after an error nothing new is begun.
+ * Starts the decisions and runs them concurrently with `execute`, which returns undefined if it hands one to a separate
+ * process. A decision that gets no slot while this run's operations are running, or within `waitMs`, is left to the
+ * next run. After an error nothing new starts, and the first error is thrown once all operations have ended.
  */
 export async function executeDecisions(
   context: ActContext,
@@ -54,7 +54,7 @@ export async function executeDecisions(
   } catch (error) {
     await Promise.all(running);
     reportOtherOutcomes(context, errors);
-    // The error of the interrupted operation says more than the interruption alone.
+    // The error of the interrupted operation is more informative than the interruption alone.
     throw errors[0] ?? error;
   }
   await Promise.all(running);
@@ -63,7 +63,7 @@ export async function executeDecisions(
   reportWaiting(context, waiting, reported, 'the next run goes on');
 }
 
-/** Tells people how the other operations ended, since only the first error can be thrown. */
+/** Reports the errors of the other operations, because only the first can be thrown. */
 export function reportOtherOutcomes({ reporter }: ActContext, errors: readonly unknown[]): void {
   for (const error of errors.slice(1))
     reporter.report({ kind: 'note', level: 'warn', container: null, text: messageOf(error) });
@@ -75,7 +75,7 @@ function dueActions({ inventory }: ActContext, decision: Decision): DueAction[] 
   return guest === undefined || !acts ? [] : [{ guest, decision }];
 }
 
-/** Begins the decisions whose turn it is, in order. Returns those that have to wait. */
+/** Starts, in order, the decisions that can get a slot. Returns those that have to wait. */
 async function beginAll(
   context: ActContext,
   due: readonly DueAction[],
@@ -95,9 +95,9 @@ async function beginAll(
       begun(await beginOperation(context, action));
       active = operations.running();
     } catch (error) {
-      // Another run has just taken that turn.
+      // Another run has just taken that slot.
       if (error instanceof QueuedError) waiting.push(action);
-      // Another runner was faster. That is normal, and it goes on with the work.
+      // Another process started the operation first. That is normal, and it continues the work.
       else if (error instanceof LockedError)
         reporter.report({ kind: 'note', level: 'info', container: guest.name, text: messageOf(error) });
       else throw error;
@@ -106,7 +106,7 @@ async function beginAll(
   return waiting;
 }
 
-/** Tells people once what each decision waits for. Returns the operations under way that it used for that. */
+/** Reports once what each decision is waiting for. Returns the running operations that it read. */
 function reportWaiting(
   context: ActContext,
   waiting: readonly DueAction[],

@@ -1,4 +1,4 @@
-/** Keeps what can be read only while a node answers, for the time when it doesn't. */
+/** Caches facts that can be read only while a node responds, for use after it fails. */
 import { checkedAddresses } from '../../decide/canaries.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { allCopies } from '../../decide/copies/find-copies.ts';
@@ -23,7 +23,7 @@ export function cacheCopyFacts(
   const outdated = outdatedCopy(observation, copies.current);
   if (outdated !== undefined) {
     const saved = savedConfig(store, guest.name, outdated.copy.epoch);
-    // A config is put back with onboot=0.
+    // A saved config is restored with onboot=0.
     const onbootOwed = before.onbootOwed || before.identity?.onboot === true;
     return { ...before, onbootOwed, ...(saved === undefined ? {} : { savedConfig: saved }) };
   }
@@ -73,7 +73,7 @@ export function recordMissedFailovers(state: State, { clusters }: Observation): 
   }
 }
 
-/** Caches the facts about a container that can be read only while its node answers. */
+/** Caches the facts about a guest that can be read only while its node responds. */
 function withCurrentCopyFacts(
   record: GuestState,
   { guest, copies }: Assessment,
@@ -85,11 +85,10 @@ function withCurrentCopyFacts(
   const moved =
     record.current !== null &&
     (record.current.vmid !== current.vmid || record.current.cluster !== current.cluster);
-  // Copies that can't be read are known only from this cache, so a copy that is read now replaces only itself or an earlier
-  // epoch.
+  // Unreadable copies are known only from this cache, so a copy that is read now replaces only itself or a lower epoch.
   const keep = record.current !== null && record.current.epoch > current.epoch;
   if (keep) return record;
-  // The container's onboot stays off if ProxWarden starts it after a boot.
+  // The guest's onboot stays off if ProxWarden starts it after a boot.
   const onbootOwed =
     record.onbootOwed && detail?.onboot !== true && guest.failover.autostart !== 'proxwarden';
   const known =
@@ -114,7 +113,7 @@ function withCurrentCopyFacts(
   return { ...record, current, identity, onbootOwed };
 }
 
-/** Notes the onboot of the container's copies, as their nodes say. For silent nodes it stays as it was. */
+/** Records the onboot of the guest's copies as their nodes report it. Entries of unresponsive nodes are unchanged. */
 function cacheOnboot(
   { onbootOff: before }: GuestState,
   { copies }: Assessment,
@@ -133,8 +132,8 @@ function cacheOnboot(
 type KnownNodes = State['clusters'][string]['nodes'];
 
 /**
- * The known nodes and their endpoints. An endpoint may be an address in another network, or a forwarded port, so only the
- * node's own answer tells which node it belongs to.
+ * The known nodes and their endpoints. An endpoint may be an address in another network or a forwarded port, so only
+ * its response shows which node it belongs to.
  */
 export function updateKnownNodes({ nodes, endpoints }: ClusterView, before: KnownNodes = []): KnownNodes {
   return nodes.map(({ name, ip = null }) => {
@@ -152,7 +151,7 @@ export function updateKnownNodes({ nodes, endpoints }: ClusterView, before: Know
 
 type Quorum = State['clusters'][string]['quorum'];
 
-/** The nodes that were there when the cluster last had quorum; undefined: nobody needs that. */
+/** The nodes that were online when the cluster last had quorum; undefined if this is not needed. */
 export function lastQuorumOf(
   { quorate, leftAlone, nodes }: ClusterView,
   before: Quorum,

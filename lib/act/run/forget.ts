@@ -1,4 +1,4 @@
-/** Forgets a container that has left the inventory, when a person says so. */
+/** Forgets a guest that was removed from the inventory, at an operator's request. */
 import { haSid } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { trackedGuests } from '../../decide/copies/removed-guests.ts';
@@ -15,16 +15,15 @@ import { removeConfigs } from '../../state/saved-configs.ts';
 
 export interface ForgottenGuest {
   readonly container: string;
-  /** The container's current copy, `pve2/1000101@1`, which is left as it is; null: not seen. */
+  /** The guest's current copy, `pve2/1000101@1`, which is left untouched; null if it was not found. */
   readonly current: string | null;
-  /** Superseded copies that ProxWarden no longer keeps down, and what still does. */
+  /** The superseded copies that ProxWarden no longer keeps stopped, and what still does. */
   readonly superseded: readonly { readonly copy: string; readonly kept: string }[];
 }
 
 /**
- * Ends the following of a container that the inventory does not name. It only writes the state and changes nothing in the
- * cluster. Throws InputError when the inventory names the container or nothing is known of it, and LockedError while an
- * operation of it is under way.
+ * Stops tracking a guest that is not in the inventory. Writes only the state, and changes nothing in the cluster.
+ * Throws InputError if the guest is in the inventory or unknown, and LockedError while it has a running operation.
  */
 export async function forgetGuest(
   context: ActContext,
@@ -70,7 +69,7 @@ export async function forgetGuest(
   };
 }
 
-/** Says what keeps a superseded copy down when ProxWarden no longer does. */
+/** Describes what keeps a superseded copy stopped once ProxWarden no longer does. */
 function autostartBlockText(observation: Observation, { cluster, node, vmid, type }: Copy): string {
   const view = observation.clusters[cluster];
   const sid = haSid({ vmid, type });

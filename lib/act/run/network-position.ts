@@ -1,7 +1,7 @@
 /**
- * Finds out whether this machine is neither one of a cluster's nodes nor a guest of it. Then the nodes' answers come through
- * the local network, which proves that it works even if all canaries are in the internet. This is checked once a day, since
- * every guest has to be asked.
+ * Determines whether this host is outside a cluster: neither one of its nodes nor one of its guests. If so, responses
+ * from the nodes prove that the local network works, even if all canaries are on the internet. Checked once a day,
+ * because every guest has to be queried.
  */
 import pLimit from 'p-limit';
 import { hasOnlyInternetCanaries } from '../../decide/canaries.ts';
@@ -13,12 +13,12 @@ import type { ActContext } from '../operation/context.ts';
 
 const DAY_MS = 86_400_000;
 const PARALLEL_REQUESTS = 8;
-/** With more guests than this, people can name a canary in their own network. */
+/** Larger clusters are not checked. Their operators can configure a canary in the local network. */
 const GUESTS_MAX = 300;
-/** With fewer votes, one node and this machine could be cut off together. */
+/** With fewer votes, one node and this host could be isolated together. */
 const VOTES_MIN = 3;
 
-/** Notes the result in the state, for clusters that need it and where it is not known, or no longer. */
+/** Records the result in the state, for clusters that need it and whose result is missing or stale. */
 export async function recordNetworkPosition(
   { apis, inventory, runtime, signal, state }: ActContext,
   observation: Observation,
@@ -39,7 +39,7 @@ export async function recordNetworkPosition(
     )
       continue;
     if (!allNodesRespond(view)) {
-      // The result was noted by another machine, so it says nothing about this one.
+      // Another host recorded this result, so it does not apply to this one.
       if (known !== undefined && known.macs.join() !== macs.join())
         await state.update((s) => void delete s.outside?.[cluster]);
       continue;
@@ -51,7 +51,7 @@ export async function recordNetworkPosition(
   }
 }
 
-/** Whether every node answers, so that every guest can be asked. */
+/** Whether every node responds, so that every guest can be queried. */
 function allNodesRespond({ via, quorate, standalone, nodes }: ClusterView): boolean {
   return (
     via !== null && quorate && !standalone && nodes.every((node) => node.online && node.apiAnswers === true)

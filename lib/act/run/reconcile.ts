@@ -1,7 +1,7 @@
 /**
- * Puts copies in order: superseded originals that have come back are stopped at once, their onboot goes off, and the guard is
- * removed; unfinished copies of ended operations are removed; people are told of copies that run without a config. A lower
- * epoch is never started, a higher one never stopped.
+ * Reconciles copies. A superseded original that reappears is stopped immediately, its onboot is cleared and its guard
+ * is removed. Unfinished copies of ended operations are removed. Copies that run without a config are reported. A lower
+ * epoch is never started, and a higher one never stopped.
  */
 import { mayBeBackupLock } from '../../model/cluster/backup-lock.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -53,14 +53,14 @@ export function reconcileFindings(
   for (const assessment of assessWith(context.inventory, observation, state)) {
     const { guest, copies } = assessment;
     if (guest.mode !== 'protect') {
-      // In this mode ProxWarden never acts, but two copies at once are worth a line in each run.
+      // In this mode ProxWarden never acts, but every run reports two concurrent copies.
       found.push(...observeModeFindings(guest, copies, observation));
       continue;
     }
     const op = busy.get(guest.name);
-    // An operation looks after the original itself until its copy is live. Its remaining steps may take long.
+    // An operation handles the original itself until its copy is live. Its remaining steps may take a long time.
     if (op !== undefined && copies.current?.operation !== op) continue;
-    // The remains of a restore are not an older copy, even after a later copy has taken over.
+    // A partial restore is not an older copy, even after a newer copy has taken over.
     const remains = copies.superseded.filter((old) => {
       const detail = detailOfCopy(observation, old);
       const isComplete = detail !== undefined && !isHalfRestored(detail);
@@ -80,7 +80,7 @@ export function reconcileFindings(
       if (locked !== null) found.push(locked);
     }
     const counting = copiesThatMayTakeOver(context, guest, copies, observation);
-    // Nobody can delete a copy that a backup has locked.
+    // A copy that a backup has locked cannot be deleted.
     const isFree = (copy: Copy): boolean => !mayBeBackupLock(detailOfCopy(observation, copy)?.lock);
     for (const copy of [...pending, ...remains].filter(isFree)) {
       const down = counting.includes(copy)
@@ -117,7 +117,7 @@ export function reconcileFindings(
   );
 }
 
-/** Advises a person about superseded copies. */
+/** Findings about superseded copies that are only reported, never acted on. */
 function observeModeFindings(
   guest: ProtectedGuest,
   copies: Copies,
@@ -134,8 +134,8 @@ function withoutAction(finding: ReconcileFinding, why: string): ReconcileFinding
 }
 
 /**
- * Superseded copies of containers that were failed over and that the inventory does not name, or ignores. Two copies of them
- * must never run either.
+ * Findings for superseded copies of failed-over guests that the inventory omits or ignores. These guests must never run
+ * twice either.
  */
 function trackedGuestFindings(
   context: ActContext,
@@ -168,7 +168,7 @@ function trackedGuestFindings(
   });
 }
 
-/** Why a person has to deal with a superseded copy of a container that has left the inventory; null: there is no reason. */
+/** Why an operator must handle a superseded copy of a guest that left the inventory; null if ProxWarden may act. */
 function trackedGuestObstacle(
   trackedGuest: TrackedGuest,
   old: Copy,
@@ -183,14 +183,17 @@ function trackedGuestObstacle(
   const running = observation.clusters[old.cluster]?.details.some(
     (d) => d.node === old.node && d.vmid === old.vmid && d.status === 'running',
   );
-  // If an older copy is the only one that runs, somebody may have put it back to work.
+  // If an older copy is the only one running, someone may have put it back into service.
   if (running === true && status === 'stopped') return `${current} is stopped, so it runs alone`;
   return claimed.has(`${old.cluster}/${old.vmid}`) && status !== 'running'
     ? `the inventory gives ${guestLabel(old)} to another name, and ${current} is not seen to run`
     : null;
 }
 
-/** Finds our vmids in a node's netstat without a config on that node: such copies run, and no list shows them (facts, 10). */
+/**
+ * Finds our vmids in a node's netstat that have no config on that node. Such copies run, but no list shows them (facts,
+ * 10).
+ */
 function orphanFindings(
   context: ActContext,
   observation: Observation,
@@ -200,7 +203,7 @@ function orphanFindings(
   if (among.length === 0) return [];
   const named = new Set<number>();
   const all = Object.values(context.inventory.guests);
-  // The container whose home cluster this is has the better right to a vmid.
+  // If two guests could own a vmid, the one whose home cluster this is takes precedence.
   const homeFirst = [
     ...all.filter((c) => c.cluster === view.cluster),
     ...all.filter((c) => c.cluster !== view.cluster),
@@ -219,7 +222,7 @@ function orphanFindings(
 
 const PARALLEL_STOPS = 16;
 
-/** Acts on a finding, unless another runner is at it already. */
+/** Acts on a finding, unless another process is already working on the guest. */
 async function actUnlessLocked(
   context: ActContext,
   act: (context: ActContext) => Promise<boolean>,
@@ -234,8 +237,9 @@ async function actUnlessLocked(
 }
 
 /**
- * Acts on the findings where possible, and tells people about the rest. Returns those that need a person. `suspensionOf`: the brake
- * on a container. People are told of findings that it holds up; those that a pause holds up are left to a person.
+ * Acts on the findings where possible and reports the rest. Returns those that require operator action. `suspensionOf`:
+ * the gate that suspends a guest. Suspended findings are reported, and those suspended by a pause are left to the
+ * operator.
  */
 export async function reconcile(
   context: ActContext,

@@ -1,4 +1,4 @@
-/** Records when each replication job last ran. Only its source node knows that, and it can't be asked once it has failed. */
+/** Records when each replication job last ran. Only its source node knows that, and a failed node cannot be queried. */
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -9,7 +9,7 @@ import type { ActContext } from '../operation/context.ts';
 /** The time between two reads of a node with replicas, and of one without. */
 const INTERVAL_MS = { withReplicas: 10 * 60_000, without: 60 * 60_000 } as const;
 
-/** Reads the nodes that are due. Only nodes with a ZFS storage and a protected guest are asked. */
+/** Reads the nodes that are due. Only nodes with a ZFS storage and a protected guest are queried. */
 export async function rememberReplicas(context: ActContext, observation: Observation): Promise<void> {
   const { inventory, state, runtime } = context;
   const { containers, replicas = {} } = state.read();

@@ -1,11 +1,11 @@
-/** Tells people about a container after a counted run. */
+/** Reports changes in a guest's status after a counted run. */
 import { isSameKind } from '../../decide/copies/kind-change.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatSince } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** Reminds people once a day: a stop that was to last for an hour is easily forgotten, and meanwhile nothing protects the service. */
+/** A daily reminder: a stop that was meant to last an hour is easily forgotten, and leaves the service unprotected. */
 export function remindStillStopped(
   { reporter }: ActContext,
   container: string,
@@ -21,12 +21,12 @@ export function remindStillStopped(
   });
 }
 
-/** Whether a failover has moved the container since then (epoch ms). */
+/** Whether a failover has moved the guest since `since` (epoch ms). */
 function hasMoved({ current }: GuestState, since: number | null): boolean {
   return since !== null && current?.phase === 'live' && current.was === undefined && current.since >= since;
 }
 
-/** Tells people that the guest has been deleted, and that one of the other kind has its vmid. */
+/** Reports that the guest was deleted and that a guest of the other kind (VM or container) now has its vmid. */
 export function reportKindChange(
   { reporter }: ActContext,
   container: string,
@@ -43,7 +43,7 @@ export function reportKindChange(
   });
 }
 
-/** Tells people what this run has changed for a container. */
+/** Reports what this run changed in a guest's health and failure count. */
 export function reportGuestChanges(
   { reporter, inventory }: ActContext,
   name: string,
@@ -55,7 +55,7 @@ export function reportGuestChanges(
   const guest = inventory.guests[name];
   if (guest === undefined || after.verdict === null || !count) return;
   const { failures } = after;
-  // During the grace the decision says so in each run.
+  // During the grace period, the decision already reports the wait in every run.
   const waits = failures > guest.failureThreshold && !after.down;
   const counts =
     after.verdict.kind === 'unhealthy' && failures > 0 && failures !== (before?.failures ?? 0) && !waits;
@@ -73,7 +73,7 @@ export function reportGuestChanges(
     });
   if (turns) {
     const since = (after.down ? after : before)?.downSince ?? null;
-    // The container counts as up only after some runs, but the outage was over with the first answer.
+    // The guest counts as up only after several runs, but the outage ended with the first successful check.
     const answeredAt = after.streak?.answeredAt ?? after.streak?.since ?? now;
     reporter.report({
       kind: 'availability',

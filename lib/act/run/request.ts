@@ -1,4 +1,4 @@
-/** Decides on a person's request, from a fresh look. */
+/** Decides on an operator's request from a fresh observation. */
 import { assess, decide } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { homeOf, failbackHealthGate } from '../../decide/copies/home.ts';
@@ -19,7 +19,7 @@ import { observe } from '../../observe/observe.ts';
 import { observeGuestsFresh, observeGuestFresh } from '../operation/observe-fresh.ts';
 import { stopAt } from '../../decide/gate.ts';
 
-/** The decision on a request. Throws InputError for a container that is `mode: off`. */
+/** The decision on a request. Throws InputError for a guest with `mode: off`. */
 export async function decideRequest(
   context: ActContext,
   guest: ProtectedGuest,
@@ -32,11 +32,11 @@ export interface FailbackDecision {
   /** The current copy: `pve1/101@0`. */
   readonly current: string;
   readonly home: Target;
-  /** Null: the container is at home already. */
+  /** Null if the guest is already on its home node. */
   readonly decision: Decision | null;
 }
 
-/** Decides on the way home. Throws BlockedError when the container's home is not known, InputError for `mode: off`. */
+/** Decides on a failback. Throws BlockedError if the guest's home node is unknown, and InputError for `mode: off`. */
 export async function decideFailback(context: ActContext, guest: ProtectedGuest): Promise<FailbackDecision> {
   const seen = await observeGuest(context, guest);
   const route = failbackRoute(
@@ -53,8 +53,8 @@ export async function decideFailback(context: ActContext, guest: ProtectedGuest)
 }
 
 /**
- * Decides on the way home of several containers, by priority, without those that are there already. Throws as `decideFailback`
- * does, before anything is done.
+ * Decides on the failback of several guests, by priority, skipping those already on their home node. Throws like
+ * `decideFailback`, before anything is done.
  */
 export async function decideFailbacks(
   context: ActContext,
@@ -82,7 +82,7 @@ export async function decideFailbacks(
 interface FailbackRoute extends Omit<FailbackDecision, 'decision'> {
   readonly guest: ProtectedGuest;
   readonly isThere: boolean;
-  /** The gate that says whether the container should go home now. */
+  /** The gate that determines whether the guest should fail back now. */
   readonly wanted: Gate;
 }
 
@@ -159,7 +159,7 @@ async function decideOn(
   return withVmidAndSettings(context, decision, prepared.gate, seen);
 }
 
-/** The decisions on the same request for several containers, by priority. Throws InputError for a container that is `mode: off`. */
+/** Decides on the same request for several guests, by priority. Throws InputError for a guest with `mode: off`. */
 export async function decideRequests(
   context: ActContext,
   failbackRequests: readonly (readonly [ProtectedGuest, FailoverRequest])[],
@@ -196,7 +196,7 @@ async function decideAll(
   );
 }
 
-/** The containers that are down on a node, by a fresh look. */
+/** The guests that are down on a node, from a fresh observation. */
 export async function findGuestsDownOn(context: ActContext, target: Target): Promise<ProtectedGuest[]> {
   const { inventory, apis, runtime, signal, silences, state } = context;
   const observation = await observe({
@@ -212,7 +212,7 @@ export async function findGuestsDownOn(context: ActContext, target: Target): Pro
   return guestsDownOn(assess(inventory, observation, seen), observation, target, seen);
 }
 
-/** Gives a container that comes home its own vmid again, if that is possible. */
+/** Gives a guest that returns to its home node its original vmid back, if possible. */
 async function withOwnVmid(
   context: ActContext,
   guest: ProtectedGuest,

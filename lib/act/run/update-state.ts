@@ -1,4 +1,4 @@
-/** Writes the results of an observation into the state, as counts and caches, and tells people about transitions. */
+/** Writes an observation into the state as counts and caches, and reports transitions. */
 import { assess } from '../../decide/decide.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
 import { trackedGuests, vanishedGuests } from '../../decide/copies/removed-guests.ts';
@@ -35,11 +35,11 @@ import {
 import { reportGuestChanges, reportKindChange, remindStillStopped } from './report-guest.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 
-/** People are told of trouble with a whole view after this time. */
+/** An alert is sent when the health of all guests has been inconclusive for this long. */
 const INCONCLUSIVE_ALERT_MS = 600_000;
 const WEEK_MS = 7 * 86_400_000;
 
-/** Adds an observation to the state. `count: false` (a check by hand) refreshes the caches and leaves the counts. */
+/** Applies an observation to the state. `count: false` (a manual check) refreshes the caches but not the counts. */
 export async function applyObservation(
   context: ActContext,
   observation: Observation,
@@ -123,7 +123,7 @@ export async function applyObservation(
     reportGuestChanges(context, name, before.containers[name], record, count, now);
     if (reminders.includes(name)) remindStillStopped(context, name, record, now);
   }
-  // A cluster without quorum has a message of its own.
+  // A cluster without quorum has a separate alert.
   const isExplained = hasConnectivity(observation) && hasViewProblems(observation);
   if (
     after.inconclusive !== null &&
@@ -144,7 +144,7 @@ export async function applyObservation(
   return after;
 }
 
-/** Notes what each cluster says of its nodes: versions, stops, watchdogs, quorum. */
+/** Records what each cluster reports about its nodes: versions, stops, watchdogs, quorum. */
 function recordClusters(s: State, inventory: Inventory, observation: Observation, now: number): void {
   for (const view of Object.values(observation.clusters)) {
     recordNodeStops(s, view, observation.at);
@@ -166,7 +166,7 @@ function recordClusters(s: State, inventory: Inventory, observation: Observation
   }
 }
 
-/** Tells people when the first run here finds copies: another runner made them, or the state was lost. */
+/** Warns if this host's first run finds copies: another host created them, or the state was lost. */
 function reportAdoptedCopies({ reporter, state }: ActContext, { containers }: State): void {
   const adopted = Object.entries(containers).flatMap(([name, { current }]) =>
     current === null || current.epoch === 0 ? [] : [`${name}: ${copyName(current)}`],
@@ -181,8 +181,8 @@ function reportAdoptedCopies({ reporter, state }: ActContext, { containers }: St
 }
 
 /**
- * Forgets containers that have been missing in the inventory for a week, unless a failover has moved them, or a person has to
- * look at them.
+ * Forgets guests that have been missing from the inventory for a week, unless a failover has moved them or they are in
+ * the error state.
  */
 function forgetRemovedGuests(state: State, { guests }: Inventory, now: number): void {
   for (const [name, { countedAt, error }] of Object.entries(state.containers)) {
@@ -194,8 +194,8 @@ function forgetRemovedGuests(state: State, { guests }: Inventory, now: number): 
 }
 
 /**
- * Notes that this runner is alive. Several may share the state, and if one of them falls silent, the last run alone would not
- * show it.
+ * Records this host's heartbeat. Several hosts may share the state, and the time of the last run alone would not show
+ * that one of them has stopped.
  */
 function recordHostHeartbeat(state: State, host: string, now: number): void {
   state.runners[host] = now;
@@ -208,7 +208,7 @@ function watchdogNodes({ clusters }: ActContext['inventory'], cluster: string): 
     .map(([node]) => node);
 }
 
-/** Keeps the entries of containers that were failed over, for the time when the inventory no longer names them. */
+/** Stores the entries of failed-over guests, in case they are later removed from the inventory. */
 function trackFailedOverGuests(
   state: State,
   inventory: Inventory,
@@ -216,7 +216,7 @@ function trackFailedOverGuests(
   assessments: readonly Assessment[],
 ): void {
   for (const { guest, copies } of assessments) {
-    // The inventory names the container, so an earlier `forget` of that name no longer holds.
+    // The guest is in the inventory, so an earlier `forget` of that name no longer applies.
     delete state.forgotten[guest.name];
     if ((copies.current?.epoch ?? 0) > 0) state.followed[guest.name] = guest;
   }
