@@ -1,4 +1,4 @@
-/** The clusters that the copies of a container may be in, and the vmids that they may have there. Pure. */
+/** The clusters that can host a guest's copies, and the vmids that the copies may have there. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
@@ -8,7 +8,7 @@ import { standbyVmids } from '../../model/copies/standby.ts';
 import { usesDerivedVmids, poolIndex } from '../../model/inventory/vmid-pool.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 
-/** The container's home cluster, those of its targets, and the one where it was last known to be. Each once, the home first. */
+/** The guest's home cluster, its target clusters, and its last known cluster. Without duplicates, home first. */
 export function clustersOf(
   guest: Pick<ProtectedGuest, 'cluster' | 'nodes'>,
   cached: Pick<GuestState, 'current' | 'attempt'> | undefined,
@@ -18,7 +18,7 @@ export function clustersOf(
   return [...new Set([guest.cluster, ...targets, ...known])];
 }
 
-/** The views of those clusters, as far as they have been looked at. */
+/** The views of those clusters that have been observed. */
 export function viewsOf(
   guest: Pick<ProtectedGuest, 'cluster' | 'nodes'>,
   observation: Observation,
@@ -31,7 +31,7 @@ export function viewsOf(
 }
 
 /**
- * The vmids that copies of the container may take in another cluster. For its home, use `isCopyVmid`: there are too
+ * The vmids that the guest's copies may take in another cluster. For the home cluster use `isCopyVmid`: there are too
  * many to list.
  */
 export function copyVmids(
@@ -41,7 +41,7 @@ export function copyVmids(
   return elsewhere[cluster]?.vmids ?? [];
 }
 
-/** Whether copies of the container may take a vmid in a cluster. At home, the original's own vmid is not for copies. */
+/** Whether the guest's copies may take a vmid in a cluster. In the home cluster, the original's vmid is excluded. */
 export function isCopyVmid(guest: ProtectedGuest, cluster: string, vmid: number): boolean {
   return cluster === guest.cluster
     ? poolIndex(guest, vmid) !== null
@@ -49,8 +49,8 @@ export function isCopyVmid(guest: ProtectedGuest, cluster: string, vmid: number)
 }
 
 /**
- * Collects the entries of a view for the vmids of the container's copies. `at` returns those of one vmid; `like`
- * returns those of all vmids that derive from the same one.
+ * Collects a view's entries for the vmids of the guest's copies. `at` returns the entries of one vmid; `like` returns
+ * those of all vmids that derive from the same one.
  */
 export function entriesOnCopyVmids<T extends { readonly vmid: number }>(
   guest: ProtectedGuest,
@@ -98,15 +98,15 @@ export function restoreStoragesIn(guest: ProtectedGuest, cluster: string): strin
   return [...new Set(all.flatMap((each) => [each.restoreStorage, ...Object.values(each.mountStorage)]))];
 }
 
-/** Whether a vmid belongs to the container in a cluster, the original's included. False for clusters where no copy may be. */
+/** Whether a vmid belongs to the guest in a cluster, including the original's. False where no copy may be. */
 export function isVmidOfGuest(guest: ProtectedGuest, cluster: string, vmid: number): boolean {
   if (cluster === guest.cluster && vmid === guest.vmid) return true;
   return clustersOf(guest, undefined).includes(cluster) && isCopyVmid(guest, cluster, vmid);
 }
 
 /**
- * As `isOwnVmid`, and true for vmids of standbys, which keep theirs when they take over. Several containers may share
- * such a vmid, so it proves whose a guest is only together with another sign.
+ * Like `isVmidOfGuest`, but also true for standby vmids, which standbys keep when they take over. Several guests may
+ * share such a vmid, so it proves ownership only together with other evidence.
  */
 export function mayHaveVmid(guest: ProtectedGuest, cluster: string, vmid: number): boolean {
   return isVmidOfGuest(guest, cluster, vmid) || standbyVmids(guest.vmid).includes(vmid);
@@ -131,8 +131,8 @@ export function volidInCluster(guest: ProtectedGuest, cluster: string, volid: st
 }
 
 /**
- * Reads a target that a person typed: `CLUSTER/NODE`, or a node's name alone, which means that node of the
- * container's list, else one at home.
+ * Parses a target that an operator entered: `CLUSTER/NODE`, or a bare node name, which means that node in the guest's
+ * list, or else in the home cluster.
  */
 export function parseTarget(
   { cluster, nodes }: Pick<ProtectedGuest, 'cluster' | 'nodes'>,

@@ -87,7 +87,7 @@ function droppedSettingsAdvice(
   return `${guestLabel(guest)} will lack ${keys}: afterwards, run \`${commands.join(' && ')}\` on ${node} and restart it`;
 }
 
-/** One word for a shell. */
+/** Quotes the text as a single shell word. */
 function shellQuote(text: string): string {
   return /^[\w=:,./@+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

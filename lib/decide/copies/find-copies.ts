@@ -1,4 +1,4 @@
-/** Finds the copies of a container in the cluster views. Every run does this anew. Pure. */
+/** Finds a guest's copies in the cluster views. Every run repeats this from scratch. Pure. */
 import { attemptsOf, type AbandonedCopy, type Attempts } from '../../model/copies/abandoned-copy.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -23,16 +23,16 @@ import {
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 
 export interface Copies {
-  /** The copy with the highest epoch whose start has been asked for; null: neither the original nor a copy can be seen. */
+  /** The copy with the highest epoch whose start was requested; null: neither the original nor a copy is visible. */
   readonly current: Copy | null;
-  /** Copies with lower epochs. They must stay down. */
+  /** Copies with lower epochs. They must stay stopped. */
   readonly superseded: readonly Copy[];
   /**
-   * Restored copies that have not been started yet, with epochs above the current one: of an operation under way, or
-   * left by one that died.
+   * Restored copies that have not been started yet, with epochs above the current one. They belong to an operation in
+   * progress or to an interrupted one.
    */
   readonly pending: readonly Copy[];
-  /** Copies that were restored whole and given up before their start (reusable.ts). They keep nothing else from starting. */
+  /** Copies that were fully restored but abandoned before their start (reusable.ts). They block no other start. */
   readonly kept: readonly Copy[];
   /** Why these findings can't be trusted: two copies with one epoch, or a known copy that can't be read. */
   readonly problems: readonly string[];
@@ -40,7 +40,7 @@ export interface Copies {
   readonly unread: readonly string[];
 }
 
-/** All copies, the current one first, and those that are being made last. */
+/** All copies: the current one first, pending ones last. */
 export function allCopies({
   current,
   superseded,
@@ -49,7 +49,7 @@ export function allCopies({
   return [...(current === null ? [] : [current]), ...superseded, ...pending];
 }
 
-/** Whether a copy's line says that the copy has taken over from `one`. */
+/** Whether a copy's lineage line shows that the copy took over from `old`. */
 export function tookOverFrom(
   { cluster, supersedes, epoch }: Lineage,
   old: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type' | 'epoch'>,
@@ -64,10 +64,10 @@ export function tookOverFrom(
 }
 
 /**
- * Finds all copies of `container` by the lineage lines and by the inventory's vmid in the view. The current
- * incarnation that the state remembers is used only while its node is down and its config can't be read. `onlyLines`:
- * the entry itself was made of those lines, so they can't be checked against it. `makers`: a copy that somebody is
- * restoring right now is no problem.
+ * Finds all copies of `guest` by their lineage lines and by the inventory's vmid. The current copy recorded in the
+ * state is used only while its node is down and its config cannot be read.
+ * - `onlyLines`: the entry was itself derived from those lines, so they cannot be checked against it.
+ * - `makers`: a copy that is being restored right now is not reported as a problem.
  */
 export function copiesOf(
   guest: ProtectedGuest,
@@ -101,9 +101,8 @@ export function copiesOf(
   const { guest: original, doubt } = guestOnOwnVmid(guest, home, { copy: found[0], known });
   if (doubt !== null) problems.push(doubt);
   const type = (found[0] ?? original ?? known)?.type ?? 'lxc';
-  // If there are copies, a guest that no line names as their original belongs to somebody else and is not touched.
-  // With `same-vmid` the copy has the original's vmid, so a guest that the state knows as a later copy is no
-  // original.
+  // If copies exist, a guest that no lineage line names as their original is unrelated and is not touched. With
+  // `same-vmid` a copy has the original's vmid, so a guest that the state records as a later copy is not the original.
   const knownThere =
     known !== null &&
     known.epoch > 0 &&
@@ -130,7 +129,7 @@ export function copiesOf(
   if (known !== null && known.epoch > 0 && !found.some((i) => i.epoch === known.epoch)) {
     addUnreadableCopy(guest, known, observation.clusters[known.cluster], found, problems);
   }
-  // The copy lacks its line since its restore was cut short, or its node is silent.
+  // Such a copy has no lineage line because its restore was interrupted, or its node is unreachable.
   for (const attempt of attempts)
     if (isListed(attempt, observation) && !found.some((i) => i.epoch === attempt.epoch)) found.push(attempt);
   const unread: string[] = [];
@@ -146,7 +145,7 @@ export function copiesOf(
   return { ...classifyCopies(guest, others, problems), kept, unread };
 }
 
-/** The copy that has taken over under the container's own vmid, as this copy's line says. */
+/** The copy that took over under the guest's own vmid, according to this lineage line. */
 function successorOnOwnVmid({ cluster, next, operation }: Lineage): Copy[] {
   const key = next === undefined ? null : parseCopyKey(next);
   return key === null
@@ -174,7 +173,7 @@ function addUnreadableCopy(
   if (movedAside) return;
   if (view !== undefined && (listsVmid(view, known) || outdatedAt(view, known) !== undefined))
     found.push(known);
-  // A higher epoch in the cluster always beats the state.
+  // A higher epoch in the cluster always overrides the state.
   else if (view?.quorate === true && !found.some((i) => i.epoch > known.epoch && i.phase === 'live'))
     problems.push(
       `the state knows ${name} as ${copyName(known, cluster)}, and the cluster does not: if that copy was removed on purpose, forget it with \`proxwarden ack ${name} --forget-copy\``,
@@ -185,7 +184,10 @@ function listsVmid(view: ClusterView, { node, vmid }: Pick<Copy, 'node' | 'vmid'
   return guestsAt(view, vmid).some((guest) => guest.node === node);
 }
 
-/** The state's record of a copy that an operation of ours restored, gave up and could not delete. The copy before it wins. */
+/**
+ * The state's record of a copy that one of our operations restored, abandoned and could not delete. The preceding copy
+ * takes precedence.
+ */
 export function attemptOf(copy: Copy, record: Attempts | undefined): AbandonedCopy | undefined {
   return attemptsOf(record).find(
     (attempt) =>
@@ -211,14 +213,14 @@ export function isListed(copy: Copy, observation: Observation): boolean {
   return view !== undefined && listsVmid(view, copy);
 }
 
-/** Whether somebody has started the copy, now or earlier. Then it counts like any other. */
+/** Whether the copy is running or has ever been started. If so, it counts like any other copy. */
 function wasStarted(copy: Copy, observation: Observation): boolean {
   const view = observation.clusters[copy.cluster];
   const listed = view && guestsAt(view, copy.vmid).find(({ node }) => node === copy.node);
   const detail = detailOfCopy(observation, copy);
   const task = detail?.lastTask ?? null;
   return (
-    // A list calls a stopped virtual machine running while a backup saves it.
+    // The cluster's list shows a stopped VM as running during its backup.
     (detail?.status ?? listed?.status) === 'running' || (task !== null && task.endedAt >= copy.since)
   );
 }

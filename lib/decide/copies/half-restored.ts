@@ -1,4 +1,4 @@
-/** Recognises copies whose restore was cut short or still goes on. Pure. */
+/** Recognises copies whose restore was interrupted or is still running. Pure. */
 import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 
@@ -7,12 +7,12 @@ function isEmpty({ description, lock, config }: GuestDetail): boolean {
   return description === '' && lock === null && config.mounts.length === 0;
 }
 
-/** Whether a virtual machine looks as it does during a restore, and after one that broke off. */
+/** Whether a VM looks as it does during a restore, or after an interrupted one. */
 export function isBareVm(detail: GuestDetail): boolean {
   return detail.type === 'qemu' && isEmpty(detail);
 }
 
-/** Whether the guest is being restored, or its restore was cut short. An operator may have unlocked it since. */
+/** Whether the guest is being restored, or its restore was interrupted. An operator may have unlocked it since. */
 export function isHalfRestored(detail: GuestDetail): boolean {
   return detail.lock === 'create' || isEmpty(detail);
 }

@@ -1,4 +1,4 @@
-/** Finds where a container belongs, and whether it should go back there now. Pure. */
+/** Finds a guest's home node, and decides whether the guest should fail back now. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { lineageClaims } from './trusted-lineage.ts';
 import { fail, pass } from '../gate.ts';
@@ -8,9 +8,9 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';
 
 /**
- * The container's home: the node that the inventory calls so, else that of its original, or of the copy that came
- * home in its place. Found in the observation, or in a copy's line (`cleanup` writes it there before it deletes the
- * others). Null: nothing says so.
+ * The guest's home: the node that the inventory specifies, or else the node of its original or of the copy that
+ * replaced the original in a failback. Taken from the observation, or from a copy's lineage line (`cleanup` writes it
+ * there before deleting the other copies). Null: unknown.
  */
 export function homeOf(
   guest: ProtectedGuest,
@@ -37,8 +37,8 @@ export function homeOf(
 }
 
 /**
- * The gate of a way home, which is never urgent. A container that does not answer stays: it would not answer at home
- * either, and be down meanwhile.
+ * The health gate of a failback, which is never urgent. An unhealthy guest stays where it is: it would not be healthy
+ * at home either, and the move would add downtime.
  */
 export function failbackHealthGate({ name }: ProtectedGuest, { kind, reason }: Verdict, home: Target): Gate {
   return kind === 'healthy' || kind === 'stopped-by-hand'
@@ -58,11 +58,11 @@ export interface DisplacedGuest {
   /** The copy that runs: `pve2/1000101@1`. */
   readonly current: string;
   readonly at: Target;
-  /** Null: nothing says where the container belongs. */
+  /** Null: the guest's home is unknown. */
   readonly home: Target | null;
 }
 
-/** Containers that live on another node than their home. */
+/** Guests whose current copy is not on their home node. */
 export function displacedGuests(
   found: readonly { readonly guest: ProtectedGuest; readonly copies: Copies }[],
   observation: Observation,

@@ -1,7 +1,4 @@
-/**
- * Notices a container that has become a virtual machine, or the other way round: once a guest has been deleted,
- * anybody may take its vmid. Pure.
- */
+/** Detects a container that has become a VM, or vice versa: the vmid of a deleted guest can be reused. Pure. */
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
@@ -10,9 +7,9 @@ import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
 
 /**
- * The guest with the container's own vmid, if it can be the original; all copies are of one kind. While the
- * original's node answers, the cluster's word counts. Once that node is silent, a guest of another kind may be
- * somebody else's: `doubt`.
+ * The guest on the inventory's vmid, if it can be the original; all copies are of the same kind. While the original's
+ * node responds, the cluster's list is trusted. Once that node is unreachable, a guest of the other kind may be
+ * unrelated, which `doubt` reports.
  */
 export function guestOnOwnVmid(
   { name, vmid }: Pick<ProtectedGuest, 'name' | 'vmid'>,

@@ -1,10 +1,10 @@
 /**
- * Finds copies that somebody has migrated with Proxmox VE's own means: same cluster, same vmid, and another node than
- * their line names. Pure.
+ * Finds copies that were migrated with Proxmox VE's own tools: same cluster and vmid, but a different node than in
+ * their lineage line. Pure.
  *
- * A vmid's config is unique in a cluster, so it is the same copy. But it may still run on its old node: a config can be
- * moved away from a node that is merely cut off (PROXMOX.md). So nothing is started until the old node itself responds
- * and its netstat shows nothing of the vmid.
+ * A vmid's config is unique in a cluster, so this is the same copy. But it may still run on its old node: a config can
+ * be moved away from a node that is merely partitioned (PROXMOX.md). So nothing is started until the old node itself
+ * responds and its netstat does not show the vmid.
  */
 import type { Copy } from '../../model/decision.ts';
 import { guestLabel, storedKind, type GuestKind } from '../../model/cluster/guest-kind.ts';
@@ -28,7 +28,7 @@ export interface MigratedCopy extends Migration {
   readonly problem: string | null;
 }
 
-/** All migrated copies of a container. */
+/** All migrated copies of a guest. */
 export function migratedCopies(guest: ProtectedGuest, observation: Observation): MigratedCopy[] {
   return Object.values(observation.clusters).flatMap((view) =>
     view.lineages.flatMap(({ node, vmid, line, type }): MigratedCopy[] => {

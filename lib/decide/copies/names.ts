@@ -1,8 +1,8 @@
-/** Names copies: `pve1/101@0` in JSON, notes and journals, "CT 101 on pve1" to people. Pure. */
+/** Names copies: `pve1/101@0` in JSON, notes and journals, "CT 101 on pve1" in messages. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
 
-/** Identifies an incarnation in tables and lines: `pve1/101@0`; seen from another cluster, `attic/pve1/101@0`. */
+/** Identifies a copy in tables and lineage lines: `pve1/101@0`, or `attic/pve1/101@0` from another cluster. */
 export function copyKey(
   i: Pick<Copy, 'node' | 'vmid' | 'type' | 'epoch'> & { readonly cluster?: string },
   seenFrom = i.cluster,
@@ -11,7 +11,7 @@ export function copyKey(
   return `${where}${i.node}/${i.vmid}@${i.epoch}`;
 }
 
-/** The copy's name for people: `CT 101 on pve1`. */
+/** The copy's display name: `CT 101 on pve1`. */
 export function copyName(
   i: Pick<Copy, 'node' | 'vmid' | 'type'> & { readonly cluster?: string },
   seenFrom = i.cluster,
@@ -19,7 +19,7 @@ export function copyName(
   return `${guestLabel(i)} on ${i.cluster === undefined || i.cluster === seenFrom ? '' : `${i.cluster}/`}${i.node}`;
 }
 
-/** The parts of an incarnation key, or null. `cluster` null: the cluster in which the key was written. */
+/** The parts of a copy key, or null. `cluster` null: the cluster in which the key was written. */
 export function parseCopyKey(
   key: string,
 ): { cluster: string | null; node: string; vmid: number; epoch: number } | null {

@@ -1,6 +1,6 @@
 /**
- * Chooses the epoch and vmid of a container's next copy. All runners come to the same result without talking to each
- * other. Pure.
+ * Chooses the epoch and vmid of a guest's next copy. All ProxWarden hosts reach the same result without communicating.
+ * Pure.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { detailOf, guestsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
@@ -13,7 +13,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 
 type GuestsView = Pick<ClusterView, 'cluster' | 'guests' | 'details' | 'lineages' | 'nodes'>;
 
-/** The lowest epoch that the container's copy on a cluster's `vmid` can have; null: no copy of it takes that vmid. */
+/** The lowest possible epoch of the guest's copy on `vmid` in a cluster; null: none of its copies takes that vmid. */
 export function lowestEpochOf(guest: ProtectedGuest, cluster: string, vmid: number): number | null {
   if (cluster !== guest.cluster) return isCopyVmid(guest, cluster, vmid) ? 1 : null;
   if (vmid === guest.vmid) return 0;
@@ -27,10 +27,10 @@ export function nextVmid(guest: ProtectedGuest, current: Pick<Copy, 'vmid' | 'ty
 }
 
 /**
- * The epoch of the next copy, after `highest`. Each epoch has its vmid, so an epoch is skipped if an older copy or a
- * stranger holds that vmid. It is not skipped if the holder may be that very copy, made by another runner: Proxmox
- * then refuses the vmid, and that refusal is the mutex that all runners share. When all vmids are held, the result is
- * the next epoch, and people are told who holds its vmid.
+ * The epoch of the next copy, after `highest`. Each epoch maps to a vmid, and is skipped if an older copy or an
+ * unrelated guest occupies that vmid. It is not skipped if the occupant may be this very copy, created by another
+ * ProxWarden host: Proxmox then refuses the vmid, and that refusal is the mutex between hosts. If all vmids are
+ * occupied, the result is the next epoch, and the occupant of its vmid is reported.
  */
 export function nextEpoch(guest: ProtectedGuest, view: GuestsView | undefined, highest: number): number {
   if (guest.failover.identity === 'same-vmid') return highest + 1;
@@ -64,8 +64,7 @@ export function mayBeLaterCopyVmid(
   { vmid, highest, known }: { vmid: number; highest: number; known: boolean },
 ): boolean {
   const { vmids } = guest.failover;
-  // Earlier versions took nine vmids in turn, whatever was there. If the state knows copies, it would know this one,
-  // too.
+  // Earlier versions cycled through nine vmids, occupied or not. A state that knows any copy would know this one too.
   if (!known && vmids[highest % vmids.length] === vmid) return true;
   for (const epoch of epochsAfter(guest, highest)) {
     const candidate = vmidOfEpoch(guest, epoch);
@@ -85,16 +84,16 @@ function isVmidOccupied(guest: ProtectedGuest, view: GuestsView, vmid: number, h
       return line.container !== guest.name || !lineageMatchesGuest(line, at) || line.epoch <= highest;
     const detail = detailOf(view, ref);
     if (detail !== undefined) return detail.lock !== 'create';
-    // If the node is dead, an unreadable guest is an older copy, or people are told that it may be a later one. On a
-    // living node it may be in the making.
+    // On a failed node, an unreadable guest is either an older copy or is reported as a possible later one. On an
+    // online node it may be a copy that is being created.
     return !apiResponds(view, ref.node);
   });
 }
 
 /**
- * The vmid for a copy in another cluster with these guests: the first free one, the container's own before others;
- * null: none of its vmids is free there. Two runners that see different guests may choose different vmids. Then both
- * find two copies of one epoch at the start gate, and neither starts.
+ * The vmid for a copy in another cluster that has these guests: the first free one, preferring the guest's own; null:
+ * none is free. Two hosts that see different guests may choose different vmids. Both then find two copies with one
+ * epoch at the start gate, and neither starts its copy.
  */
 export function vmidInOtherCluster(
   guest: ProtectedGuest,

@@ -15,14 +15,14 @@ export interface Orphan {
 /** Finds vmids in a node's netstat that no guest has there. Ordinarily there are none. */
 export function findOrphans({ nodes, guests }: ClusterView): Orphan[] {
   const seen = nodes.flatMap(({ name: node, netstat }) => (netstat ?? []).map((vmid) => ({ node, vmid })));
-  // A virtual machine that is being migrated has interfaces on both nodes.
+  // A VM that is being migrated has interfaces on both nodes.
   const known = new Set(
     guests.flatMap((g) => [`${g.node}/${g.vmid}`, ...(g.type === 'qemu' ? [g.vmid] : [])]),
   );
   return seen.filter(({ node, vmid }) => !known.has(`${node}/${vmid}`) && !known.has(vmid));
 }
 
-/** Orphans of one container. `among`: all orphans of the view, if they are known already. */
+/** The orphans of one guest. `among`: all orphans of the view, if already computed. */
 export function orphansOf(guest: ProtectedGuest, view: ClusterView, among = findOrphans(view)): Orphan[] {
   const hasGuestVmid = ({ vmid }: Pick<Orphan, 'vmid'>): boolean => mayHaveVmid(guest, view.cluster, vmid);
   const found = among.filter(hasGuestVmid);
@@ -32,7 +32,7 @@ export function orphansOf(guest: ProtectedGuest, view: ClusterView, among = find
     : found;
 }
 
-/** How the inventory wants the orphans of a node ended. */
+/** The inventory's policy for stopping a node's orphans. */
 export function orphanPolicy(
   cluster: Pick<Cluster, 'nodes' | 'orphans'> | undefined,
   node: string,
@@ -49,8 +49,8 @@ export interface OrphanStopInput {
 }
 
 /**
- * Why an orphan may not be ended, or null when it may. A later copy must be known to have the container's data;
- * otherwise the guest that runs without a config could be all there is.
+ * Why an orphan may not be stopped; null: it may. A later copy must be known to have the guest's data, since otherwise
+ * the orphan could be the only copy.
  */
 export function orphanStopProblem({ guest, orphan, view, copies, way }: OrphanStopInput): string | null {
   const { node, vmid } = orphan;
@@ -73,7 +73,7 @@ export function orphanStopProblem({ guest, orphan, view, copies, way }: OrphanSt
   return way === 'reboot' ? rebootProblem(orphan, view) : null;
 }
 
-/** A reboot ends everything else on the node, and takes its vote away for a while. */
+/** A reboot stops everything else on the node, and temporarily removes the node's vote. */
 function rebootProblem({ node, vmid }: Orphan, { nodes, guests, standalone }: ClusterView): string | null {
   const beside = guests.filter((g) => g.node === node && g.status !== 'stopped' && !g.template);
   const more = (nodes.find((n) => n.name === node)?.netstat ?? []).filter(
@@ -96,8 +96,8 @@ export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Copie
 }
 
 /**
- * The command for a person to end the orphan, or to look at it first: a token without VM.Audit sees silently shorter
- * lists, so the guest may be no orphan at all.
+ * The command with which an operator stops the orphan, or inspects it first: a token without VM.Audit gets incomplete
+ * lists without an error, so the guest may not be an orphan at all.
  */
 export function orphanAdvice(orphan: Orphan, { current }: Pick<Copies, 'current'>): string {
   return current === null

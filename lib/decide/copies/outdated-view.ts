@@ -49,7 +49,7 @@ export function findOutdatedEntries(
   const epochs = liveEpochs(observation);
   return Object.entries(state.containers).flatMap(([container, record]): OutdatedEntry[] => {
     const { current: copy } = record;
-    // An equal or higher epoch in a cluster always beats the state.
+    // An equal or higher epoch in a cluster always overrides the state.
     if (copy?.cluster !== view.cluster || (epochs.get(container) ?? 0) >= copy.epoch) return [];
     const original = inventory.guests[container]?.vmid ?? copy.vmid;
     if (hasConfig(view, copy, original)) return [];

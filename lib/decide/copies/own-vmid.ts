@@ -1,7 +1,7 @@
 /**
- * Finds out what the guest on the container's own vmid is. It is the original, until the container has come home:
- * then a later copy has that vmid, and its line says so. If that line can't be read, or has been edited away, the
- * copy must not pass for the original: the copies before or after it would count as newer. Pure.
+ * Identifies the occupant of a guest's own vmid. It is the original until a failback gives that vmid to a later copy,
+ * whose lineage line shows this. If the line is unreadable or was removed, the copy must not be mistaken for the
+ * original: the copies before or after it would count as newer. Pure.
  */
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -20,18 +20,18 @@ export interface OwnVmidInput {
   readonly highest: number;
   /** The copies that other copies' lines name as having taken over from them (`next`). */
   readonly named: readonly Copy[];
-  /** MAC addresses that only copies of the container have; empty: not known. */
+  /** MAC addresses that only the guest's copies have; empty: unknown. */
   readonly macs: ReadonlySet<string>;
 }
 
 export interface OwnVmidOccupant {
-  /** The copy that the guest is; null: it is none, and is left alone. */
+  /** The copy that the occupant is; null: it is not a copy, and is left alone. */
   readonly is: Copy | null;
   /** Why that is not certain; null: it is. */
   readonly doubt: string | null;
 }
 
-/** Identifies the guest, as far as that is possible. */
+/** Identifies the occupant as far as possible. */
 export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
   const { guest, observation, occupant, highest, named } = input;
   const at = { cluster: guest.cluster, node: occupant.node, vmid: occupant.vmid, ...storedKind(occupant) };
@@ -51,7 +51,7 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
       is: original,
       doubt: `${what} may be a later copy of ${guest.name}, since there has been one of epoch ${latest.epoch}, and its notes can't be read`,
     };
-  // The copy that comes home has not replaced the original yet.
+  // The failback copy has not replaced the original yet.
   if (isRetired(detail)) return { is: original, doubt: null };
   return {
     is: null,
@@ -59,12 +59,12 @@ export function identifyOwnVmidOccupant(input: OwnVmidInput): OwnVmidOccupant {
   };
 }
 
-/** Lines of started copies that are known from their backups. A backup holds the line that its copy had. */
+/** Started copies that are known from their backups, since a backup contains its copy's lineage line. */
 function copiesKnownFromBackups({ guest, observation, macs }: OwnVmidInput): Copy[] {
   return observation.backups.flatMap(({ archived, vmid: of }) => {
     const line = archived?.lineage;
     const ours = macs.size === 0 || archived?.macs.some((mac) => macs.has(mac)) === true;
-    // A line that has come with an archive says nothing about the guest that was backed up.
+    // A line inherited from a restored archive does not describe the guest that was backed up.
     if (line?.container !== guest.name || line.vmid !== of || line.phase !== 'live' || !ours) return [];
     const { cluster, node, vmid, epoch, phase, at: since, operation } = line;
     return [{ cluster, node, vmid, epoch, phase, since, operation }];

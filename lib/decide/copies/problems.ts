@@ -1,4 +1,4 @@
-/** Finds problems with a container's copies: lines that contradict each other, and copies that nobody could read. Pure. */
+/** Finds problems with a guest's copies: contradictory lineage lines, and unreadable copies. Pure. */
 import { deletionAdvice, isHalfRestored } from './half-restored.ts';
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -24,7 +24,7 @@ import { lowestEpochOf, mayBeLaterCopyVmid } from './next-copy.ts';
 import { parseCopyKey } from './names.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 
-/** The inventory and the lineage lines must speak of the same vmid, and nobody else's line may have taken it over. */
+/** The inventory and the lineage lines must agree on the vmid, and no other guest's line may claim that vmid. */
 export function driftProblems(
   guest: ProtectedGuest,
   observation: Observation,
@@ -64,9 +64,8 @@ export function driftProblems(
 }
 
 /**
- * Finds guests on vmids that only copies of this container take, and whose description could not be read: each may be
- * a later copy. Their tag proves nothing: a list drops it when their node has been dead for five minutes, and a
- * person can remove it.
+ * Finds guests with an unreadable description on vmids reserved for this guest's copies: each may be a later copy. Tags
+ * prove nothing: lists drop them five minutes after a node failure, and an operator can remove them.
  */
 export function unreadableConfigProblems(
   guest: ProtectedGuest,
@@ -103,7 +102,7 @@ export function unreadableConfigProblems(
   return [...unread.values()].flatMap(({ node, vmid }) => {
     const before = superseded.some((copy) => isSameLocation(copy, { cluster, node, vmid }));
     const what = `${guestLabel({ vmid, type })} on ${node}`;
-    // In another cluster the vmid doesn't tell the copy's epoch.
+    // In another cluster the vmid does not indicate the copy's epoch.
     if (cluster !== guest.cluster)
       return before
         ? []
@@ -118,7 +117,7 @@ export function unreadableConfigProblems(
   });
 }
 
-/** The copies that the container's lines say they have taken over from. */
+/** The copies that the guest's lineage lines name as superseded. */
 function supersededLocations(
   name: string,
   observation: Observation,
@@ -132,9 +131,9 @@ function supersededLocations(
 }
 
 /**
- * Finds guests on vmids that only copies of this container take, without a line that says so. Each may be a copy
- * whose notes somebody has changed, one from before the cluster was renamed in the inventory, or one that another
- * runner is making right now. A guest with another MAC belongs to somebody else.
+ * Finds guests without a matching lineage line on vmids reserved for this guest's copies. Each may be a copy whose
+ * notes were edited, one that predates a rename of the cluster in the inventory, or one that another ProxWarden host is
+ * creating. A guest with a different MAC address is unrelated.
  */
 export function missingLineageProblems(
   guest: ProtectedGuest,
@@ -152,8 +151,7 @@ export function missingLineageProblems(
   return there.flatMap((detail) => {
     const { node, vmid, macs, type } = detail;
     if ((type ?? 'lxc') !== ours || found.some((i) => isSameLocation(i, { cluster, node, vmid }))) return [];
-    // Lines of other containers, and of migrated copies, have been reported as drift; in other clusters they don't
-    // matter.
+    // Lines of other guests and of migrated copies are already reported as drift; in other clusters they don't matter.
     const line = lineagesAt(view, vmid).find((l) => l.node === node)?.line;
     if (
       line !== undefined &&
@@ -167,7 +165,7 @@ export function missingLineageProblems(
         : [
             `${guestLabel({ vmid, type })} is being made on ${node} right now, perhaps by another runner; ${deletionAdvice(detail, vmid === guest.vmid)}`,
           ];
-    // In another cluster anybody may have the original's vmid, so only the MACs show that a guest there is a copy.
+    // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
     if (known.size === 0 ? vmid === guest.vmid : !macs.some((mac) => known.has(mac))) return [];
     return [
       home
@@ -178,8 +176,8 @@ export function missingLineageProblems(
 }
 
 /**
- * Problems of `same-vmid`, where the original and its copies have one vmid, and only a line tells them apart. So a
- * config that can't be read says nothing, unless the state knows which copy was there; and one that can be read must
+ * Problems specific to `same-vmid`, where only a lineage line distinguishes the original from its copies. An unreadable
+ * config is therefore ambiguous unless the state records which copy was there, and a readable config of a copy must
  * have its line.
  */
 export function sameVmidProblems(

@@ -1,19 +1,19 @@
 /**
- * Copies that need not be read in every run: older ones that rest (stopped, without onboot, marked as superseded),
- * and the current one while it runs. Their nodes' last answers hold for a while, as long as the lists, which every
- * run reads anyway, show no change. So a container that was moved once costs no more calls than before. Pure.
+ * Caches copies that need not be read in every run: idle older copies (stopped, without onboot, marked as superseded),
+ * and the current copy while it runs. A cached response stays valid for a while, as long as the lists that every run
+ * reads show no change. So a guest costs no more API calls after a move than before. Pure.
  */
 import { isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { CachedCopy } from '../../model/state/state.ts';
 import type { ClusterView, GuestView } from '../../model/cluster/observation.ts';
 
 const MINUTE_MS = 60_000;
-/** The copies are read again after half an hour to an hour, each at its own time. */
+/** Copies are read again after 30 to 60 minutes, staggered by vmid. */
 const MIN_CACHE_MINUTES = 30;
 
 type ClusterLists = Pick<ClusterView, 'nodes' | 'ha'>;
 
-/** Whether the last answer about an older copy still holds, so that it need not be read again. */
+/** Whether the cached response for an older copy is still valid. */
 export function isStoppedCacheValid(
   known: CachedCopy,
   guest: GuestView,
@@ -28,7 +28,7 @@ export function isStoppedCacheValid(
   );
 }
 
-/** Whether the last answer about the current copy still holds. */
+/** Whether the cached response for the current copy is still valid. */
 export function isRunningCacheValid(
   known: CachedCopy,
   guest: GuestView,

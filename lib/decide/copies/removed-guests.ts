@@ -1,7 +1,6 @@
 /**
- * Containers that were failed over and that the inventory does not name any more, or ignores (`mode: off`).
- * ProxWarden keeps their superseded copies down all the same, since it made two of one. A person ends that with
- * `forget`. Pure.
+ * Tracks guests that were failed over and have since been removed from the inventory or set to `mode: off`. ProxWarden
+ * still keeps their superseded copies stopped, since it created the duplicates. `forget` ends the tracking. Pure.
  */
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { StoredGuest } from '../../model/inventory/protected-guest-schema.ts';
@@ -18,7 +17,7 @@ import { addTo, getOwn } from '../../util/lists.ts';
 import { allCopies } from './find-copies.ts';
 
 export interface TrackedGuest {
-  /** The container's last entry, or one that was made from the lineage lines. */
+  /** The guest's last inventory entry, or one derived from the lineage lines. */
   readonly guest: ProtectedGuest;
   readonly why: 'removed' | 'off';
   readonly copies: Copies;
@@ -26,15 +25,12 @@ export interface TrackedGuest {
 
 type TrackingState = Pick<State, 'containers' | 'followed' | 'forgotten'>;
 
-/** Clusters of containers that may have to be followed, by the state alone. They are looked at whatever the inventory says. */
+/** The clusters of guests that may need tracking, from the state alone. They are polled regardless of the inventory. */
 export function trackedClusters(inventory: Pick<Inventory, 'guests'>, state: TrackingState): string[] {
   return storedGuests(inventory, state).flatMap((c) => clustersOf(c, state.containers[c.name]));
 }
 
-/**
- * All followed containers in the observation, by name. Containers of which nothing is left in their cluster are not
- * among them.
- */
+/** All tracked guests in the observation, sorted by name. Guests with no remaining copy are excluded. */
 export function trackedGuests(
   inventory: Pick<Inventory, 'guests'>,
   observation: Observation,
@@ -62,7 +58,7 @@ export function trackedGuests(
     });
 }
 
-/** Names of containers of which nothing is left: a quorate view lists no guest with any of their vmids. */
+/** Names of guests with no remaining copy: quorate views list none of their vmids. */
 export function vanishedGuests(
   inventory: Pick<Inventory, 'guests'>,
   observation: Observation,
@@ -77,7 +73,7 @@ export function vanishedGuests(
     .map((c) => c.name);
 }
 
-/** Whether any cluster lists a guest with one of the container's vmids. */
+/** Whether any cluster lists one of the guest's vmids. */
 function hasListedCopy(guest: ProtectedGuest, observation: Observation): boolean {
   const { cluster: home, vmid } = guest;
   return Object.values(observation.clusters).some(({ cluster, guests }) => {
@@ -91,8 +87,8 @@ function hasListedCopy(guest: ProtectedGuest, observation: Observation): boolean
 }
 
 /**
- * Whether a superseded copy certainly belongs to this container. A copy has a line that says so. An original has
- * none, and the inventory no longer names it, so it needs a MAC address in common with the current copy.
+ * Whether a superseded copy certainly belongs to this guest. A copy's lineage line proves that. An original has no line
+ * and is no longer in the inventory, so it must share a MAC address with the current copy.
  */
 export function isProvenCopy(
   { copies: { current }, guest }: TrackedGuest,
@@ -107,7 +103,7 @@ export function isProvenCopy(
   return detail !== undefined && detail.macs.some((mac) => known.has(mac));
 }
 
-/** The current copy's status, as its own node says; null: not known. */
+/** The current copy's status, as its node reports it; null: unknown. */
 export function currentStatus(
   { copies: { current } }: TrackedGuest,
   observation: Observation,
@@ -142,8 +138,8 @@ function lineagesByGuest(observation: Observation): Map<string, Lineage[]> {
 }
 
 /**
- * Makes an entry from the lineage lines for a container without one: enough to keep copies down, but nothing that
- * would start one.
+ * Derives an entry from the lineage lines for a guest that has none: enough to keep copies stopped, but not to start
+ * one.
  */
 function guestFromLineages(name: string, lines: readonly Lineage[]): ProtectedGuest {
   const sorted = lines.toSorted((a, b) => a.epoch - b.epoch);
@@ -153,7 +149,7 @@ function guestFromLineages(name: string, lines: readonly Lineage[]): ProtectedGu
     file: '',
     line: 0,
     cluster: sorted.at(-1)?.cluster ?? '',
-    // If no line names the original, no guest passes for it.
+    // If no line names the original, no guest is taken to be the original.
     vmid: originals[0]?.vmid ?? sorted[0]?.vmid ?? 0,
     mode: 'protect',
     priority: 100,

@@ -7,9 +7,9 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 
 /**
- * Why the current copy should be started now, as a sentence: its node has booted and answers, the copy is stopped
- * there, and nobody has started or stopped it since the boot. Null: it should not. (The verdict notices whether a
- * person had stopped it before.)
+ * Why the current copy should be started now, as a sentence: its node has booted and responds, the copy is stopped, and
+ * it has not been started or stopped since the boot. Null: it should not. (An earlier manual stop is detected by the
+ * health verdict.)
  */
 export function startAfterBootReason(
   { mode, failover }: ProtectedGuest,

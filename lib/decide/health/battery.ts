@@ -1,21 +1,21 @@
 /**
- * Remembers which UPSs run on battery. Such a UPS, or the line to it, is what fails next, and then its server says
- * that it has lost the UPS. The UPS's last word counts on for as long as a battery lasts. Pure.
+ * Tracks which UPSs are on battery. Such a UPS, or the link to it, is likely to fail next, and its server then only
+ * reports lost contact. So the last reported status stays valid for as long as a battery lasts. Pure.
  */
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { formatAgo } from '../../util/units.ts';
 
 const BATTERY_MS = 3_600_000;
 
-/** When UPSs last said that they are on battery (epoch ms), by the canary that asks them. */
+/** When each UPS last reported being on battery (epoch ms), keyed by the canary that queries it. */
 export type OnBatteryTimes = Readonly<Record<string, number>>;
 
-/** Whether the UPS's server has answered but has lost contact with the UPS. */
+/** Whether the UPS's server responded but has lost contact with the UPS. */
 function isUpsUnreachable({ ok, said }: ProbeResult): boolean {
   return ok && said === 'other';
 }
 
-/** Returns the canaries' results, completed with the remembered state of lost UPSs. */
+/** Returns the canaries' results, with the last known status filled in for unreachable UPSs. */
 export function withLastUpsState(
   canaries: readonly ProbeResult[],
   kept: OnBatteryTimes | undefined,
@@ -32,7 +32,7 @@ export function withLastUpsState(
   });
 }
 
-/** The UPSs to remember as on battery after a look at `now`. */
+/** The UPSs to record as on battery after a poll at `now`. */
 export function updateOnBatteryTimes(
   canaries: readonly ProbeResult[],
   kept: OnBatteryTimes | undefined,
@@ -41,7 +41,7 @@ export function updateOnBatteryTimes(
   return Object.fromEntries(
     canaries.flatMap((result): [string, number][] => {
       const { probe, ok, onBattery } = result;
-      // Silence does not say that the power is back either.
+      // A missing response does not show that mains power is back either.
       const before = isUpsUnreachable(result) || !ok ? kept?.[probe] : undefined;
       if (before !== undefined) return now - before < BATTERY_MS ? [[probe, before]] : [];
       return onBattery === true ? [[probe, now]] : [];

@@ -1,7 +1,7 @@
-/** Tells whose trouble it is when nothing is known about the containers. Pure. */
+/** Locates the fault when nothing is known about the guests. Pure. */
 import type { Observation } from '../../model/cluster/observation.ts';
 
-/** Whether a canary or a node answers this machine. If so, its own network is not the reason why it can't see the rest. */
+/** Whether any canary or node responds. If so, this host's network is not the reason why the rest is unreachable. */
 export function hasConnectivity({ canaries, clusters }: Observation): boolean {
   return (
     canaries.some(({ answered }) => answered) ||

@@ -11,18 +11,18 @@ import type { Verdict } from '../../model/decision.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 
 interface CountContext {
-  /** The container is in maintenance, so its failures don't count. */
+  /** The guest is in maintenance, so its failures don't count. */
   readonly held?: boolean;
-  /** How the container fails. Default: it runs. */
+  /** The kind of failure. Default: the guest runs but fails its checks. */
   readonly failing?: Streak['kind'];
-  /** When the latest runs were, this one not included (epoch ms, see poll-rate.ts). */
+  /** The times of the latest runs, excluding this one (epoch ms, see poll-rate.ts). */
   readonly runs?: readonly number[];
 }
 
 /**
- * Returns the record after one more run. A count moves at most once in half an interval. Runs that are inconclusive
- * or find the container stopped by hand move nothing. The count starts anew after a clock that went back, or after a
- * gap longer than three intervals and than three runs usually take (poll-rate.ts).
+ * Returns the record updated with one run. A count changes at most once per half interval. Runs that are inconclusive
+ * or find the guest manually stopped change no count. Counting restarts if the clock was set back, or after a gap that
+ * exceeds both three intervals and three times the usual time between runs (poll-rate.ts).
  */
 export function updateCounts(
   previous: GuestState,
@@ -34,7 +34,7 @@ export function updateCounts(
   const lastsMs = countLifetimeMs(guest, runs);
   const follows = (at: number | null): boolean =>
     at !== null && now - at >= -MAX_CLOCK_SKEW_MS && now - at <= lastsMs;
-  // If the runs were further apart, the service may have answered in between.
+  // After a longer gap between runs, the service may have been healthy in between.
   const known = follows(runs.at(-1) ?? previous.countedAt) ? previous.firstFailureAt : null;
   const firstFailureAt = held || isHealthyOrStopped(verdict) ? null : (known ?? now);
   const shown = { ...previous, verdict, firstFailureAt, ...manualStopOf(previous, verdict, now) };
@@ -50,7 +50,7 @@ export function updateCounts(
     : countFailure(base, guest, streak, now);
 }
 
-/** When the outage ended. The first answer ends it, and a copy may have given that as soon as it was started. */
+/** Records when the outage ended: at the first passed check, which may have come right after a copy's start. */
 function recoveryStreak(
   { downSince, verdict, successes, lastHealthyAt }: GuestState,
   streak: Streak,
@@ -59,7 +59,7 @@ function recoveryStreak(
   return successes === 0 && verdict?.kind === 'healthy' ? { ...streak, answeredAt: lastHealthyAt } : streak;
 }
 
-/** Whether the container answers, or a person wants it to be down. */
+/** Whether the guest is healthy, or an operator has stopped it on purpose. */
 function isHealthyOrStopped(verdict: Verdict): boolean {
   return verdict.kind === 'healthy' || (verdict.kind === 'stopped-by-hand' && verdict.until === undefined);
 }
@@ -78,7 +78,7 @@ function countSuccess(base: GuestState, guest: ProtectedGuest, streak: Streak, n
     downSince: recovered ? null : base.downSince,
     restartedAt: recovered ? null : base.restartedAt,
     undone: recovered ? null : base.undone,
-    // The service answers again, so there is nothing left for a person to decide.
+    // The service has recovered, so there is nothing left for an operator to decide.
     error: recovered && base.error?.whileAlive === true ? null : base.error,
   };
 }
@@ -105,13 +105,13 @@ function countFailure(base: GuestState, guest: ProtectedGuest, streak: Streak, n
 type ManualStop = Pick<GuestState, 'stoppedByHand' | 'stoppedCopy' | 'stoppedSince' | 'stoppedToldAt'>;
 
 /**
- * The stop by hand to remember. It is kept while the container can't be seen: a node that dies takes its task log
- * along, but not the person's wish.
+ * The manual stop to record. It is kept while the guest is unreachable: a node failure hides the task log, but does not
+ * change the operator's intent.
  */
 function manualStopOf(previous: GuestState, verdict: Verdict, now: number): ManualStop {
   const { stoppedByHand, stoppedCopy, stoppedSince, stoppedToldAt, current } = previous;
   if (verdict.kind === 'inconclusive') return { stoppedByHand, stoppedCopy, stoppedSince, stoppedToldAt };
-  // A container that stopped with its node was not stopped by hand. Its failures count later.
+  // A guest that stopped with its node was not stopped manually. Its failures count later.
   if (verdict.kind !== 'stopped-by-hand' || verdict.until !== undefined)
     return { stoppedByHand: null, stoppedCopy: null, stoppedSince: null, stoppedToldAt: null };
   const before = recordedManualStop(previous, current);
@@ -119,14 +119,14 @@ function manualStopOf(previous: GuestState, verdict: Verdict, now: number): Manu
     stoppedByHand: before ?? verdict.reason,
     stoppedCopy: current === null ? null : stoppedCopyKey(current),
     stoppedSince: before === null ? now : (stoppedSince ?? now),
-    // People are told of the new verdict at once, so the next reminder counts from now.
+    // The new verdict is reported at once, so the next reminder is timed from now.
     stoppedToldAt: before === null ? now : Math.min(stoppedToldAt ?? now, now),
   };
 }
 
 const DAY_MS = 86_400_000;
 
-/** Whether to remind people that the container is stopped by hand. A clock that was set back begins the day anew. */
+/** Whether the daily reminder that the guest is manually stopped is due. A clock that was set back restarts the day. */
 export function isStopReminderDue(
   { stoppedByHand, stoppedToldAt, verdict }: GuestState,
   now: number,

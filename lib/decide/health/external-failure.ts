@@ -1,4 +1,4 @@
-/** Recognises a service whose own page answers while its check of something else fails: its trouble is elsewhere. Pure. */
+/** Recognises a service that passes its own check but fails a check of something else: the fault is external. Pure. */
 import { isIP } from 'node:net';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
@@ -51,7 +51,7 @@ export function externalFailure(
   return bad.every(isExternal) ? (bad[0] ?? null) : null;
 }
 
-/** Whether a DNS server has to ask others for this name. Names without a dot, and these domains, are in private use. */
+/** Whether a DNS server must resolve this name upstream. Names without a dot, and these domains, are private. */
 function isInternetName(name: string): boolean {
   return (
     /\.[a-z]/i.test(name) &&
@@ -61,7 +61,7 @@ function isInternetName(name: string): boolean {
   );
 }
 
-/** The host that a check asks; null: only its program knows. */
+/** The host that a check targets; null: only the check's program knows. */
 function hostOf(check: ProbeSpec): string | null {
   switch (check.kind) {
     case 'tcp':
@@ -79,7 +79,7 @@ function hostOf(check: ProbeSpec): string | null {
   }
 }
 
-/** The hosts of canaries and of the other containers. */
+/** The hosts of canaries and of the other guests. */
 function hostsOfOthers(
   name: string,
   { clusters, guests }: InventoryPart,

@@ -52,8 +52,8 @@ export function changedAddress(
 }
 
 /**
- * The checks that go to an address, if all of them fail; otherwise none. An error page does not count, since a proxy sends it
- * on behalf of a guest that is down.
+ * The checks that target an IP address, if all of them fail; otherwise none. An error page does not count, since a
+ * proxy sends it on behalf of a guest that is down.
  */
 export function unreachedAddresses(
   { checks }: Checked,

@@ -1,7 +1,7 @@
 /**
- * Decides how long ProxWarden waits for a failing container to come back by itself. `failureThreshold` was meant for
- * a run a minute: with runs every ten seconds, three failures are only the restart of a service, or a switch that
- * reboots. Pure; times are epoch milliseconds.
+ * Decides how long ProxWarden waits for a failing guest to recover unaided. `failureThreshold` was designed for one run
+ * per minute: with a run every ten seconds, a service restart or a switch reboot already causes three failures. Pure;
+ * times are epoch milliseconds.
  */
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -13,10 +13,10 @@ import { knownOffline } from './verdict.ts';
 
 type GraceSettings = Pick<ProtectedGuest, 'intervalMs' | 'serviceGraceMs' | 'nodeGraceMs' | 'rebootGraceMs'>;
 
-/** A cluster notices a node's death after some eight seconds, and the look at that moment takes ten. */
+/** A cluster detects a node failure after about eight seconds, and a poll at that moment takes ten. */
 const DETECTION_LAG_MS = 20_000;
 
-/** The streak that a counted run belongs to. A new one begins when the run before was of another kind. */
+/** The streak that a counted run belongs to. A new streak starts when the previous run was of another kind. */
 export function nextStreak(
   { streak, failures, successes }: GuestState,
   kind: Streak['kind'],
@@ -25,12 +25,12 @@ export function nextStreak(
   const counted = kind === 'healthy' ? successes : failures;
   if (streak === undefined || counted === 0) return { kind, since: now };
   if (streak.kind === kind) return streak;
-  // The service that failed last died together with its node.
+  // The latest service failures were already caused by the node failure.
   const since = kind === 'silent' ? Math.max(streak.since, now - DETECTION_LAG_MS) : now;
   return { kind, since, begunAt: streak.begunAt ?? streak.since };
 }
 
-/** How a copy that does not answer fails: silent node, stopped, or failing. */
+/** Classifies a copy that fails its checks: unreachable node (`silent`), `stopped`, or `failing`. */
 export function failureKind(observation: Observation, current: Copy | null): Streak['kind'] {
   if (current === null) return 'failing';
   if (knownOffline(observation, current.cluster, current.node)) return 'silent';
@@ -39,9 +39,9 @@ export function failureKind(observation: Observation, current: Copy | null): Str
 }
 
 /**
- * Whether the copy was started a moment ago (by its backup, a person, or itself): its node says that it runs, while
- * the cluster's list, which is some seconds late, still calls it stopped. Its checks failed before that start, so
- * they say nothing about it.
+ * Whether the copy has just been started (by its backup, an operator, or itself): its node reports it as running, while
+ * the cluster's list, which lags by a few seconds, still shows it as stopped. Its failed checks predate the start, so
+ * they are meaningless.
  */
 export function hasJustStarted(observation: Observation, current: Copy | null): boolean {
   const view = current === null ? undefined : observation.clusters[current.cluster];
@@ -50,9 +50,9 @@ export function hasJustStarted(observation: Observation, current: Copy | null): 
 }
 
 /**
- * For how much longer (ms) ProxWarden does nothing about a container that has failed often enough. The node may fall
- * silent and boot, and the service start. A container that has failed for longer than all of that comes and goes, and
- * does not come back.
+ * The remaining grace period (ms) of a guest that has reached its failure threshold. The total is capped at the time
+ * for the node to drop out and boot, and for the service to start. A guest that fails for longer is flapping and will
+ * not recover.
  */
 export function graceLeftMs(
   { intervalMs, serviceGraceMs, nodeGraceMs, rebootGraceMs }: GraceSettings,
@@ -69,7 +69,7 @@ export function graceLeftMs(
   return Math.max(until - intervalMs / 2 - now, 0);
 }
 
-/** Whether the container has been well for long enough to count as recovered: half as long as it has to fail. */
+/** Whether the guest has been healthy long enough to count as recovered: half of the time that it must fail. */
 export function isStable(
   { intervalMs, serviceGraceMs }: GraceSettings,
   { since }: Streak,

@@ -1,23 +1,22 @@
 /**
- * Tells whose fault it is when several containers fail together. Silence may come from the runner's own network, but
- * a wrong answer has come through that network. Pure.
+ * Attributes the fault when several guests fail together. A timeout may be caused by the ProxWarden host's network, but
+ * a wrong response has crossed that network. Pure.
  */
 import { addTo } from '../../util/lists.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import { probeHost } from '../../model/inventory/probe.ts';
 
-/** A container that fails. */
 export interface FailingGuest {
   readonly guest: Pick<ProtectedGuest, 'name' | 'checks'>;
   readonly probes: readonly ProbeResult[];
-  /** The known addresses of the container's current copy. */
+  /** The known addresses of the guest's current copy. */
   readonly ips: readonly string[];
 }
 
 /**
- * Names of containers that send a bad answer from an address of their own. If several containers get such answers
- * from one address (a proxy, a portal), the answers count only for the container that has the address.
+ * Names of guests that return a bad response from a dedicated address. If the checks of several guests get such
+ * responses from one address (a proxy, a portal), they count only for the guest that owns the address.
  */
 export function independentlyFailing(failing: readonly FailingGuest[]): ReadonlySet<string> {
   const users = new Map<string, FailingGuest[]>();
@@ -29,7 +28,7 @@ export function independentlyFailing(failing: readonly FailingGuest[]): Readonly
   return new Set(own.map(({ guest }) => guest.name));
 }
 
-/** The addresses that answered the failing checks: with a refusal, a wrong page, or a connection on which nothing follows. */
+/** The addresses that responded to the failing checks: with a refusal, a wrong page, or a connection without data. */
 function respondingAddresses({ guest: { checks }, probes }: FailingGuest): ReadonlySet<string> {
   const addresses = probes
     .filter(({ ok, answered }) => !ok && answered)

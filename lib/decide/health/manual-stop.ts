@@ -1,4 +1,4 @@
-/** Recognises a container that somebody has stopped. That is no failure, whatever its checks say. Pure. */
+/** Recognises a manually stopped guest. That is not a failure, whatever its checks report. Pure. */
 import { isHaSidOf, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { GuestState } from '../../model/state/state.ts';
@@ -7,20 +7,23 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { isStopTask, lastListedTask, stoppedWithNode, type NodeStopInput } from '../nodes/shutdown.ts';
 
-/** The clocks of the nodes and of this machine may differ, and a service answers while it is shut down. */
+/** The clocks of the nodes and this host may differ, and a service still responds while it shuts down. */
 const SHUTDOWN_SLACK_MS = 5 * 60_000;
 
-/** Identifies the copy that somebody stopped, for the state. The node is left out, since a stopped copy can be migrated. */
+/** Identifies the manually stopped copy in the state. The node is omitted, since a stopped copy can be migrated. */
 export function stoppedCopyKey({ cluster, vmid, epoch }: Copy): string {
   return `${cluster}/${vmid}@${epoch}`;
 }
 
-/** Whether somebody has stopped the guest itself, and not only its node for a while: then it is left alone until somebody starts it. */
+/**
+ * Whether the guest itself was stopped manually, rather than its node temporarily. It is then left alone until an
+ * operator starts it.
+ */
 export function isGuestStoppedManually({ kind, until }: Verdict): boolean {
   return kind === 'stopped-by-hand' && until === undefined;
 }
 
-/** Who stopped this very copy, as far as the state remembers. Stops of other copies don't count. */
+/** Who stopped this particular copy, according to the state. Stops of other copies don't count. */
 export function recordedManualStop(
   record: Pick<GuestState, 'stoppedByHand' | 'stoppedCopy' | 'current'> | undefined,
   current: Copy | null,
@@ -31,8 +34,8 @@ export function recordedManualStop(
 }
 
 /**
- * Who stopped the current copy, as a clause; null: nobody, as far as is known. A living node's task log says so. For
- * a silent node ProxWarden uses the state, the cluster's list of tasks, and the wish of the HA manager.
+ * Who stopped the current copy, as a clause; null: no manual stop is known. For an online node the source is its task
+ * log. For an unreachable node it is the state, the cluster's task list, and the requested HA state.
  */
 export function manualStopReason(
   observation: Observation,
@@ -49,7 +52,7 @@ export function manualStopReason(
   const task = detail?.lastTask ?? lastListedTask(view, node, vmid);
   if (detail?.lock === 'suspended')
     return isTask(task, 'suspend') ? `hibernated by ${task.user}` : 'it is hibernated';
-  // A copy that ProxWarden has stopped itself (its probes never passed) counts as down, whatever the task log says.
+  // A copy that ProxWarden itself stopped (its checks never passed) counts as down, whatever the task log shows.
   if (task !== null && (!isStopTask(task) || task.ours === true)) return null;
   if (task?.forBackup === true) return null;
   // A backup in mode "stop" shuts a virtual machine down by such a task, and starts it again without one.
@@ -60,7 +63,7 @@ export function manualStopReason(
     lastHealthyAt > task.endedAt + SHUTDOWN_SLACK_MS
   )
     return null;
-  // Remembered, and no start since.
+  // A manual stop is recorded, and there has been no start since.
   if (remembered !== null)
     return detail === undefined ? `${remembered}; ${node} can't be asked now` : remembered;
   const entry = isGuardInPlace(view, node, vmid)
@@ -75,7 +78,7 @@ export function manualStopReason(
   return `stopped by ${task.user} (${task.type})${detail === undefined ? ` before ${node} fell silent` : ''}`;
 }
 
-/** Who stopped the container before it was moved, for a copy that was never started here. */
+/** Who stopped the guest before it was moved, for a copy that was never started here. */
 function stopBeforeMove(observation: Observation, current: Copy): string | null {
   const line = observation.clusters[current.cluster]?.lineages.find(
     (l) => l.vmid === current.vmid && l.node === current.node,

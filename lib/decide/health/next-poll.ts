@@ -1,4 +1,4 @@
-/** Decides how soon, and how closely, to look again after a run. Pure. */
+/** Decides when the next poll is due, and how thorough it must be. Pure. */
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -6,8 +6,8 @@ import type { State } from '../../model/state/state.ts';
 import { graceLeftMs } from './grace.ts';
 
 /**
- * The containers that answer. Null: something is wrong, being counted or not over yet, and only whole runs see that.
- * Containers that are stopped by hand are fine.
+ * The healthy guests. Null: a problem exists, is being counted or has not ended yet, which requires full runs. Manually
+ * stopped guests are no problem.
  */
 export function guestsIfAllHealthy(
   { guests }: Pick<Inventory, 'guests'>,
@@ -34,8 +34,8 @@ interface NextPollInput {
 }
 
 /**
- * The time (ms) after which another look can raise a count that has not reached its threshold, or finds a grace over;
- * Infinity: neither is the case.
+ * The time (ms) until another poll can raise a count that is below its threshold, or find that a grace period has
+ * expired; Infinity: neither applies.
  */
 export function nextUsefulPollMs(
   { guests }: Pick<Inventory, 'guests'>,
@@ -49,8 +49,7 @@ export function nextUsefulPollMs(
       if (guest === undefined) return Infinity;
       if (gates.length === 0) return guest.intervalMs / 2;
       const leftMs = graceLeftMs(guest, state.containers[name]?.streak, now);
-      // An earlier look could not raise the count, and the container would be failed over before people are told that
-      // it is down.
+      // An earlier poll could not raise the count, and the guest would be failed over before the down alert is sent.
       return leftMs === 0 ? Infinity : Math.max(leftMs, guest.intervalMs / 2);
     }),
   );

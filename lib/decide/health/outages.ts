@@ -1,7 +1,7 @@
 /**
- * Adds up outages: a node that crashes every few minutes, or a service that hangs half of the time, is back before
- * its grace is over, and each good answer resets the counts. So the outages of the last hour are remembered beside
- * them. Pure.
+ * Accumulates outages. A node that crashes every few minutes, or a service that hangs half of the time, recovers before
+ * its grace period expires, and every passed check resets the counts. So the last hour's outages are recorded
+ * separately. Pure.
  */
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
@@ -16,28 +16,27 @@ import { respondsWithError } from './responses.ts';
 import { countLifetimeMs } from './poll-rate.ts';
 
 const HOUR_MS = 3_600_000;
-/** People are told after this many outages, with this much time in all, within an hour. */
+/** An alert is sent after this many outages, with this total duration, within an hour. */
 const ALERT_THRESHOLD = { times: 3, ms: 300_000 };
-/** After this many the container may be moved. */
+/** At this threshold the guest may be moved. */
 const FAILOVER_THRESHOLD = { times: 5, ms: 600_000 };
 
 interface OutageContext {
   readonly guest: ProtectedGuest;
   readonly observation: Observation;
-  /** The container's current copy. */
   readonly current: Copy | null;
-  /** The container is in maintenance, or everything is paused: somebody is at work on it. */
+  /** The guest is in maintenance, or ProxWarden is paused: an operator is working on it. */
   readonly held: boolean;
-  /** Only a check of something else fails, and the container's own page answers. */
+  /** Only a check of something external fails, while the guest's own page responds. */
   readonly elsewhere: boolean;
-  /** Something that the container needs is down, while its own node is up. */
+  /** A dependency is down, while the guest's own node is up. */
   readonly lacksNeed: boolean;
-  /** When the latest runs were, this one not included. */
+  /** The times of the latest runs, excluding this one. */
   readonly runs: readonly number[];
   readonly now: number;
 }
 
-/** Returns the outages to remember after one more counted run; `after`: the container's record, already folded. */
+/** Returns the outages to record after one more counted run. `after`: the guest's record, already updated. */
 export function updateOutages(before: GuestState, after: GuestState, around: OutageContext): Outage[] {
   const { current, held, now } = around;
   const [was, verdict] = [before.current, after.verdict];
@@ -76,13 +75,13 @@ function isRecent({ at, ms }: Outage, now: number): boolean {
   return at <= now && now - at - ms < HOUR_MS;
 }
 
-/** Milliseconds since the last run. A longer gap counts as none, since nobody knows what happened in it. */
+/** Milliseconds since the last run. A gap beyond the count lifetime counts as zero, since it was not observed. */
 function sinceLastRun({ guest, runs, now }: OutageContext): number {
   const ms = now - (runs.at(-1) ?? now);
   return ms < 0 || ms > countLifetimeMs(guest, runs) ? 0 : ms;
 }
 
-/** Whether the outage has a known cause: a backup, or a person who stopped or rebooted the container before it failed. */
+/** Whether the outage has a known cause: a backup, or a manual stop or reboot before the failure. */
 function hasKnownCause(
   begunAt: number,
   { lastHealthyAt }: GuestState,
@@ -105,22 +104,22 @@ function hasKnownCause(
 type OutageRecord = Pick<GuestState, 'outages'>;
 
 /**
- * Describes repeated outages, `down 5 times within the last hour, for 9 min in all`, if they are worth telling; null:
- * they aren't. `known`: people have been told before.
+ * Describes repeated outages (`down 5 times within the last hour, for 9 min in all`); null: they are not worth
+ * reporting. `known`: they have been reported before.
  */
 export function repeatedOutagesText(
   { outages = [] }: OutageRecord,
   known: boolean,
   now: number,
 ): string | null {
-  // A container that is no longer checked keeps its old outages, so they are filtered here.
+  // A guest that is no longer checked keeps its old outages, so they are filtered here.
   const outageList = outages.filter((outage) => outage.known !== true && isRecent(outage, now));
   return reachesThreshold(outageList, ALERT_THRESHOLD) || (known && outageList.length > 0)
     ? outagesText(outageList)
     : null;
 }
 
-/** Why a container that answers now may be moved from a living node; null: it may not. */
+/** Why a guest that is healthy now may be moved off an online node; null: it may not. */
 export function outageFailoverReason({ outages = [] }: OutageRecord): string | null {
   const outageList = outages.filter((outage) => outage.known !== true && outage.page !== true);
   return reachesThreshold(outageList, FAILOVER_THRESHOLD) ? outagesText(outageList) : null;

@@ -1,6 +1,6 @@
 /**
- * Measures how often runs really come, and for how long a count survives without one. An inventory's `interval` is a
- * wish: cron runs once a minute at most, and GitHub's schedule is late. Pure; times are epoch milliseconds.
+ * Measures how often runs actually occur, and how long a count stays valid without one. The inventory's `interval` is
+ * only a target: cron runs at most once a minute, and GitHub's schedule is late. Pure; times are epoch milliseconds.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -9,21 +9,21 @@ import { formatDuration } from '../../util/units.ts';
 const GAP_INTERVALS = 3;
 /** Cron runs every minute at most, so no `interval` makes a count shorter-lived than that. */
 const MIN_POLL_GAP_MS = 60_000;
-/** Between rarer runs anything may happen: a service may have been well, and failed again. */
+/** Between less frequent runs anything may happen: a service may have recovered and failed again. */
 const MAX_POLL_GAP_MS = 600_000;
-/** The number of runs that are remembered: enough to see a rhythm when several timers take part. */
+/** The number of recorded runs: enough to detect a pattern when several timers are involved. */
 const HISTORY_LENGTH = 9;
 
 type PollSettings = Pick<ProtectedGuest, 'intervalMs' | 'failureThreshold'>;
 
-/** The times of the latest runs, this one included. A clock that was set back begins anew. */
+/** The times of the latest runs, including this one. Future times (the clock was set back) are dropped. */
 export function appendRunTime(runs: readonly number[], now: number): number[] {
   return [...runs.filter((at) => at <= now), now].slice(-HISTORY_LENGTH);
 }
 
 /**
- * For how long, in milliseconds, a count survives without another: three intervals, or three of the distances at which
- * runs come if those are longer. One long pause is no rhythm (a laptop that slept), so the second longest decides.
+ * How long (ms) a count stays valid without another: three intervals, configured or measured, whichever is longer. A
+ * single long gap (a sleeping laptop) is no pattern, so the second longest gap decides.
  */
 export function countLifetimeMs(
   { intervalMs }: Pick<ProtectedGuest, 'intervalMs'>,
@@ -35,12 +35,12 @@ export function countLifetimeMs(
   );
 }
 
-/** The time (ms) between runs, without a single longer pause; null: there were not enough runs. */
+/** The time (ms) between runs, ignoring the longest gap; null: there were not enough runs. */
 export function measuredIntervalMs(runs: readonly number[]): number | null {
   return gaps(runs).toSorted((a, b) => b - a)[1] ?? null;
 }
 
-/** How much later a death is noticed than `interval` promises, if runs come every `everyMs`; null: it isn't. */
+/** Warns that a failure is detected later than `interval` suggests if runs occur every `everyMs`; null: it is not. */
 export function slowPollingWarning(
   {
     name,
@@ -58,7 +58,7 @@ export function slowPollingWarning(
   return `${name} has \`interval: ${formatDuration(intervalMs).replace(' ', '')}\`, and a run comes every ${formatDuration(everyMs)}: its death is noticed after ${real}, not ${wished}`;
 }
 
-/** Why no count of that container can reach its threshold, and what to do; null: it can. */
+/** Why the guest's failure count can never reach its threshold, and what to do; null: it can. */
 export function rarePollingProblem(guest: PollSettings, runs: readonly number[]): string | null {
   const last = gaps(runs).slice(-2);
   const lifetimeMs = countLifetimeMs(guest, runs);

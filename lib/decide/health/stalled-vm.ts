@@ -1,6 +1,6 @@
 /**
- * Explains why the guest of a virtual machine does nothing although the machine is called running. This reason takes precedence
- * over the results of its checks. Pure.
+ * Explains why a VM is stalled although its status is running. This reason takes precedence over the results of its
+ * checks. Pure.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';

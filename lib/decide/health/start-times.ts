@@ -1,4 +1,4 @@
-/** A container that has just been started gets the time that its service usually needs. Pure; times are epoch milliseconds. */
+/** Gives a guest that has just started the time that its service usually needs. Pure; times are epoch milliseconds. */
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
@@ -6,18 +6,18 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StartHistory } from '../../model/state/start-history.ts';
 import type { GuestState } from '../../model/state/state.ts';
 
-/** How many starts are remembered. */
+/** The number of recorded starts. */
 const HISTORY_LENGTH = 5;
-/** No start gets more than this. */
+/** The upper limit of the time allowed for a start. */
 const MAX_START_MS = 15 * 60_000;
-/** A margin, since starts differ in length, and runs see an answer late. */
+/** A margin, since start times vary and polls detect a response late. */
 const MARGIN = 1.5;
 /** The clock of a node may be a little off. */
 const SLACK_MS = 15_000;
-/** The longest time from the beginning of our restart, or from a copy's becoming the current one, to the start itself. */
+/** The maximum time from our restart command, or from a copy becoming current, to the actual start. */
 const OWN_START_WINDOW_MS = 120_000;
 
-/** Since when the current copy runs; undefined: not known. */
+/** Since when the current copy has been running; undefined: unknown. */
 export function runningSince(view: ClusterView | undefined, current: Copy | null): number | undefined {
   return current === null ? undefined : detailOf(view, current)?.startedAt;
 }
@@ -27,7 +27,7 @@ type StartRecord = Pick<
   'starts' | 'firstFailureAt' | 'lastHealthyAt' | 'restartedAt' | 'current'
 >;
 
-/** Returns the container's starts after one more look. `started`: when it was last started; undefined: not known. */
+/** Returns the guest's start history updated with one poll. `started`: its last start time; undefined: unknown. */
 export function updateStartHistory(
   record: StartRecord,
   { answers, started, now }: { answers: boolean; started: number | undefined; now: number },
@@ -36,15 +36,14 @@ export function updateStartHistory(
   const { first, last, took = [] } = starts ?? {};
   if (answers) {
     if (last === undefined) return first === undefined ? starts : { took };
-    // The clock was set, so this time means nothing.
+    // An implausible duration means that the clock was changed, and is discarded.
     const ms = now - last;
     return { took: ms >= 0 && ms <= 2 * MAX_START_MS ? [...took, ms].slice(-HISTORY_LENGTH) : took };
   }
   if (started === undefined || started < (lastHealthyAt ?? 0) - SLACK_MS) return starts;
-  // After ProxWarden's own starts `verify` waits for the answer; without an earlier start a copy gets no more time.
+  // After ProxWarden's own starts `verify` does the waiting, so a copy without an earlier start gets no extra time.
   const counts = first !== undefined || took.length > 0 || !isStartedByProxWarden(record, started);
-  // A service that failed before its start may go on failing for another reason, so this start doesn't show how long
-  // it needs.
+  // A service that was failing before its start may keep failing for another reason, so such a start is not measured.
   const isClean = started - (firstFailureAt ?? now) < OWN_START_WINDOW_MS;
   return { took, ...(isClean ? { last: started } : {}), ...(counts ? { first: first ?? started } : {}) };
 }
@@ -54,7 +53,7 @@ function isStartedByProxWarden({ restartedAt, current }: StartRecord, started: n
   return begun.some((at) => at !== null && Math.abs(started - at) < OWN_START_WINDOW_MS);
 }
 
-/** How long the service may need after a start, by its last good ones; null: none has been seen. */
+/** How long the service may need after a start, based on its last successful starts; null: none was observed. */
 export function usualStartMs({ starts }: Pick<GuestState, 'starts'>): number | null {
   const took = (starts?.took ?? []).toSorted((a, b) => a - b);
   const median = took[Math.floor(took.length / 2)];
@@ -62,7 +61,7 @@ export function usualStartMs({ starts }: Pick<GuestState, 'starts'>): number | n
 }
 
 /**
- * For how much longer (ms) a container that was started since it last answered may need. Only the first start of an
+ * The remaining start-up time (ms) of a guest that was started since it was last healthy. Only the first start of an
  * outage counts.
  */
 export function startGraceLeftMs(

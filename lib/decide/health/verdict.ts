@@ -1,4 +1,4 @@
-/** Gives the verdict of one run on one container. Pure. Rule 3: one observer's trouble is never enough. */
+/** Determines a guest's health in one run. Pure. Rule 3: a failure seen by a single observer is never enough. */
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck, STATUS_ONLY_TEXT } from '../../model/inventory/status-only-check.ts';
 import type { NetworkContext } from '../../model/state/network-position.ts';
@@ -26,30 +26,32 @@ import { copyName } from '../copies/names.ts';
 import { latencySuffix } from '../../model/fragments.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
-/** The state of the runner's own network in this run, as far as it concerns one cluster. */
+/** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
 export interface HostNetworkHealth {
-  /** The canaries that answer, if those are fewer than half: the runner's own network is in doubt. Null: enough answer. */
+  /**
+   * The responding canaries if they are fewer than half, which makes the host's network suspect. Null: enough respond.
+   */
   readonly lost: Ratio | null;
   /** The same for checks through the internet. */
   readonly lostOutside: Ratio | null;
   /** At least one canary counts. */
   readonly hasCanaries: boolean;
-  /** Most containers on nodes that are not known to be offline fail together, and nothing shows that it is their own fault. */
+  /** Most guests on nodes not known to be offline fail together, and nothing shows that they fail independently. */
   readonly massFailure: boolean;
-  /** Containers whose failure is their own, however many fail (independent-failures.ts). */
+  /** Guests that fail independently, however many others fail (independent-failures.ts). */
   readonly byThemselves: ReadonlySet<string>;
   readonly onLiveNodes: Ratio;
-  /** Something that still answers although the API of the stand-alone node is silent. */
+  /** Something that still responds although the stand-alone node's API does not. */
   readonly answers?: string | null;
 }
 
-/** Whether the container's probes say that the service answers, by `require: all|any`. */
+/** Whether the guest's checks pass, according to `require: all|any`. */
 export function probesPass(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
   if (probes.length === 0) return false;
   return guest.require === 'all' ? probes.every((p) => p.ok) : probes.some((p) => p.ok);
 }
 
-/** Whether the container's probes say that the service doesn't answer. A probe that could not ask says neither. */
+/** Whether the guest's checks fail. A check that could not be run neither passes nor fails. */
 export function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: readonly ProbeResult[]): boolean {
   const message = probes.filter((p) => p.unknown !== true);
   if (message.length === probes.length) return !probesPass(guest, probes);
@@ -57,8 +59,8 @@ export function probesFail(guest: Pick<ProtectedGuest, 'require'>, probes: reado
 }
 
 /**
- * Whether a node is known to be offline: a quorate view says so, or the view of the last of two nodes, or it is a
- * stand-alone node that is silent.
+ * Whether a node is known to be offline: a quorate view or the surviving node of two reports so, or it is an
+ * unreachable stand-alone node.
  */
 export function knownOffline(observation: Observation, cluster: string, node: string): boolean {
   const view = observation.clusters[cluster];
@@ -70,11 +72,12 @@ export function knownOffline(observation: Observation, cluster: string, node: st
 type HealthState = NetworkContext & { readonly containers: PollContext['records'] };
 
 /**
- * Judges the runner's network for one cluster. `current`: each container's current copy; `state`: the last results of
- * containers that this run does not ask. A cluster that can't be seen at all has trouble of its own, which must not
- * hold up the others, so its canaries and containers are left out. But a healthy cluster must not hide that all of
- * this one fails, so canaries and containers are counted twice, over all seen clusters and over this one alone, and
- * either is enough.
+ * Assesses the host's network for one cluster. `current`: each guest's current copy; `state`: the last results of
+ * guests that this run does not check.
+ *
+ * An entirely unreachable cluster is a separate problem that must not block the others, so its canaries and guests are
+ * excluded. But a healthy cluster must not mask a total failure in this one, so canaries and guests are counted twice,
+ * across all reachable clusters and in this one alone, and either count can raise the doubt.
  */
 export function hostNetworkHealth(
   inventory: Inventory,
@@ -147,12 +150,12 @@ function failingOnOnlineNodes(
     if (!counts(at?.cluster ?? guest.cluster)) continue;
     if (at !== null && knownOffline(observation, at.cluster, at.node)) continue;
     if (at !== null && isOnlyUnresponsiveNode(observation.clusters[at.cluster], at.node)) continue;
-    // The cluster explains why a stopped container is silent, so that says nothing about the runner's network.
+    // A guest that the cluster reports as stopped is no evidence about the host's network.
     if (at !== null && isStopped(observation, at)) continue;
-    // A virtual machine without room on its disk says nothing about it either.
+    // Neither is a VM whose storage is full.
     if (at !== null && detailOfCopy(observation, at)?.standstill === 'no-room') continue;
     total += 1;
-    // If this run asks only some containers, the state has the last results of the others.
+    // If this run checks only some guests, the state has the last results of the others.
     const probes = observation.probes[guest.name];
     const failedAt = records[guest.name]?.firstFailureAt ?? null;
     // An earlier failure was that of an older copy.
@@ -174,7 +177,7 @@ export interface VerdictState {
   readonly kept: NodeStopInput['kept'];
 }
 
-/** Why the container is down on purpose: somebody stopped it or its node. Null: nobody did. */
+/** The verdict for a guest that is down on purpose, because it or its node was stopped manually. Null: it was not. */
 function intentionalStopVerdict(
   guest: ProtectedGuest,
   observation: Observation,
@@ -204,7 +207,10 @@ function intentionalStopVerdict(
   return { kind: 'stopped-by-hand', reason, until };
 }
 
-/** The verdict on one container. `runOf` is asked only if it fails: in a large fleet that look at all containers takes long. */
+/**
+ * The verdict on one guest. `runOf` is called only if the guest fails: it examines all guests, which is slow in a large
+ * fleet.
+ */
 export function verdictOf(
   guest: ProtectedGuest,
   observation: Observation,
@@ -223,7 +229,7 @@ export function verdictOf(
   const failed = `${still === null ? '' : `${still}; `}${failReason(guest, probes)}`;
   const cluster = current?.cluster ?? guest.cluster;
   const view = observation.clusters[cluster];
-  // The last of two nodes can't start anything before it has quorum.
+  // The surviving node of two cannot start anything until it has quorum.
   const offline = current !== null && knownOffline(observation, cluster, current.node);
   const seen = view?.via != null && (view.quorate || offline);
   if (view === undefined || !(seen || isUnreachableStandalone(view)))
@@ -270,7 +276,7 @@ function doubted(failed: string, doubt: string): Verdict {
   return { kind: 'inconclusive', reason: `${failed}, but ${doubt}`, [INTERNAL]: { doubt } };
 }
 
-/** No other node can say that a stand-alone one is down, so something else has to show that the runner's own network works. */
+/** No other node can report a stand-alone node as down, so something else must show that the host's network works. */
 function whySilenceIsInconclusive(
   failed: string,
   { hasCanaries, answers }: HostNetworkHealth,

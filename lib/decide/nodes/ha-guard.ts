@@ -1,6 +1,7 @@
 /**
- * The inert guard: an HA entry that keeps a dead node's container from starting when the node returns (PROXMOX.md,
- * 9). This names it, says how to make it on this Proxmox VE, and tells whether it is there and counts. Pure.
+ * The HA guard: an inert HA entry that prevents a failed node's guest from starting when the node recovers (PROXMOX.md,
+ * 9). This module names the guard, selects its form for the Proxmox VE version, and checks whether it exists and is
+ * effective. Pure.
  */
 import { haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
@@ -8,22 +9,22 @@ import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import type { Copy } from '../../model/decision.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 
-/** Name of the restricted HA group that holds only the dead node: 8.x. */
+/** Name of the restricted HA group that contains only the failed node (8.x). */
 export function guardGroup(node: string): string {
   return `pw-guard-${node}`;
 }
 
-/** Name of the strict node-affinity rule of one guarded container: 9.x. */
+/** Name of the strict node-affinity rule of one guarded guest (9.x). */
 export function guardRule({ node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): string {
   return `pw-guard-${node}-${vmid}`;
 }
 
-/** Name of the group or rule that binds a guarded container to its node. */
+/** Name of the group or rule that binds a guarded guest to its node. */
 export function guardName(version: string, original: Pick<Copy, 'node' | 'vmid' | 'type'>): string {
   return supportsHaRules(version) ? guardRule(original) : guardGroup(original.node);
 }
 
-/** The beginning of our entries' comments. */
+/** The prefix of the comments on our HA entries. */
 const COMMENT_PREFIX = 'ProxWarden guard';
 
 export function guardComment(operation: string): string {
@@ -31,7 +32,7 @@ export function guardComment(operation: string): string {
 }
 
 /**
- * Whether an entry is ours, by its comment. On 9.x nothing else identifies an entry that is half-made, or that
+ * Whether an entry's comment marks it as ours. On 9.x nothing else identifies an entry that is partly created, or that
  * belonged to a group before an upgrade.
  */
 export function hasGuardComment({ comment }: Pick<HaEntry, 'comment'>): boolean {
@@ -50,12 +51,12 @@ export function isGuardTestedOn(version: string | null): boolean {
   return version !== null && TESTED_MAJOR_VERSIONS.includes(Number.parseInt(version, 10));
 }
 
-/** From 9.0 on there are rules; groups only until they have been migrated. */
+/** Rules exist from 9.0 on; groups remain only until they are migrated. */
 export function supportsHaRules(version: string): boolean {
   return Number.parseInt(version, 10) >= 9;
 }
 
-/** Whether all nodes follow the guard's binding: groups on 8.x, rules on 9.x. A cluster with both versions doesn't. */
+/** Whether all nodes enforce the guard's binding: groups on 8.x, rules on 9.x. A mixed-version cluster does not. */
 export function isGuardEnforced(view: Pick<ClusterView, 'version' | 'nodes'>): boolean {
   const versions = versionsOf(view);
   return (
@@ -70,15 +71,15 @@ function versionsOf({ version, nodes }: Pick<ClusterView, 'version' | 'nodes'>):
   return [...new Set(all.filter((value) => value !== null && value !== undefined))].toSorted();
 }
 
-/** The parts of a guard of ours, also of one that is half-made or half-removed. */
+/** The parts of one of our guards, which may be partly created or partly removed. */
 export interface GuardParts {
   readonly entry: HaEntry | null;
   readonly rule: HaRule | null;
-  /** The node's group, if no other container needs it. */
+  /** The node's group, if no other guest needs it. */
   readonly group: HaGroup | null;
 }
 
-/** Finds the parts of our guard; null: there are none. Entries of other people are left out. */
+/** Finds the parts of our guard, ignoring entries that others created; null: there are none. */
 export function findGuard(
   { ha, haRules, haGroups }: Pick<ClusterView, 'ha' | 'haRules' | 'haGroups'>,
   original: Pick<Copy, 'node' | 'vmid' | 'type'>,
@@ -102,15 +103,14 @@ export function findGuard(
   return { entry, rule, group: group ?? null };
 }
 
-/** The name that the migration to 9.x gives to the rule for a group. The rule holds all containers of that group. */
+/**
+ * The name that the 9.x migration gives to the rule that replaces a group. The rule covers all guests of that group.
+ */
 function migratedRule(group: string): string {
   return `ha-group-${group}`;
 }
 
-/**
- * Whether the rule binds the container to its node and to no other: one of ours does, and so does the rule that a
- * migration makes of our group.
- */
+/** Whether the rule binds the guest to its node only. Our rules do, as does the rule migrated from our group. */
 export function isStrictRule(rule: HaRule, { node, vmid }: Pick<Copy, 'node' | 'vmid' | 'type'>): boolean {
   return (
     rule.type === 'node-affinity' &&
@@ -121,7 +121,10 @@ export function isStrictRule(rule: HaRule, { node, vmid }: Pick<Copy, 'node' | '
   );
 }
 
-/** The guard is there and inert: its entry is disabled, and bound to its node alone by a restricted group or a strict rule. */
+/**
+ * Whether the guard exists and is inert: its entry is disabled, and a restricted group or a strict rule binds it to its
+ * node only.
+ */
 export function isGuardInPlace(view: ClusterView, node: string, vmid: number): boolean {
   if (!isGuardEnforced(view) || view.haIgnoresEntries === true) return false;
   const entry = view.ha.find((e) => isHaSidOf(e.sid, vmid));
@@ -137,7 +140,7 @@ export interface GuardObstacle {
   readonly fix: string | null;
 }
 
-/** Why no guard can hold an original whose node is dead; null: one can be set, and then it counts. */
+/** Why no guard can keep an original on a failed node stopped; null: an effective guard can be created. */
 export function guardObstacle(view: ClusterView, original: Copy): GuardObstacle | null {
   if (view.standalone) return { why: 'a stand-alone node has no HA manager elsewhere', fix: null };
   if (view.via === null) return { why: `cluster ${view.cluster} can't be reached`, fix: moreEndpoints(view) };
@@ -163,7 +166,7 @@ export function guardObstacle(view: ClusterView, original: Copy): GuardObstacle 
   return null;
 }
 
-/** Other nodes of the cluster that could be endpoints as well; null: all of them are silent. */
+/** Suggests the cluster's other nodes as additional endpoints; null: every node already is an endpoint. */
 function moreEndpoints({ nodes, endpoints }: ClusterView): string | null {
   const others = nodes.filter((node) => !endpoints.some(({ endpoint }) => isEndpointOfNode(node, endpoint)));
   return others.length === 0
@@ -182,7 +185,7 @@ function untestedVersionObstacle(versions: readonly string[]): GuardObstacle {
   return { why: `the HA guard has not been measured on ${where}`, fix: null };
 }
 
-/** The entry is ours, but a run was killed while it made the guard, or somebody has removed the rule. */
+/** The entry is ours, but a run was killed while creating the guard, or the rule was removed. */
 function isIncomplete(entry: HaEntry): boolean {
   return hasGuardComment(entry) && entry.group === null && ['ignored', 'disabled'].includes(entry.state);
 }

@@ -1,4 +1,4 @@
-/** Decides when a node may be powered off, and when again (rule 5). Pure. */
+/** Decides when a node may be powered off, and when a failed fence is retried (rule 5). Pure. */
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -28,7 +28,7 @@ export function whyNotFence(
   const drivers = fencesOf(inventory, { cluster: view.cluster, node: name }).filter(switchesPower);
   if (drivers.length === 0) return `${name} has no fence`;
   const node = view.nodes.find((n) => n.name === name);
-  // With two nodes, the word of the last one replaces the cluster's, under more conditions.
+  // With two nodes, the surviving node's report replaces the cluster's, under stricter conditions.
   const alone = view.leftAlone?.other === name;
   const cluster = inventory.clusters[view.cluster];
   const paired = view.standalone && isPaired(cluster) ? cluster : null;
@@ -48,7 +48,7 @@ export function whyNotFence(
   const responding = respondingGuestOn({ inventory, observation }, view, name);
   if (responding !== null)
     return `${responding.container} on ${name} answers (${responding.probe}), so ${name} is not powered off`;
-  // The proof says why.
+  // The proof gives the reason.
   if (fenceDoubt(state, view, name) !== null) return `${name} is not powered off by itself`;
   const alarm = wrongPlugAlarm(state, view);
   const why =
@@ -56,19 +56,21 @@ export function whyNotFence(
   return why === null ? null : `${why}, so ${name} is not powered off`;
 }
 
-/** A device may be restarting. If it still does nothing after this many tries, it needs a person more than another order. */
+/**
+ * The first tries are not delayed, since a device may be restarting. After this many, it probably needs an operator.
+ */
 export const TRIES_BEFORE_BACKOFF = 3;
 const BACKOFF_FIRST_MS = 120_000;
 const BACKOFF_MAX_MS = 900_000;
 
-/** How long (ms) a device is left alone after this many failures in a row. */
+/** The delay (ms) before a device is tried again after this many consecutive failures. */
 export function fenceBackoffMs(failed: number): number {
   return failed < TRIES_BEFORE_BACKOFF
     ? 0
     : Math.min(BACKOFF_FIRST_MS * 2 ** (failed - TRIES_BEFORE_BACKOFF), BACKOFF_MAX_MS);
 }
 
-/** Why an automatic fence of `place` (`cluster/node`) that failed lately is not repeated yet; null: it may be. */
+/** Why a recently failed automatic fence of `place` (`cluster/node`) is not retried yet; null: it may be. */
 export function fenceBackoffReason(
   { fenced, lastSeenOnline }: Pick<State, 'fenced' | 'lastSeenOnline'>,
   place: string,

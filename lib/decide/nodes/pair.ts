@@ -1,4 +1,4 @@
-/** Decides whether a stand-alone node may be powered off on the word of its peer, the second observer of rule 5. Pure. */
+/** Decides whether a stand-alone node may be powered off on its peer's report (rule 5's second observer). Pure. */
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { PairCheck, PairView } from '../../model/cluster/pair.ts';
@@ -34,7 +34,7 @@ export function plugFingerprints({ nodes, pair }: PairedCluster): string[] {
   return (nodes[pair.node]?.fence ?? []).filter(switchesPower).map(fenceFingerprint);
 }
 
-/** The view of a silent node as the last checks describe it, without a report of the witness. */
+/** The view of an unreachable node according to the last checks, without a witness report. */
 export function pairViewOf(cluster: PairedCluster, state: PairState, host: HostIdentity): PairView {
   const checks = checksOfBoth(cluster, state);
   return {
@@ -51,7 +51,10 @@ function checksOfBoth(cluster: PairedCluster, { pairChecks = {} }: PairState): P
   return [memberKey(cluster), peerKey(cluster)].flatMap((key) => pairChecks[key] ?? []);
 }
 
-/** Why a plug that is off may not stay off after a power cut; null: it does. The device's own answer beats the owner's. */
+/**
+ * Why a plug that is off might not stay off after a power cut; null: it stays off. The setting read from the device
+ * overrides the inventory.
+ */
 export function plugProblem(cluster: PairedCluster, check: PairCheck | undefined): string | null {
   const { node, plugsRestoreLastState } = cluster.pair;
   const read = check?.plugs.join() === plugFingerprints(cluster).join() ? check : undefined;
@@ -68,7 +71,7 @@ interface PairInput {
   readonly state: State;
 }
 
-/** Why the peer's word does not allow a fence; null: it does. Signs of life are checked as for any other node. */
+/** Why the peer's report does not allow a fence; null: it does. Signs of life are checked as for any other node. */
 export function whyPairCannotFence(
   input: PairInput,
   cluster: PairedCluster,
@@ -112,7 +115,7 @@ function memberOf({ name, pair }: PairedCluster): Target {
   return { cluster: name, node: pair.node };
 }
 
-/** A canary on either node says nothing about the network between them and this host. */
+/** A canary on either node proves nothing about the network between the nodes and this host. */
 function outsideCanaryResponds(
   { inventory, observation, state }: PairInput,
   cluster: PairedCluster,

@@ -1,11 +1,11 @@
-/** The command with which a person says that a node is off, as the inventory allows it. Pure. */
+/** Advice on powering a node off or confirming that it is off, as far as the inventory allows. Pure. */
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import { fencesOf, parseNodeKey } from '../../model/cluster/node-key.ts';
 
 /**
- * The advice to type `proxwarden fence confirm home/pve1`, and what has to be written into the inventory first.
- * `places`: `cluster/node`; `isOn`: a fence says "on" and is not to be believed.
+ * The advice to run `proxwarden fence confirm home/pve1`, with any inventory change that is needed first. `places`:
+ * `cluster/node`; `isOn`: a fence reports "on" but is not trusted.
  */
 export function confirmOffAdvice(
   inventory: Pick<Inventory, 'clusters'>,
@@ -23,7 +23,7 @@ export function confirmOffAdvice(
     : `add \`- manual\` to the fence of ${closed.join(' and ')} in the inventory and type ${commands}`;
 }
 
-/** The advice for a node that may still run: switch it off with its fence, if that can do so. */
+/** The advice for a node that may still be running: power it off with its fence, if the fence can switch power. */
 export function powerOffAdvice(inventory: Pick<Inventory, 'clusters'>, place: string): string {
   const { node } = parseNodeKey(place);
   return fencesOf(inventory, parseNodeKey(place)).some(switchesPower)
@@ -31,7 +31,10 @@ export function powerOffAdvice(inventory: Pick<Inventory, 'clusters'>, place: st
     : `make sure that ${node} is off, then ${confirmOffAdvice(inventory, [place])}`;
 }
 
-/** The first advice for a silent node: a loose cable is likelier than a death, and looking costs nothing. `then`: what to do with a dead one. */
+/**
+ * The first advice for an unreachable node: a loose cable is likelier than a failure, and is easy to check. `then`:
+ * what to do if the node has failed.
+ */
 export function inspectNodeAdvice(node: string, then: string): string {
   return `look whether the network cable of ${node} is in; if it is, ${then}`;
 }

@@ -4,9 +4,9 @@ import type { NodeView } from '../../model/cluster/observation.ts';
 export interface VoteFacts {
   /** Votes by node, in corosync's configuration; null: not read. */
   readonly votes: Readonly<Record<string, number>> | null;
-  /** `null`: there is none; `unread`: nobody could be asked, and it counts as absent. */
+  /** `null`: there is none; `unread`: no node could be queried, so it counts as absent. */
   readonly qdevice: { readonly state: string; readonly host: string } | null | 'unread';
-  /** Nodes that don't hear the QDevice, since their corosync-qdevice has ended. */
+  /** Nodes that get no QDevice vote, since their corosync-qdevice service has stopped. */
   readonly deaf?: readonly string[] | undefined;
 }
 
@@ -26,7 +26,7 @@ export function quorateWithout(
   return left.reduce((sum, n) => sum + votesOf(n.name), given) * 2 > expected;
 }
 
-/** `Connected` means that it votes; any other text says why not. */
+/** `Connected` means that the QDevice votes; any other state describes why it does not. */
 export function deviceVotes(state: string): boolean {
   return /^connected$/i.test(state);
 }

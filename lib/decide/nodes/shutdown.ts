@@ -1,7 +1,6 @@
 /**
- * Recognises a node that a person has shut down or rebooted. Its containers stop with it, each by a task of its own
- * (PROXMOX.md, 11; recording 18). That doesn't count as stopping them by hand, and only gives them the rebootGrace.
- * Pure.
+ * Recognises a node that an operator has shut down or rebooted. Its guests stop with it, each in a separate task
+ * (PROXMOX.md, 11; recording 18). These are not manual stops, and only give the guests the `rebootGrace`. Pure.
  */
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -9,8 +8,8 @@ import type { NodeStop, State } from '../../model/state/state.ts';
 import type { ClusterView, GuestDetail, PowerTask } from '../../model/cluster/observation.ts';
 
 /**
- * The longest time from the end of a `stopall` until its node is gone. If the node is still seen later, only its
- * containers were stopped (the GUI's bulk action, which is the same task). Measured: 12 s with one container.
+ * The maximum time from the end of a `stopall` until its node is offline. If the node is seen later, only its guests
+ * were stopped (the GUI's bulk action uses the same task). Measured: 12 s with one container.
  */
 const GONE_WITHIN_MS = 180_000;
 /** A `stopall` this close to a fence belongs to the fence, which may shut the node down. */
@@ -18,7 +17,7 @@ const FENCE_MS = 120_000;
 
 type ShutdownState = Pick<State, 'nodeStops' | 'lastSeenOnline' | 'fenced'>;
 
-/** The newest `stopall` of a node and the node's fate since, from the state and this view at `now`. */
+/** A node's newest `stopall` and what has happened to the node since, from the state and this view at `now`. */
 function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: number): NodeStop | null {
   const place = `${view.cluster}/${node}`;
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node);
@@ -49,7 +48,7 @@ function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: nu
   return { ...stop, downAt, backAt };
 }
 
-/** Notes in the state when the view's nodes were stopped. */
+/** Records in the state when the view's nodes were stopped. */
 export function recordNodeStops(state: ShutdownState, view: ClusterView, now: number): void {
   for (const { name } of view.nodes) {
     const stop = nodeStop(state, view, name, now);
@@ -57,12 +56,12 @@ export function recordNodeStops(state: ShutdownState, view: ClusterView, now: nu
   }
 }
 
-/** When the node was last seen going down, by the runner's clock; a node's own clock may be ahead. */
+/** When the node was last seen shutting down, by this host's clock; the node's clock may be ahead. */
 function stoppedAt({ endedAt, seenAt }: NodeStop): number {
   return Math.min(endedAt ?? seenAt, seenAt);
 }
 
-/** Whether a silent node went down with that stop: it was not seen long after it. */
+/** Whether an unreachable node went down with that stop, that is, was not seen long after it. */
 function wentDownWithStop(stop: NodeStop, lastSeen: number | undefined): boolean {
   return lastSeen === undefined || lastSeen <= stoppedAt(stop) + GONE_WITHIN_MS;
 }
@@ -79,9 +78,9 @@ export interface NodeStopInput {
 }
 
 /**
- * Until when (epoch ms) the failures of a container on this node don't count, because a person has shut the node down
- * or rebooted it; null: that is not the reason. Newer trouble counts: a node that has died since it came back, a
- * container that has been well since, or one that was started and stopped again.
+ * Until when (epoch ms) a guest's failures don't count because an operator has shut down or rebooted its node; null: no
+ * such grace applies. Later failures do count: the node has failed since it recovered, the guest has been healthy
+ * since, or the guest was started and stopped again.
  */
 export function rebootGraceUntil(input: NodeStopInput): number | null {
   const { guest, kept, view, node, detail, lastHealthyAt, now } = input;
@@ -108,7 +107,7 @@ function isOfFence({ fenced }: Pick<State, 'fenced'>, place: string, { startedAt
   return at !== undefined && Math.abs(at - startedAt) <= FENCE_MS;
 }
 
-/** Whether a person had shut down or rebooted a node (`cluster/node`) that has been silent since then. */
+/** Whether an operator shut down or rebooted a node (`cluster/node`) that has been unreachable since. */
 export function wasShutDownManually(
   state: Pick<State, 'nodeStops' | 'fenced'>,
   place: string,
@@ -122,7 +121,7 @@ export function wasShutDownManually(
   );
 }
 
-/** Whether a living node is still going down, or is back and still starting its containers. */
+/** Whether an online node is still shutting down, or has booted and is still starting its guests. */
 function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: number): boolean {
   const at = stoppedAt(stop);
   const hasReturned = stop.backAt !== null;
@@ -134,8 +133,8 @@ function isStillRebooting(stop: NodeStop, detail: GuestDetail | undefined, now: 
 }
 
 /**
- * Whether a container was stopped by a shutdown of its whole node: the last one, or an earlier one after which the
- * node's containers were started before the next.
+ * Whether a guest was stopped by a shutdown of its node: the latest one, or an earlier one that was followed by a
+ * `startall` before the next `stopall`.
  */
 export function stoppedWithNode(
   task: NonNullable<GuestDetail['lastTask']>,
@@ -157,7 +156,7 @@ function isDuringStop(
   return began >= stop.startedAt && began <= (stop.endedAt ?? Number.POSITIVE_INFINITY);
 }
 
-/** Whether such a task ends with the container stopped. */
+/** Whether such a task leaves the guest stopped. */
 export function isStopTask({ type }: { readonly type: string }): boolean {
   return isTask({ type }, 'stop', 'shutdown', 'suspend');
 }
@@ -166,10 +165,12 @@ function byStart(a: PowerTask, b: PowerTask): number {
   return a.startedAt - b.startedAt;
 }
 
-/** The cluster lists 25 tasks of a node (recording 09). With this many containers the `stopall` may be missing. */
+/** The cluster lists 25 tasks per node (recording 09). With this many guest tasks the `stopall` may be missing. */
 const TASK_LIST_OVERFLOW = 20;
 
-/** The newest start or stop of a container in the cluster's list, which outlives its node; null: none, or unsure. */
+/**
+ * A guest's newest start or stop in the cluster's task list, which survives a node failure; null: none, or uncertain.
+ */
 export function lastListedTask(view: ClusterView, node: string, vmid: number): GuestDetail['lastTask'] {
   const tasks = (view.powerTasks ?? []).filter((t) => t.node === node);
   if (

@@ -1,4 +1,4 @@
-/** Finds signs of life on a node that is believed dead: a container there whose service answers. Pure. */
+/** Finds signs of life on a node that is presumed failed: a guest there whose service responds. Pure. */
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
 import { lineageClaims } from '../copies/trusted-lineage.ts';
 import { lowestEpochOf } from '../copies/next-copy.ts';
@@ -7,13 +7,13 @@ import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { standbyVmids } from '../../model/copies/standby.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 
-/** A container on `node` that answers, with its probe; null: all of them are silent, or answer from elsewhere. */
+/** A guest on `node` that responds, with its check; null: none responds, or the responses come from other nodes. */
 export function respondingGuestOn(
   { inventory, observation }: { inventory: Pick<Inventory, 'guests'>; observation: Observation },
   view: ClusterView,
   node: string,
 ): { readonly container: string; readonly probe: string } | null {
-  // A copy that was being restored when the node fell silent has never run, so its container answers from elsewhere.
+  // A copy that was being restored when the node stopped responding has never run, so a response is not from it.
   const guests = view.guests.filter((g) => g.node === node && g.lock !== 'create');
   for (const guest of Object.values(inventory.guests)) {
     if (!clustersOf(guest, undefined).includes(view.cluster)) continue;
@@ -25,7 +25,7 @@ export function respondingGuestOn(
       .filter((epoch) => epoch !== null);
     if (epochs.length === 0) continue;
     const responding = (observation.probes[guest.name] ?? []).find((p) => p.answered);
-    // If a later copy is on another node, that copy answers.
+    // If a later copy is on another node, the response comes from that copy.
     const runsElsewhere = lineageClaims(guest, observation, undefined).believed.some(
       ({ cluster, node: at, line }) =>
         line.phase === 'live' &&
@@ -39,8 +39,8 @@ export function respondingGuestOn(
 }
 
 /**
- * Whether the original runs in its home cluster, so that it is the one that answers. A guest with its vmid in another
- * cluster need not be a copy at all.
+ * Whether the original runs in its home cluster, and so is the source of the response. A guest with the same vmid in
+ * another cluster need not be a copy at all.
  */
 function runsAtHome(
   { cluster, vmid }: Pick<ProtectedGuest, 'cluster' | 'vmid'>,

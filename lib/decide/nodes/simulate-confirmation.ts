@@ -1,4 +1,4 @@
-/** Supposes that an operator has confirmed a node as powered off. Pure. */
+/** Simulates an operator's confirmation that a node is powered off. Pure. */
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';

@@ -1,16 +1,16 @@
 /**
- * Remembers nodes that ProxWarden has switched off. It never switches one on by itself: a person first has to see why
- * the node died. Pure.
+ * Tracks nodes that ProxWarden has powered off. It never powers one on automatically: an operator must first find out
+ * why the node failed. Pure.
  */
 import { canPowerOn } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
 import type { State } from '../../model/state/state.ts';
 
-/** A cluster lists a node as online for some nine seconds after its death (PROXMOX.md, “A node dies”). */
+/** A cluster lists a failed node as online for about nine seconds (PROXMOX.md, “A node dies”). */
 const MEMBERSHIP_LAG_MS = 10_000;
 
-/** The advice to give the node power again. `subject`: how the sentence refers to the node. */
+/** The advice to power the node on again. `subject`: how the sentence refers to the node. */
 export function powerOnAdvice(
   { clusters }: Pick<Inventory, 'clusters'>,
   { cluster, node }: Target,
@@ -22,7 +22,7 @@ export function powerOnAdvice(
     : `give ${subject} power by hand`;
 }
 
-/** When ProxWarden switched the node off (epoch ms), if it has not answered since. */
+/** When ProxWarden powered the node off (epoch ms), if the node has not responded since. */
 export function poweredOffTime(
   { fenced }: Pick<State, 'fenced'>,
   place: string,

@@ -1,8 +1,8 @@
 /**
- * Decides whether the last of two nodes may go on alone. Without a third vote it has no quorum when the other node is
- * silent, so nothing can be restored there until `pvecm expected 1` lowers the votes that it expects (PROXMOX.md,
- * “Quorum”). That also starts the guests in its configs, so it is allowed only where the configs are those of the
- * last quorum, and never from a machine that is on one of the two. Pure.
+ * Decides whether the surviving node of two may continue alone. Without a QDevice it loses quorum when its peer is
+ * unreachable, so nothing can be restored there until `pvecm expected 1` lowers the expected votes (PROXMOX.md,
+ * “Quorum”). That also starts the guests in its configs, so it is allowed only if the configs are those of the last
+ * quorum, and never from a host on either node. Pure.
  */
 import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -21,23 +21,23 @@ import { fencesOf } from '../../model/cluster/node-key.ts';
 /** At most this many guests are named. */
 const LIST_MAX = 30;
 
-/** Facts about the node that is left, as it says itself. */
+/** Facts that the surviving node reports about itself. */
 export interface SurvivorFacts {
   readonly cluster: string;
   readonly node: string;
-  /** The silent node. */
+  /** The unreachable node. */
   readonly other: string;
-  /** When the node was started, epoch ms by its own clock. */
+  /** When the node booted, epoch ms by its own clock. */
   readonly bootedAt: number;
   /** Votes in the cluster's configuration, without those of a QDevice. */
   readonly votes: number;
-  /** `unheard`: there is a QDevice, and the node's corosync-qdevice has ended. */
+  /** `unheard`: there is a QDevice, but the node's corosync-qdevice service has stopped. */
   readonly device: 'none' | 'silent' | 'unheard';
   /** `CT 101 (web)`, and its MAC addresses. */
   readonly guests: readonly { readonly name: string; readonly macs: readonly string[] }[];
 }
 
-/** The machine that ProxWarden runs on. */
+/** The ProxWarden host. */
 export interface HostIdentity {
   readonly addresses: readonly string[];
   readonly macs: readonly string[];
@@ -50,14 +50,14 @@ interface SurvivorContext {
 }
 
 /**
- * Why ProxWarden never lowers this node's votes, whatever becomes of the other one; null: it may. `old`: the node's
- * configs may be old.
+ * Why ProxWarden never lowers this node's expected votes, whatever its peer's state; null: it may. `old`: the node's
+ * configs may be outdated.
  */
 export function whyNeverLowerVotes(
   left: SurvivorFacts,
   known: SurvivorContext & {
     readonly machine: HostIdentity;
-    /** Of the two nodes. */ readonly addresses: readonly string[];
+    /** The addresses of both nodes. */ readonly addresses: readonly string[];
   },
 ): { readonly why: string; readonly old: boolean } | null {
   const { node, guests } = left;
@@ -83,13 +83,13 @@ export function whyNeverLowerVotes(
   return why === null ? null : { why, old: true };
 }
 
-/** Tells people which guests a node with old configs would start. `starts` null: the node could not be asked. */
+/** Describes which guests a node with outdated configs would start. `starts` null: the node could not be queried. */
 export function outdatedConfigsText(node: string, starts: readonly string[] | null): string {
   const what = starts === null ? 'whatever has onboot=1' : listed(starts, LIST_MAX) || 'nothing';
   return `so its configs may be old. \`pvecm expected 1\` on ${node} would start there, wherever it lives by now: ${what}`;
 }
 
-/** Tells the same about a node that had quorum alone when it went down. */
+/** Like `outdatedConfigsText`, for a node that was quorate alone when it went down. */
 export function newestConfigsText(node: string, other: string, starts: readonly string[]): string {
   return `which was not there before either, so its configs are the newest: see that ${other} is off, then \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, LIST_MAX) || 'nothing'}`;
 }
@@ -105,7 +105,7 @@ function whyConfigsOutdated(
   if (booted === undefined)
     return `it was not there when the cluster last had quorum (${formatAgo(last.at, now)})`;
   if (Math.abs(bootedAt - booted) > SAME_BOOT_MS) return 'it has booted since it last had quorum';
-  // While no runs came, the other node may have gone on alone.
+  // During a gap between runs, the peer may have continued alone.
   const age = now - last.at;
   return age > maxPollGapMs(inventory, cluster) || age < -MAX_CLOCK_SKEW_MS
     ? `nobody has watched it since ${formatAgo(last.at, now)}`
@@ -113,8 +113,8 @@ function whyConfigsOutdated(
 }
 
 /**
- * Why nobody powers the other node off, or lowers the votes, as things are now, and what would change that; null:
- * both may be done.
+ * Why the peer may not be powered off nor the expected votes lowered now, and what would change that. Null: both are
+ * allowed.
  */
 export function whyNotContinueAlone(
   view: ClusterView,
@@ -153,7 +153,7 @@ export function whyNotContinueAlone(
       fence === undefined
         ? `${other} has no fence that could prove it off`
         : `the ${fenceName(fence)} fence of ${other} has never been seen to take it down, so its “off” may be that of something else`,
-    // The other node's power is on, so a loose cable is likelier than a death.
+    // The peer has power, so a loose cable is likelier than a failure.
     flip: `${isOn ? inspectNodeAdvice(other, '') : ''}${fences.some(({ driver }) => driver === 'manual') ? '' : `add \`- manual\` to nodes.${other}.fence, `}${isOn ? `type \`proxwarden fence off ${place} --yes ${other}\`, ` : ''}see that ${other} is off, then type \`proxwarden fence confirm ${place}\``,
   };
 }

@@ -1,17 +1,16 @@
 /**
- * Fills in the view of a cluster that is silent as a whole, from the state. Pure.
+ * Fills in the view of an entirely unreachable cluster from the state. Pure.
  *
- * Only the runner can say that a stand-alone node is down, so its silence proves nothing; it only makes the node's
- * containers unhealthy while everything else answers. The silence of a cluster with several nodes says less: a site
- * whose line is cut goes on without us.
+ * Only the ProxWarden host observes a stand-alone node, so a lack of response proves nothing; it only makes the node's
+ * guests unhealthy while everything else responds. An unreachable multi-node cluster means even less: a site whose
+ * uplink is down keeps running.
  */
 import { type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ClusterView, GuestView, NodeView } from '../../model/cluster/observation.ts';
 
 /**
- * Returns the view with the nodes and guests that the state remembers, if nothing in the cluster answers; else the
- * view as it is.
+ * Returns the view with the nodes and guests from the state if nothing in the cluster responds, otherwise unchanged.
  */
 export function withLastKnownMembers(
   view: ClusterView,
@@ -31,19 +30,19 @@ export function withLastKnownMembers(
   };
 }
 
-/** Every endpoint was asked, and none of them gave a sign of life. */
+/** Every endpoint was tried, and none showed a sign of life. */
 function isUnreachable({ endpoints }: ClusterView): boolean {
   return endpoints.length > 0 && endpoints.every((e) => !e.ok && e.silent === true);
 }
 
-/** Whether this is a stand-alone node that earlier runs have seen and that is silent now. */
+/** Whether this is a stand-alone node that earlier runs have seen and that is unreachable now. */
 export function isUnreachableStandalone(view: ClusterView | undefined): boolean {
   return view?.remembered !== undefined && view.standalone;
 }
 
 /**
- * Whether a node's API is silent while most nodes of its cluster answer: it has just died, and the others don't call
- * it offline yet. So the silence of its containers says nothing about the runner's network.
+ * Whether a node's API is unresponsive while most nodes of its cluster respond: the node has just failed, and the
+ * others don't report it offline yet. Its guests' failures are then no evidence about the host's network.
  */
 export function isOnlyUnresponsiveNode(view: ClusterView | undefined, node: string): boolean {
   const nodes = view?.nodes ?? [];

@@ -1,4 +1,4 @@
-/** Knows how long nodes have been silent, by the runs of this runner. Pure. */
+/** Tracks how long nodes have been unreachable, as observed by this host's runs. Pure. */
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import type { ClusterView, NodeView } from '../../model/cluster/observation.ts';
@@ -6,7 +6,7 @@ import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import { wasShutDownManually } from './shutdown.ts';
 
-/** If more than this many intervals lie between two looks, nobody has seen what happened in between. */
+/** A gap of more than this many intervals between two polls counts as unobserved. */
 const GAP_INTERVALS = 3;
 const MIN_INTERVAL_MS = 5 * 60_000;
 
@@ -21,7 +21,7 @@ export function showsSignOfLife(node: NodeView): boolean {
   return node.online || node.apiAnswers === true || node.pingAnswers === true;
 }
 
-/** Notes in the state which nodes of a view were seen, and which were silent, at `now`: the time that its observation bears. */
+/** Records in the state which nodes of a view were reachable and which were not. `now`: the observation's timestamp. */
 export function recordReachability(
   state: ReachabilityState,
   view: ClusterView,
@@ -52,7 +52,7 @@ function recordReturn(state: ReachabilityState, place: string, silentSince: numb
 }
 
 /**
- * Nodes (`cluster/node`) of a cluster without quorum that have power again, whoever switched them off before. A node
+ * Nodes (`cluster/node`) of a cluster without quorum that have power again, regardless of who powered them off. A node
  * that has booted alone refuses connections to its API (PROXMOX.md, “Quorum”).
  */
 export function poweredNodes(
@@ -67,7 +67,7 @@ export function poweredNodes(
     .map(({ name }) => `${cluster}/${name}`);
 }
 
-/** Notes the silence of a stand-alone node. Only the runner sees that node, so its silence is that of its cluster. */
+/** Records that a stand-alone node is unreachable. Only this host observes it, so the record is kept on its cluster. */
 export function recordUnreachableStandalone(
   { clusters }: Pick<State, 'clusters'>,
   { cluster }: ClusterView,
@@ -85,8 +85,8 @@ function extendSilence(before: Silence | undefined, gap: number, now: number): S
 }
 
 /**
- * Until when (epoch ms) a container on that node may have written: up to the first run that found the node silent, if
- * all runs since have. It is now if the node lives, or if nobody has watched it (no runs, a lost state).
+ * Until when (epoch ms) a guest on that node may have written data: the first run that found the node unreachable,
+ * provided that all later runs did too. Returns `now` if the node is online or was not observed (no runs, lost state).
  */
 export function mayHaveWrittenUntil(
   { silent, clusters }: Pick<State, 'silent' | 'clusters'>,
@@ -100,7 +100,7 @@ export function mayHaveWrittenUntil(
     : now;
 }
 
-/** How long (ms) the node has been silent without a sign of life in between; null: nobody has watched that. */
+/** How long (ms) the node has been continuously unreachable; null: not observed. */
 export function unreachableForMs(
   { silent }: Pick<State, 'silent'>,
   inventory: Pick<Inventory, 'guests'>,
@@ -114,14 +114,14 @@ export function unreachableForMs(
 }
 
 /**
- * Whether a remembered silence still counts. A look in the future was made before the clock was set back; one too
- * long ago, before the clock jumped or the runs stopped.
+ * Whether a record of unreachability is still valid. A poll in the future means that the clock was set back; one that
+ * is too old means that the clock jumped or the runs stopped.
  */
 function isStillValid({ since, at }: Silence, gap: number, now: number): boolean {
   return since <= at && at <= now + MAX_CLOCK_SKEW_MS && now - at <= gap;
 }
 
-/** If two looks are further apart than this (ms), anything may have happened in between. */
+/** If two polls are further apart than this (ms), anything may have happened in between. */
 export function maxPollGapMs({ guests }: Pick<Inventory, 'guests'>, cluster: string): number {
   const intervals = Object.values(guests)
     .filter((c) => c.cluster === cluster)

@@ -1,18 +1,18 @@
-/** Remembers which fences have been seen to take down their very own node. Pure. */
+/** Tracks which fences have been verified to power off their own node. Pure. */
 import { createHash } from 'node:crypto';
 import { fenceDeviceIds, switchesPower } from '../../model/inventory/fence.ts';
 import type { FenceConfig } from '../../model/inventory/fence.ts';
 import type { State } from '../../model/state/state.ts';
 import { isSuspicionKey } from './wrong-plug.ts';
 
-/** A fingerprint of the switched device. Another plug, or another socket of a strip, has another one. */
+/** A fingerprint of the switched device. It differs for each plug, and for each socket of a power strip. */
 export function fenceFingerprint(fence: FenceConfig): string {
   return createHash('sha256')
     .update(JSON.stringify(fenceDeviceIds(fence)))
     .digest('hex');
 }
 
-/** Notes that a fence took down its own node. Whatever else goes down then, this plug is no other node's. */
+/** Records that a fence powered off its own node. If other nodes go down at that time, this plug is not the cause. */
 export function recordFenceVerified(
   { takesDown, fenced }: Pick<State, 'takesDown' | 'fenced'>,
   place: string,
@@ -25,7 +25,7 @@ export function recordFenceVerified(
   if (order !== undefined) order.othersOnline = [];
 }
 
-/** The fences of `place` (`cluster/node`) that have not yet been seen to take it down. */
+/** The fences of `place` (`cluster/node`) that have not yet been verified to power it off. */
 export function unverifiedFences(
   { takesDown }: Pick<State, 'takesDown'>,
   place: string,

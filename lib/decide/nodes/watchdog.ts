@@ -1,11 +1,11 @@
 /**
- * Tells whether a node has reset itself. A node whose LRM is active has armed its watchdog, which resets it some 66 s
- * after it has lost quorum (PROXMOX.md, “Keep a dead node’s container from starting”). Proxmox's own HA manager
- * relies on that. Pure.
+ * Determines whether a node has self-fenced. A node with an active LRM has armed its watchdog, which resets the node
+ * about 66 s after it loses quorum (PROXMOX.md, “Keep a dead node’s container from starting”). Proxmox's own HA manager
+ * relies on this. Pure.
  *
- * The reset is proven only when the LRM was seen active, with a resource that kept it so, while the node was online;
- * when that was its last word; and when it has written none for long enough, by two clocks. Whether the node was cut
- * off or lost its power makes no difference: nothing runs on it in the end. The guard handles the node's return.
+ * The reset is proven only if the LRM was seen active while the node was online, with a resource that kept it active;
+ * that was its last status; and it has written no status for long enough, by two clocks. It does not matter whether the
+ * node was partitioned or lost power: either way nothing runs on it. The HA guard covers the node's recovery.
  */
 import type { State } from '../../model/state/state.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -15,8 +15,8 @@ import type { LrmStatus } from '../../model/cluster/ha.ts';
 import { isHaStartRequested } from './ha-guard.ts';
 
 /**
- * Counted from the first look that showed the node offline. The reset comes after 66 s at most, and the manager
- * itself waits for 120 s (the agent lock); the rest covers the time between two looks.
+ * Counted from the first poll that showed the node offline. The reset takes at most 66 s, and the HA manager itself
+ * waits 120 s (the agent lock); the remainder covers the time between two polls.
  */
 const RESET_MS = 180_000;
 /**
@@ -30,17 +30,17 @@ export type WatchdogState = State['watchdogs'][string];
 export interface WatchdogRead {
   readonly power: 'on' | 'off' | 'unknown';
   readonly detail: string;
-  /** When the watchdog will have had its time, if the node stays silent until then. */
+  /** When the reset will count as proven, if the node stays unreachable until then. */
   readonly dueAt?: number;
 }
 
-/** Adds this look to the remembered state of these nodes' watchdogs. */
+/** Updates the recorded watchdog state of these nodes with this poll. */
 export function updateWatchdogs(
   known: State['watchdogs'],
   view: ClusterView,
   nodes: readonly string[],
 ): void {
-  // Both times are as old as the look.
+  // Use the view's time, so that both timestamps come from the same poll.
   const { lrms, at: now } = view;
   if (lrms === null || view.standalone || !view.quorate) return;
   for (const name of nodes) {
@@ -57,7 +57,7 @@ export function updateWatchdogs(
       else if (lrmStatus === undefined || !reportsArmed(lrmStatus)) delete known[place];
       else if (before !== undefined) before.offline = null;
     } else if (before !== undefined && lrms.masterAt !== null && lrmStatus !== undefined) {
-      // The LRM has written something newer, so the node was back for a moment, and its time begins anew.
+      // A newer LRM status means that the node was briefly online again, so the timer restarts.
       if (before.offline === null || before.offline.word !== lrmStatus.timestamp)
         before.offline = { since: now, masterAt: lrms.masterAt, word: lrmStatus.timestamp };
     }
@@ -92,7 +92,7 @@ export function readWatchdog(
   if (lrmStatus === undefined || !reportsArmed(lrmStatus))
     return unknown(`its watchdog was not armed: the last word of its HA service (LRM) is ${message}`);
   const { offline, armedAt } = known;
-  // The state remembers this from the next run on; in this run the node was first seen offline.
+  // The state has this record only from the next run on. Without it, this run is the first to see the node offline.
   const since = offline !== null && offline.word === lrmStatus.timestamp ? offline : null;
   const begun = since?.since ?? now;
   if (begun - armedAt > ARMED_MS || begun < armedAt)
@@ -133,7 +133,7 @@ function isTestedVersion(view: ClusterView): boolean {
   return view.version !== null && isGuardEnforced(view) && !supportsHaRules(view.version);
 }
 
-/** The read of a watchdog that still needs time; null: there is none. */
+/** The reading of a watchdog whose timer is still running; null: there is none. */
 export function pendingWatchdog(view: ClusterView, node: string): FenceStatus | null {
   return view.fences.find((f) => f.node === node && f.dueAt !== undefined) ?? null;
 }
@@ -144,7 +144,7 @@ export function watchdogText(view: ClusterView, node: string): string {
   return read === undefined || read.power === 'off' ? '' : `; ha-watchdog: ${read.detail}`;
 }
 
-/** Returns the observation as if the watchdog's time had passed, to find out whether anything else stands in the way. */
+/** Returns the observation as if the watchdog's timer had expired, to find out whether anything else blocks. */
 export function withWatchdogOff(observation: Observation, view: ClusterView, node: string): Observation {
   const fences = view.fences.map((f) =>
     f.node === node && f.dueAt !== undefined ? { ...f, power: 'off' as const } : f,
@@ -157,8 +157,8 @@ function unknown(detail: string): WatchdogRead {
 }
 
 /**
- * Whether the LRM says that its watchdog is armed. In the modes `shutdown`, `restart` and `maintenance` it closes it
- * in order.
+ * Whether the LRM reports an armed watchdog. In the modes `shutdown`, `restart` and `maintenance` it closes the
+ * watchdog cleanly.
  */
 export function reportsArmed({ state, mode }: LrmStatus): boolean {
   return state === 'active' && mode === 'active';

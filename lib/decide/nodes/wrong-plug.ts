@@ -1,7 +1,7 @@
 /**
- * Suspects the wrong plug: when another node goes down within a minute of a fence, perhaps that fence has switched
- * off the other one, and its own node runs on. Until a person has cleared that up, an “off” of either proves nothing.
- * The same applies to a fence that reported “off” while its node responded. Pure.
+ * Detects a possibly wrong plug: if another node goes down within a minute of a fence, the fence may have powered off
+ * that node while its own keeps running. Until an operator resolves this, an “off” for either node proves nothing. The
+ * same applies to a fence that reported “off” while its node responded. Pure.
  */
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
@@ -17,11 +17,11 @@ export type WrongPlugState = FenceHistory & Pick<State, 'fenceConfirmed'>;
 
 export interface FenceDoubt {
   readonly why: string;
-  /** The other nodes (`cluster/node`) that a person has to see off as well; empty: the node's fences wait for a rehearsal. */
+  /** The other nodes (`cluster/node`) that an operator must also confirm as off; empty: the fences need a rehearsal. */
   readonly others: readonly string[];
 }
 
-/** Why an “off” of that node's fences proves nothing; null: it counts. */
+/** Why an “off” from that node's fences proves nothing; null: it counts. */
 export function fenceDoubt(state: FenceHistory, view: ClusterView, node: string): FenceDoubt | null {
   const place = `${view.cluster}/${node}`;
   const known = suspicionOf(state, place);
@@ -57,19 +57,19 @@ export function wrongPlugAlarm(state: FenceHistory, view: ClusterView): string |
   return found === undefined ? null : collateralText(found);
 }
 
-/** The other nodes (`cluster/node`) that a person has to confirm as off before a word on this node counts. */
+/** The other nodes (`cluster/node`) that an operator must confirm as off before this node's confirmation counts. */
 export function nodesToConfirmTogether(state: Pick<State, 'takesDown'>, place: string): readonly string[] {
   return suspicionOf(state, place)?.others ?? [];
 }
 
-/** Whether the node's fences have been under suspicion, and none of them has been seen since to take its own node down. */
+/** Whether the node's fences were suspect, and none has since been verified to power off its own node. */
 export function waitsForRehearsal(state: Pick<State, 'takesDown'>, place: string): boolean {
   return suspicionOf(state, place) !== null;
 }
 
 /**
- * Notes which nodes went down with a fence, and which are back: that ends the alarm, and the fences then wait for a
- * rehearsal. Returns messages for people.
+ * Records which nodes went down with a fence, and which have recovered. A recovery ends the alarm, and the fences then
+ * need a rehearsal. Returns the messages to report.
  */
 export function recordWrongPlugs(kept: WrongPlugState, view: ClusterView): string[] {
   if (view.via === null && view.pair === undefined) return [];
@@ -86,8 +86,8 @@ export function recordWrongPlugs(kept: WrongPlugState, view: ClusterView): strin
 }
 
 /**
- * Ends the alarm once a person has said that all of its nodes are off. If only one is confirmed, the other one may be
- * the dark one.
+ * Ends the alarm once an operator has confirmed all of its nodes as off. A single confirmation is not enough: the node
+ * that lost power may be the other one.
  */
 export function clearAlarmIfConfirmed(kept: WrongPlugState, place: string): void {
   const alarm = suspicionOf(kept, place);
@@ -97,8 +97,8 @@ export function clearAlarmIfConfirmed(kept: WrongPlugState, place: string): void
 }
 
 /**
- * Ends a node's part of the alarm when the node is back. People who meanwhile gave their word about the others may
- * have meant this one.
+ * Removes a recovered node from the alarm. Confirmations for the other nodes are dropped, since the operator may have
+ * mistaken this node for them.
  */
 function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
   const alarm = suspicionOf(kept, place);
@@ -122,9 +122,8 @@ interface Suspicion {
 }
 
 /**
- * Reads the suspicion. It is stored among the fingerprints of fences that were seen to take down a node, where an
- * older version keeps it, too: as the names of the other nodes of the alarm or, once that is over, the node's own
- * name.
+ * Reads the suspicion. It is stored among the fingerprints of verified fences, where an older version preserves it too:
+ * as the names of the alarm's other nodes or, after the alarm has ended, as the node's own name.
  */
 function suspicionOf({ takesDown }: Pick<State, 'takesDown'>, place: string): Suspicion | null {
   const marks = Object.entries(takesDown[place] ?? {}).filter(([key]) => isSuspicionKey(key));
@@ -139,7 +138,7 @@ export function isSuspicionKey(key: string): boolean {
   return key.includes('/');
 }
 
-/** Forgets everything known about a node's fences, and suspects them. */
+/** Discards the verifications of a node's fences, and marks the fences as suspect. */
 function markSuspect({ takesDown }: WrongPlugState, place: string, at: number, all: readonly string[]): void {
   const others = all.filter((key) => key !== place);
   takesDown[place] = Object.fromEntries((others.length === 0 ? [place] : others).map((key) => [key, at]));
@@ -149,8 +148,8 @@ type Node = ClusterView['nodes'][number];
 
 const isOffline = (node: Node): boolean => !node.online;
 /**
- * Whether a node is online but its API is silent. The cluster takes some eight seconds to notice a node's death
- * (PROXMOX.md, “A node dies”), and a start must not be quicker than that.
+ * Whether a node is listed as online but its API does not respond. The cluster takes about eight seconds to detect a
+ * node failure (PROXMOX.md, “A node dies”), and a start must not slip through in that time.
  */
 const isApiUnresponsive = (node: Node): boolean => node.online && node.apiAnswers === false;
 
@@ -159,7 +158,7 @@ function newCollateralLosses(state: FenceHistory, view: ClusterView): string[][]
 }
 
 /**
- * A fenced node, and the nodes that went down within a minute of its fence, without those that are noted already
+ * Each fenced node, followed by the nodes that went down within a minute of its fence and are not recorded yet
  * (`cluster/node`).
  */
 function collateralLosses(
