@@ -1,11 +1,11 @@
-/** The conclusions from an observation: copies, verdicts, proofs, gates, decisions, plans. */
+/** The conclusions from an observation: copies, health, proofs, gates (preconditions), decisions, plans. */
 import * as z from 'zod';
 import type { GateName } from './gate-rules.ts';
 import { GuestKind } from './cluster/guest-kind.ts';
 import type { INTERNAL } from './internal.ts';
 import { SurvivingNode } from './cluster/two-node.ts';
 
-/** A copy of a container in a cluster. */
+/** A copy of a guest in a cluster. */
 export const Copy = z.object({
   cluster: z.string(),
   node: z.string(),
@@ -13,12 +13,12 @@ export const Copy = z.object({
   epoch: z.number().int(),
   type: GuestKind.optional(),
   phase: z.enum(['original', 'restored', 'live']),
-  /** When the copy came into being; 0 for the original. */
+  /** When the copy was created; 0 for the original. */
   since: z.number(),
   operation: z.string().nullable(),
   /**
-   * This copy took over again from copies that were given up. `was`: what it ran as before; backups of that time are
-   * its own.
+   * This copy became current again after later copies were abandoned. `was`: its previous epoch. Backups from that
+   * period belong to it.
    */
   was: z.object({ epoch: z.number().int(), since: z.number() }).optional(),
   /**
@@ -26,8 +26,8 @@ export const Copy = z.object({
    */
   source: z.string().optional(),
   /**
-   * The copy was given up before its start, and waits until the container answers again. Only a failover that takes
-   * it over starts it.
+   * The copy was abandoned before its start, and is kept until the guest passes its checks again. Only a failover that
+   * reuses it starts it.
    */
   kept: z.literal(true).optional(),
 });
@@ -59,16 +59,16 @@ export interface Proof {
   readonly raise: readonly string[];
 }
 
-/** A condition of a decision. `flip` is the smallest change that would turn it. */
+/** A precondition of a decision. `flip` is the smallest change that would reverse its result. */
 const StoredGate = z.object({
   /** Not the union of names: a plan of another version may have other gates. */
   gate: z.string(),
   ok: z.boolean(),
   evidence: z.string(),
   flip: z.string().nullable(),
-  /** How sure it is that a copy is off, for gates that ask that. */
+  /** The proof level that a copy is off, for gates that check this. */
   level: z.number().int().optional(),
-  /** The gate passes by itself after a while. */
+  /** The gate will pass after a while without intervention. */
   waits: z.literal(true).optional(),
   /** The gate passes once an operator confirms that this node (`cluster/node`) is powered off. */
   confirms: z.string().optional(),
@@ -85,11 +85,11 @@ export interface Gate extends z.infer<typeof StoredGate> {
   };
 }
 
-/** The room that a copy takes on its target, and the storage that its backup is read from. */
+/** The resources that a copy needs on its target, and the storage that its backup is read from. */
 export const ResourceDemand = z.object({
   /** Bytes; null: not known. */
   memory: z.number().nullable(),
-  /** Bytes that the container used when it was last seen to run; null or undefined: not known. */
+  /** Bytes that the guest used when it was last seen running; null or undefined: not known. */
   memoryUsed: z.number().nullish(),
   /** Bytes by storage of the target: the size that its disks may grow to. */
   disks: z.record(z.string(), z.number()),
@@ -106,8 +106,7 @@ export const ResourceDemand = z.object({
 export type ResourceDemand = z.infer<typeof ResourceDemand>;
 
 /**
- * A container that comes home gets its own vmid again, if that is free or belongs to a retired copy that holds
- * nothing of its own.
+ * A guest that fails back regains its original vmid, if that is free or belongs to a retired copy without unique data.
  */
 export const OwnVmid = z.object({
   /** The retired copy that is replaced; null: the vmid is free. */
@@ -125,21 +124,21 @@ export const FailoverAction = z.object({
   alternatives: z.array(z.object({ cluster: z.string(), node: z.string() })),
   vmid: z.number().int(),
   epoch: z.number().int(),
-  /** null: a fresh backup of the living source is made first and used. */
+  /** Null: a fresh backup of the online source is created first and used. */
   volid: z.string().nullable(),
   backupAt: z.number().nullable(),
-  /** The source's node answers, so the source can be stopped and backed up. Else its node is dead. */
+  /** The source's node responds, so the source can be stopped and backed up. False: the node has failed. */
   sourceAlive: z.boolean(),
-  /** Nodes (`cluster/node`) that will be powered off first; empty: the proof is there already. */
+  /** Nodes (`cluster/node`) that will be powered off first; empty: the proof already exists. */
   fence: z.array(z.string()),
-  /** `node` has no quorum without `other`, and gets it when the votes that it expects are lowered. */
+  /** `node` has no quorum without `other`, and regains it when its expected votes are lowered. */
   lowerVotes: SurvivingNode.optional(),
   /** How the original is kept from starting again. */
   retire: z.enum([
     'onboot-off',
     'ha-guard',
     'risk-accepted',
-    // Only in journals of an earlier version: the guard on 9.x, which did not count yet.
+    // Only in journals of an earlier version, which set the autostart block on 9.x but did not rely on it.
     'risk-and-guard',
     'onboot-known-off',
     'config-moved',
@@ -147,23 +146,20 @@ export const FailoverAction = z.object({
   ]),
   /** A planned move of a stopped container: restored, not started. Who stopped it decides whether it may be started later. */
   stopped: z.enum(['by-hand', 'by-itself']).optional(),
-  /** The view is outdated and lacks `from`. It takes this older copy for the current one, so that is stopped first. */
+  /** The view is outdated and lacks `from`. It shows this older copy as current, so that copy is stopped first. */
   stopsOlder: Copy.optional(),
-  /** `vmid` is the container's own. */
+  /** `vmid` is the guest's original vmid. */
   ownVmid: OwnVmid.optional(),
-  /**
-   * This standby on the target is started instead of restoring `volid`, from which it was made; absent: there is no
-   * standby.
-   */
+  /** This standby on the target, restored from `volid`, is started instead of a new restore; absent: no standby. */
   standby: z.object({ vmid: z.number().int(), node: z.string(), volid: z.string() }).optional(),
   /**
-   * A copy with that vmid, kept by an earlier failover: it is started if it holds `volid`, else it makes room.
-   * Absent: there is none.
+   * A copy with that vmid, kept by an earlier failover. It is started if it was restored from `volid`, and replaced
+   * otherwise. Absent: there is none.
    */
   kept: Copy.optional(),
-  /** Reserved while the failover is under way. Journals of an earlier version lack it. */
+  /** Reserved while the failover is running. Journals of an earlier version lack it. */
   takes: ResourceDemand.optional(),
-  /** A person asked for several failovers at once, so this one waits for its turn as automatic ones do. */
+  /** An operator requested several failovers at once, so this one is queued as automatic ones are. */
   inTurn: z.literal(true).optional(),
 });
 export type FailoverAction = z.infer<typeof FailoverAction>;
@@ -189,17 +185,17 @@ export interface Decision extends StoredDecision {
 }
 
 /**
- * A person's request for a failover. It stands in for the verdict, the counts and the automatic gates, never for the
- * other gates.
+ * An operator's request for a failover. It overrides the guest's health, the failure counts and the gates for automatic
+ * actions, but never the other gates.
  */
 export const FailoverRequest = z.object({
   container: z.string(),
   mode: z.enum(['by-hand', 'planned']),
   to: z.object({ cluster: z.string(), node: z.string() }).optional(),
   backup: z.object({ volid: z.string(), acceptAgeMs: z.number() }).optional(),
-  /** The container comes home and can have its own vmid there. This is looked up right before the decision. */
+  /** The guest fails back and can regain its original vmid. This is looked up right before the decision. */
   ownVmid: OwnVmid.optional(),
-  /** The person who asks knows that everything is paused. */
+  /** The operator knows that ProxWarden is paused. */
   despitePause: z.boolean().optional(),
 });
 export type FailoverRequest = z.infer<typeof FailoverRequest>;
@@ -213,11 +209,11 @@ export const Plan = z.object({
   inventory: z.string(),
   decisions: z.array(StoredDecision),
   /**
-   * The request that the plan was made for; undefined: the plan has the actions that are due by themselves. An older
-   * version takes every plan for one of those, and so finds this one stale.
+   * The request that the plan was created for; undefined: the plan contains the automatic actions that are due. An
+   * older version treats every plan as automatic, and so rejects this one as stale.
    */
   request: FailoverRequest.optional(),
-  /** The requests of a plan for several containers. */
+  /** The requests of a plan for several guests. */
   requests: z.array(FailoverRequest).optional(),
 });
 export type Plan = z.infer<typeof Plan>;

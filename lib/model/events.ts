@@ -1,4 +1,7 @@
-/** Everything that is told while a command runs. A new kind without a formatter does not compile (progress/format.ts). */
+/**
+ * Everything that is reported while a command runs. A new kind without a formatter does not compile
+ * (progress/format.ts).
+ */
 import type { Decision, Verdict } from './decision.ts';
 import type { Operation } from './operation.ts';
 
@@ -8,7 +11,7 @@ export type Event =
       readonly level: 'debug' | 'info' | 'warn';
       readonly container: string | null;
       readonly text: string;
-      /** The title of a message, for events that are told beyond the screen, too. */
+      /** The title of the notification, for events that are also sent as one. */
       readonly title?: string;
       /** With a title: the message is an alert that requires action. */
       readonly urgent?: true;
@@ -25,22 +28,20 @@ export type Event =
       readonly container: string;
       readonly from: Verdict['kind'] | null;
       readonly to: Verdict;
-      /** Another event of the same run says the same, so this one is not sent to people. */
+      /** Another event of the same run reports the same, so no notification is sent for this one. */
       readonly repeats?: boolean;
     }
   | {
-      /**
-       * The container has failed often enough to count as down, or has been well long enough to count as up again.
-       */
+      /** The guest has failed often enough to count as down, or has been healthy long enough to count as up again. */
       readonly kind: 'availability';
       readonly container: string;
       readonly down: boolean;
       readonly reason: string;
       /** When the outage began, epoch ms; null: not known. */
       readonly since: number | null;
-      /** How long the outage lasted that has ended; null: not known. */
+      /** The duration of the outage that has ended; null: not known. */
       readonly lastedMs: number | null;
-      /** The service has been up since a failover, whose end people have been told. */
+      /** The service has been up since a failover whose end was already reported. */
       readonly failedOver?: boolean;
     }
   | {
@@ -57,7 +58,7 @@ export type Event =
       readonly steps: readonly string[];
       /** When the service began to fail, epoch ms; null: it has not. */
       readonly since?: number | null;
-      /** A person typed the command and sees the event on the screen. */
+      /** An operator ran the command and sees the event on the screen. */
       readonly byHand?: boolean;
     }
   | {
@@ -80,7 +81,7 @@ export type Event =
       readonly step: string;
       readonly percent: number | null;
       readonly remainingMs: number | null;
-      /** The progress is estimated by the time that earlier runs took, since the task itself reports none. */
+      /** The progress is estimated from the duration of earlier runs, since the task itself reports none. */
       readonly estimated: boolean;
       readonly text: string;
     }
@@ -107,17 +108,18 @@ export type Event =
       readonly container: string;
       readonly status: Operation['status'];
       readonly text: string;
-      /** The next step for a person. */
+      /** The next step for the operator. */
       readonly next?: string | undefined;
       /** As for the start of the operation. */
       readonly since?: number | null;
-      /** For a finished failover: how long the service was away, and how much data is lost. */
+      /** For a finished failover: the downtime and the data loss. */
       readonly outageMs?: number | null;
       readonly lostMs?: number | null;
     }
   | {
       /**
-       * A failover has brought the service back. The operation may end much later, since the copy is backed up first.
+       * The service has recovered through a failover. The operation may end much later, since the copy is backed up
+       * first.
        */
       readonly kind: 'answers';
       readonly operation: string;
@@ -135,7 +137,7 @@ export type Event =
       readonly text: string;
     };
 
-/** Kinds that are kept in state/events.ndjson: transitions, never single probes. */
+/** Kinds that are kept in state/events.ndjson: transitions, never single check results. */
 export function isTransition(event: Event): boolean {
   switch (event.kind) {
     case 'verdict':

@@ -1,15 +1,15 @@
-/** An operation as its journal has it, and as people are told of it. */
+/** An operation as it is journaled and reported. */
 import * as z from 'zod';
 import { FailoverAction, Copy } from './decision.ts';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 import { DrillResult } from './copies/drill.ts';
 import { Rehearsal } from './rehearsal.ts';
 
-/** Who executes an operation. A dead owner's operation is resumed by the next run. */
+/** The process that executes an operation. If it has exited, the next run resumes the operation. */
 export const Lease = z.object({
   host: z.string(),
   pid: z.number().int(),
-  /** Start time of the process (clock ticks since boot, from /proc), so that a reused pid isn't taken for it. */
+  /** Start time of the process (clock ticks since boot, from /proc), to detect a reused pid. */
   started: z.string().nullable(),
   heartbeatAt: z.number(),
 });
@@ -24,20 +24,16 @@ export const TaskRecord = z.object({
   guest: GuestKind.optional(),
   requestedAt: z.number(),
   /**
-   * UPIDs of tasks of that vmid and type from before the request. They tell our task from the others, whatever the
-   * clocks say.
+   * UPIDs of earlier tasks with that vmid and type. They distinguish our task from others without relying on clocks.
    */
   before: z.array(z.string()),
   upid: z.string().nullable(),
   exitstatus: z.string().nullable(),
   /** A restore was seen running. One that loses its vmid to another host's restore fails at once. */
   ran: z.literal(true).optional(),
-  /** The task's user, if it isn't the token's own: `root@pam`, for a task that was asked for over a shell. */
+  /** The task's user, if it isn't the token's own: `root@pam` for a task that was started through a shell. */
   owner: z.string().optional(),
-  /**
-   * When the task was seen to have ended, the storage of its archive, and the archive's size. Estimates are made of
-   * these.
-   */
+  /** When the task was seen to have ended, the storage of its archive, and the archive's size. Used for estimates. */
   endedAt: z.number().optional(),
   storage: z.string().optional(),
   bytes: z.number().optional(),
@@ -65,7 +61,7 @@ export const StepRecord = z.object({
 });
 export type StepRecord = z.infer<typeof StepRecord>;
 
-/** Why something is being taken back. `cause` decides what comes next, also after a cut. */
+/** The reason for a rollback. `cause` decides what comes next, even after an interruption. */
 export const RollbackCause = z.object({
   cause: z.string(),
   kind: z.enum(['cancelled', 'blocked', 'failed', 'answers', 'person']),
@@ -73,10 +69,7 @@ export const RollbackCause = z.object({
 export type RollbackCause = z.infer<typeof RollbackCause>;
 
 export const Operation = z.object({
-  /**
-   * 2: an operation on a virtual machine. Versions without virtual machines leave its journal alone, since they don't
-   * know the format.
-   */
+  /** 2: an operation on a VM. Versions without VM support don't know this format, and so ignore the journal. */
   version: z.union([z.literal(1), z.literal(2)]),
   id: z.string(),
   kind: z.enum([
@@ -96,8 +89,8 @@ export const Operation = z.object({
   createdAt: z.number(),
   endedAt: z.number().nullable(),
   /**
-   * running: to be resumed when its owner is dead. cancelled: undone, and the original was left or put back. failed:
-   * some of it could not be undone. error: a person has to decide.
+   * `running`: resumed if its owner has exited. `cancelled`: rolled back, with the original untouched or reinstated.
+   * `failed`: not fully rolled back. `error`: an operator has to decide.
    */
   status: z.enum(['running', 'done', 'cancelled', 'failed', 'error']),
   reason: z.string(),
@@ -107,7 +100,7 @@ export const Operation = z.object({
   action: FailoverAction.nullable(),
   lease: Lease,
   /**
-   * How often the operation was given to a process of its own since its last progress, and how many steps were done
+   * How often the operation was handed to a detached process since its last progress, and how many steps were done
    * then.
    */
   handedOver: z.object({ times: z.number().int(), done: z.number().int() }).optional(),
@@ -122,37 +115,31 @@ export const Operation = z.object({
     /** Bytes of the backup's archive. */
     backupSize: z.number().nullable(),
     /**
-     * The backup that was made of the stopped source. `whole`: the same backup, once it is known to hold all of the
-     * source.
+     * `ownBackup`: the backup of the stopped source. `whole`: the same backup, once it is known to contain all of its
+     * data.
      */
     ownBackup: z.string().optional(),
     whole: z.string().optional(),
-    /** A backup in which restores have broken off, and their tasks; absent: there is none. */
+    /** A backup whose restores have aborted, and their tasks; absent: there is none. */
     unreadable: z.object({ volid: z.string(), upids: z.array(z.string()) }).optional(),
-    /** We have set `protected` on that volid and have to lift it. */
+    /** ProxWarden has set `protected` on that volid and has to clear it. */
     weProtected: z.boolean(),
-    /** The original's onboot before we touched it. */
+    /** The original's onboot before ProxWarden changed it. */
     onboot: z.boolean().nullable(),
     weStopped: z.boolean(),
     guard: z.object({ sid: z.string(), group: z.string() }).nullable(),
-    /**
-     * We have asked to move the original's config aside, from and to these paths below /etc/pve; null: it is where it
-     * was.
-     */
+    /** A move of the original's config was requested, between these paths below /etc/pve; null: it was not moved. */
     moved: z
       .object({ from: z.string(), to: z.string(), sha1: z.string(), askedAt: z.number() })
       .nullable()
       .default(null),
     /** The kind of guest that the operation is about. */
     type: GuestKind.optional(),
-    /** The vmid of the copy that is being made; null: as the action says. */
+    /** The vmid of the copy that is being created; null: the action's vmid. */
     vmid: z.number().int().nullable().default(null),
-    /**
-     * The operation has its place among the restores that run at the same time (journals of an earlier version: from
-     * their beginning).
-     */
+    /** The operation has one of the slots for concurrent restores. Journals of an earlier version always have one. */
     turn: z.boolean().default(true),
-    /** The copy exists (its restore has ended well). */
+    /** The copy exists (its restore has succeeded). */
     restored: z.boolean(),
     /** The latest time at which a standby became the copy; absent: none has. */
     takenAt: z.number().optional(),
@@ -161,45 +148,40 @@ export const Operation = z.object({
     /** The standby could not be used, so the backup is restored. */
     standbyGone: z.literal(true).optional(),
     startAsked: z.boolean(),
-    /** vmids of earlier attempts whose copies are kept: stopped after they did not answer, or on a node that is silent. */
+    /**
+     * vmids of earlier attempts whose copies remain: stopped after failing their checks, or on an unresponsive node.
+     */
     started: z.array(z.number().int()),
-    /** The copy whose start was asked for last: where the container lives when it has been verified. */
+    /** The copy whose start was requested last. Once verified, it is the guest's current copy. */
     live: z
       .object({
         vmid: z.number().int(),
         epoch: z.number().int(),
         /**
-         * From when on backups of the copy are its own, as its lineage line says; journals of an earlier version lack
-         * it.
+         * Backups from this time on belong to the copy, as in its lineage line. Journals of an earlier version lack it.
          */
         since: z.number().optional(),
       })
       .nullable(),
-    /**
-     * For a failover that was undone after copies had been started: the original, with an epoch above theirs. Null:
-     * not so.
-     */
+    /** If a failover was rolled back after copies had been started: the original, with an epoch above theirs. */
     back: Copy.nullable().default(null),
-    /** The incarnation that is started or restarted in place. */
+    /** The copy that is started or restarted in place. */
     inPlace: Copy.nullable(),
-    /** Why the operation is being undone; null: it goes forward. */
+    /** Why the operation is being rolled back; null: it is not. */
     undoing: RollbackCause.nullable(),
-    /** Why the present attempt has failed, while its copy is being cleared away; null: it hasn't failed. */
+    /** Why the current attempt has failed, while its copy is being cleaned up; null: it hasn't failed. */
     failed: RollbackCause.nullable().default(null),
-    /**
-     * How long the operation should take, by earlier ones, and whether the service answers by then; absent: nobody
-     * knows.
-     */
+    /** The duration expected from earlier operations, and whether the service responds by then; absent: unknown. */
     expected: z.object({ ms: z.number(), answers: z.boolean() }).optional(),
     detectedAt: z.number().nullable(),
     verifiedAt: z.number().nullable(),
     tried: z.array(z.string()),
     /**
-     * How long (ms) the operation has only waited until it could go on or be undone, and when that was last noted;
-     * absent: it has not waited.
+     * How long (ms) the operation has waited to continue or roll back, and when that was last recorded; absent: it has
+     * not waited.
      */
     waited: z.object({ ms: z.number(), at: z.number() }).optional(),
-    /** For a new standby: the older ones that are deleted once the new one is whole. */
+    /** For a new standby: the older ones that are deleted once the new one is complete. */
     old: z
       .array(
         z.object({
@@ -211,22 +193,24 @@ export const Operation = z.object({
         }),
       )
       .optional(),
-    /** For a test of a standby: the operation that made the standby, which stays. */
+    /** For a test of a standby: the operation that created the standby. The standby is kept. */
     standbyOf: z.string().optional(),
-    /** For a test of a virtual machine: the copy may have been asked in its own network, which has to be removed from the node. */
+    /**
+     * For a test of a VM: the copy may have been checked in an isolated network, which has to be removed from the node.
+     */
     apart: z.literal(true).optional(),
     /**
-     * The remains of a test, a standby or a rehearsal can't be cleared up yet, and each run tries again. Nobody has
-     * to wait for that.
+     * The leftovers of a drill, a standby or a rehearsal can't be cleaned up yet. Each run retries, and nothing waits
+     * for it.
      */
     left: z.literal(true).optional(),
-    /** A sentence about the remains of a copy that only a person can delete. They stand in nobody's way. */
+    /** Describes the leftovers of a copy that only an operator can delete. They block nothing. */
     remains: z.string().optional(),
     /** The vmid of the deleted copy whose disks `remains` names. */
     disksLeftBy: z.number().int().optional(),
-    /** The result of a drill, known before its copy is deleted; absent: this is no drill, or it was called off. */
+    /** The result of a drill, known before its copy is deleted; absent: this is not a drill, or it was cancelled. */
     drill: DrillResult.optional(),
-    /** For a rehearsal: everything that has to be put back. */
+    /** For a rehearsal: everything that has to be reverted. */
     rehearsal: Rehearsal.optional(),
   }),
 });
@@ -241,13 +225,12 @@ export const EventRecord = z.object({
   container: z.string().nullable(),
   text: z.string(),
   /**
-   * For an outage that is told, or its end: when the outage began. Absent: the event is about something else, or of
-   * an earlier version.
+   * For the reported start or end of an outage: when it began. Absent: another kind of event, or an earlier version.
    */
   since: z.number().optional(),
   /** For the start of an outage: why the guest is down. Read it through `outageCause`. */
   cause: z.string().optional(),
-  /** For the end of an outage: when the service first answered, which was some runs before people were told. */
+  /** For the end of an outage: when the service first responded, which was some runs before the notification. */
   until: z.number().optional(),
 });
 export type EventRecord = z.infer<typeof EventRecord>;

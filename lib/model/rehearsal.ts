@@ -1,4 +1,4 @@
-/** A rehearsal of a node's death. Its journal keeps this, so that any later run can put everything back. */
+/** A rehearsal of a node failure. It is stored in the journal, so that any later run can revert everything. */
 import * as z from 'zod';
 import { guestLabel, GuestKind } from './cluster/guest-kind.ts';
 
@@ -8,7 +8,7 @@ export const Rehearsal = z.object({
   node: z.string(),
   /** When the power was about to be cut, epoch ms; null: not yet. */
   cutAt: z.number().nullable(),
-  /** Until when (epoch ms) the rehearsal waits for the node, and its containers are in maintenance. */
+  /** Until when (epoch ms) the rehearsal waits for the node, and its guests are in maintenance. */
   until: z.number(),
   /** Everything that ran in the cluster. */
   guests: z.array(
@@ -17,13 +17,13 @@ export const Rehearsal = z.object({
       vmid: z.number().int(),
       node: z.string(),
       name: z.string(),
-      /** The container's name, if it is in the inventory with `mode: protect`; null: it is not. */
+      /** The guest's name, if it is in the inventory with `mode: protect`; null: it is not. */
       container: z.string().nullable(),
     }),
   ),
   /** Nodes whose guests the rehearsal may have stopped. */
   down: z.array(z.string()),
-  /** Containers that are in maintenance for the rehearsal. */
+  /** Guests that are in maintenance for the rehearsal. */
   held: z.array(z.string()),
   /** The vmids that the rehearsal's own container and its copies may take. */
   vmids: z.array(z.number().int()),
@@ -31,7 +31,7 @@ export const Rehearsal = z.object({
 export type Rehearsal = z.infer<typeof Rehearsal>;
 export type RunningGuest = Rehearsal['guests'][number];
 
-/** The name of the rehearsal's own container; the names of an inventory have no capitals. */
+/** The name of the rehearsal's own container. It can't collide, because inventory names have no capitals. */
 export const REHEARSAL_GUEST_NAME = 'Rehearsal';
 
 /** `CT 101 (web)`. */

@@ -5,15 +5,15 @@ import type { ProbeSpec } from './inventory/probe.ts';
 import type { ShellConfig, Tls } from './inventory/inventory.ts';
 import type { Lease } from './operation.ts';
 
-/** How many probes of a kind run at the same time: tcp, http and dns are `sockets`. */
+/** How many checks of each kind run concurrently: tcp, http and dns are `sockets`. */
 export interface ProbeConcurrency {
-  /** Counts only young probes; one that hangs frees its slot. */
+  /** Counts only recently started checks; one that hangs frees its slot. */
   readonly sockets: number;
   readonly pings: number;
   readonly execs: number;
 }
 
-/** Everything outside the program that the commands touch, so that scenarios can put the lab in its place. */
+/** Everything outside the program that the commands touch, so that scenarios can replace it with the lab. */
 export interface Runtime {
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -24,31 +24,31 @@ export interface Runtime {
   /** A dispatcher for plain HTTP(S) calls that are not to a PVE API (smart plugs). */
   httpDispatcher(): Promise<Dispatcher>;
   /**
-   * The certificate that an HTTPS endpoint shows; nothing is sent to it. `ca`: PEM text of the authority that is asked about
-   * it; default: the roots that Node comes with. Rejects with FailedError when none is shown within five seconds.
+   * The certificate that an HTTPS endpoint presents; no request is sent. `ca`: PEM text of the CA to verify it against;
+   * default: Node's bundled root CAs. Rejects with FailedError if none is presented within five seconds.
    */
   certificate(
     endpoint: string,
     options: { ca?: string | undefined; signal?: AbortSignal | undefined },
   ): Promise<PeerCertificateInfo>;
-  /** Runs one probe, all its attempts included; never rejects except when `signal` aborts. */
+  /** Runs one check with all its attempts; never rejects except when `signal` aborts. */
   probe(spec: ProbeSpec, signal?: AbortSignal): Promise<ProbeResult>;
-  /** How many probes of a kind this machine can run at once, if that differs from the usual (probe-pool.ts). */
+  /** How many checks of each kind this host can run at once, if that differs from the defaults (probe-pool.ts). */
   slots?(): Promise<Partial<ProbeConcurrency>>;
   /** Runs a hook: an executable with an argument array, no shell. */
   exec(request: ExecRequest): Promise<ExecResult>;
-  /** Hands a mail to its server; rejects when the server has not taken it within `limitMs`. */
+  /** Sends a mail; rejects if the server has not accepted it within `limitMs`. */
   mail(request: MailRequest, limitMs: number, signal?: AbortSignal): Promise<void>;
   /**
-   * Starts this very program with these words in a process that outlives the present one, and with these variables beside
-   * the present ones. Rejects when it could not be started.
+   * Starts this program in a detached process, with these arguments and these additional environment variables. Rejects
+   * if it could not be started.
    */
   detach(words: readonly string[], variables: Readonly<Record<string, string>>): Promise<void>;
-  /** Gives an order to a root shell on a node; never rejects except when `signal` aborts. */
+  /** Runs a command in a root shell on a node; never rejects except when `signal` aborts. */
   shell(request: ShellRequest): Promise<ShellResult>;
   /**
-   * The machine's own addresses, the MAC addresses of its network cards (upper case), and how long it has run.
-   * Absent: the runner is certainly on no node.
+   * This host's addresses, the MAC addresses of its NICs (upper case), and its uptime. Absent: the ProxWarden host is
+   * certainly not on a node.
    */
   machine?(): Promise<{
     readonly addresses: readonly string[];
@@ -57,7 +57,7 @@ export interface Runtime {
   }>;
   /** How this machine reaches a host. Sends nothing but a name lookup, and never rejects. Absent: not known. */
   route?(host: string): Promise<HostRoute>;
-  /** The process that our leases of operations name. Default: this process; scenarios run several runners in one. */
+  /** The process named in operation leases. Default: this process; scenarios simulate several hosts in one process. */
   readonly runner?: {
     readonly self?: Omit<Lease, 'heartbeatAt'>;
     readonly liveness?: (owner: Lease) => 'alive' | 'dead' | 'unknown' | 'offline';
@@ -82,9 +82,9 @@ export interface PeerCertificateInfo {
   readonly issuer: string;
   /** The date as the certificate has it: `Nov 23 02:11:40 2028 GMT`. */
   readonly validTo: string;
-  /** Why the authority doesn't vouch for the certificate under this endpoint's name; null: it does. */
+  /** Why the certificate is not trusted for this endpoint's name; null: it is trusted. */
   readonly distrusted: string | null;
-  /** The DNS names for which the authority vouches for the certificate; absent or empty: none. */
+  /** The DNS names for which the certificate is trusted; absent or empty: none. */
   readonly vouchedNames?: readonly string[];
 }
 
@@ -94,7 +94,7 @@ export interface MailRequest {
     readonly port: number;
     readonly tls: boolean;
     readonly plaintext: boolean;
-    /** How the server's certificate is checked; undefined: by the system's roots. */
+    /** How the server's certificate is verified; undefined: against the system's root CAs. */
     readonly certificate?: Tls | undefined;
   };
   readonly login: { readonly user: string; readonly password: string } | null;
@@ -105,7 +105,7 @@ export interface MailRequest {
   readonly urgent: boolean;
 }
 
-/** `send`: base64; empty: only a connection is wanted. `name`: the name to ask TLS for; empty: none. */
+/** `send`: base64; empty: only connect. `name`: the TLS server name; empty: none. */
 export type InGuestProbe =
   | {
       readonly how: 'tcp' | 'tls' | 'udp';
@@ -118,15 +118,15 @@ export type InGuestProbe =
   /** A plugin that is installed on the node, too. */
   | { readonly how: 'exec'; readonly path: string; readonly args: readonly string[] };
 
-/** An order for a root shell on a node. Paths without a leading slash are below /etc/pve. */
+/** A command for a root shell on a node. Paths without a leading slash are below /etc/pve. */
 export type ShellCommand =
-  /** A `pct` command that may take long. `args`: the words after `pct`; `paths` must exist on the node. */
+  /** A `pct` command that may take long. `args`: the arguments of `pct`; `paths` must exist on the node. */
   | { readonly kind: 'pct'; readonly args: readonly string[]; readonly paths: readonly string[] }
   /** Prints the SHA-1 of a config, then the config. */
   | { readonly kind: 'read-config'; readonly path: string }
   /**
-   * Moves a config inside the cluster's file system, if the node has quorum, nothing is at `to`, and the file still
-   * has this SHA-1. When the order is repeated after the move, the shell says that it is done.
+   * Moves a config inside the cluster file system, if the node has quorum, nothing is at `to`, and the file still has
+   * this SHA-1. Repeating the command after the move reports success.
    */
   | { readonly kind: 'move-config'; readonly from: string; readonly to: string; readonly sha1: string }
   /**
@@ -145,33 +145,35 @@ export type ShellCommand =
    * no entry for any guest on this node.
    */
   | { readonly kind: 'disarm' }
-  /** Stops a task of root, which a token may not. */
+  /** Stops a task of root, which a token may not do. */
   | { readonly kind: 'stop-task'; readonly upid: string }
   /** Removes the lock of a backup or of its snapshot, unless a backup or a task of that guest runs on the node. */
   | { readonly kind: 'unlock'; readonly vmid: number }
-  /** Deletes the remains of a cut restore: a config with nothing but its lock, and the disks with that vmid. */
+  /** Deletes the leftovers of an interrupted restore: a config with only its lock, and the disks with that vmid. */
   | { readonly kind: 'discard-restore'; readonly vmid: number }
-  /** Ends at once a container that runs on this node while its config is on another. */
+  /** Immediately stops a container that runs on this node while its config is on another. */
   | { readonly kind: 'stop-orphan'; readonly vmid: number }
-  /** Takes a guest out of the test pool, if it is in it. */
+  /** Removes a guest from the drill pool, if it is a member. */
   | { readonly kind: 'leave-pool'; readonly vmid: number }
-  /** Prints the guests that start with the node, by its own configs, one a line: `CT 101 (web)`. */
+  /** Prints the guests that start with the node according to its own configs, one per line: `CT 101 (web)`. */
   | { readonly kind: 'list-onboot' }
   /**
-   * Prints when the node was started (`booted`, seconds since 1970 by its own clock), for how many seconds it has run
-   * (`up`), and who votes beside the nodes (`votes`: `nodes`, `two-node`, `device`).
+   * Prints the node's boot time (`booted`, epoch seconds by its own clock), its uptime in seconds (`up`), and where the
+   * votes come from (`votes`: `nodes`, `two-node`, `device`).
    */
   | { readonly kind: 'ask-boot' }
   /**
-   * Runs `pvecm expected 1`, unless the node was started at another time than `bootedAt` (epoch ms, by its own
-   * clock), or others than the nodes vote.
+   * Runs `pvecm expected 1`, unless the node's boot time differs from `bootedAt` (epoch ms, by its own clock), or there
+   * are votes other than the nodes'.
    */
   | { readonly kind: 'lower-votes'; readonly bootedAt: number }
-  /** Asks a test copy (`drill`) from inside its network, and prints `open` or `closed WHY`, then the answer in base64. */
+  /**
+   * Checks a test copy (`drill`) from inside its network. Prints `open` or `closed WHY`, then the response in base64.
+   */
   | { readonly kind: 'ask-copy'; readonly vmid: number; readonly ask: InGuestProbe }
   /**
-   * Does the same for a virtual machine that can't be asked in any other way: takes its network cards off their bridges, into
-   * their own network, and asks at the copy's real address. `addresses`: the IP addresses that the copy may have.
+   * The same for a VM that can't be checked in any other way: moves its NICs from their bridges into an isolated
+   * network, and checks the copy's real address. `addresses`: the IP addresses that the copy may have.
    */
   | {
       readonly kind: 'ask-vm';
@@ -181,14 +183,14 @@ export type ShellCommand =
     }
   /** Removes that network once the virtual machine is stopped. */
   | { readonly kind: 'forget-vm'; readonly vmid: number }
-  /** Powers the node off, in order, right after it has answered. */
+  /** Shuts the node down cleanly, right after it has responded. */
   | { readonly kind: 'power-off' }
   /** Installs or removes the boot hold (cluster/boot-hold.ts). */
   | { readonly kind: 'install-hold' }
   | { readonly kind: 'remove-hold' }
   /**
-   * Changes nothing: finds out whether a root shell can be had at all. Prints `two_node: 1` where corosync is
-   * configured so, `DEAF`, and `HOLD_INSTALLED`.
+   * Read-only: tests whether a root shell is available. Where they apply, prints `two_node: 1` (from corosync's
+   * configuration), `QDEVICE_STOPPED_MARKER` and `HOLD_INSTALLED`.
    */
   | { readonly kind: 'greet' };
 
@@ -202,8 +204,8 @@ export interface ShellRequest {
 }
 
 /**
- * `begun`: the order goes on by itself, whatever becomes of us. `ended`: it was over at once, with this output.
- * `not-sent`: it is certain that nothing was done. `unknown`: something may have been done.
+ * `begun`: the command continues even if ProxWarden exits. `ended`: it finished at once, with this output. `not-sent`:
+ * it is certain that nothing was done. `unknown`: something may have been done.
  */
 export type ShellResult =
   | { readonly kind: 'begun' }

@@ -5,7 +5,7 @@ export const BACKUP_SNAPSHOT = 'vzdump';
 
 export interface Snapshot {
   readonly name: string;
-  /** It is being created or removed, or that was interrupted. */
+  /** The snapshot is being created or removed, or that action was interrupted. */
   readonly isUnfinished: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** The view of a cluster of which no quorate endpoint answers: it is empty. */
+/** The empty view, used when no quorate endpoint of the cluster responds. */
 import type { ClusterView } from './observation.ts';
 
 export const EMPTY_VIEW = {

@@ -1,6 +1,6 @@
 /**
- * The parts of a guest's config that can make a restore fail, as plain data: from a backup (the config inside it), or
- * from the guest as it is. Sizes are bytes.
+ * The parts of a guest's config that can make a restore fail, as plain data. They come from the config inside a backup,
+ * or from the guest itself. Sizes are bytes.
  */
 import * as z from 'zod';
 
@@ -8,7 +8,7 @@ import * as z from 'zod';
 export const Mount = z.object({
   /** `rootfs`, `mp0`, `scsi0`, … */
   key: z.string(),
-  /** `volume`: PVE's own; `bind` and `device`: a path of the node, which no backup holds. */
+  /** `volume`: managed by PVE. `bind` and `device`: a path on the node, which no backup contains. */
   kind: z.enum(['volume', 'bind', 'device']),
   /** `local:101/vm-101-disk-0.raw`, or the node's path. */
   source: z.string(),
@@ -16,7 +16,10 @@ export const Mount = z.object({
   path: z.string(),
   /** Null: the config names no size. */
   bytes: z.number().nullable(),
-  /** Whether it is a volume that vzdump saves: the root disk always, a mount point with `backup=1`, a disk without `backup=0`. */
+  /**
+   * Whether vzdump backs up this volume: always the root disk, a mount point with `backup=1`, a disk without
+   * `backup=0`.
+   */
   backup: z.boolean(),
   /** A disk that is passed through to a VM and lacks `backup=0`: vzdump copies all of it, and a restore creates a volume. */
   dumped: z.literal(true).optional(),
@@ -31,7 +34,7 @@ export const Net = z.object({
   bridge: z.string().nullable(),
   /** VLAN tag; null: none. */
   tag: z.number().int().nullable(),
-  /** VLANs that are let through, as written (`2;4;10`); null: none. */
+  /** Allowed VLANs, as written (`2;4;10`); null: none. */
   trunks: z.string().nullable(),
 });
 export type Net = z.infer<typeof Net>;
@@ -40,13 +43,13 @@ export type Net = z.infer<typeof Net>;
 const VmConfig = z.object({
   /** Options for QEMU's own command line, as written; null: none. */
   args: z.string().nullable(),
-  /** `pc-q35-9.2+pve1`; null: the newest that its node knows. */
+  /** `pc-q35-9.2+pve1`; null: the newest that the node supports. */
   machine: z.string().nullable(),
-  /** `host`, `x86-64-v2-AES`; null: not said. */
+  /** `host`, `x86-64-v2-AES`; null: not set. */
   cpu: z.string().nullable(),
-  /** CD-ROMs with an image in them. A cloud-init drive is made anew at each start and doesn't count. */
+  /** CD-ROMs that contain an image. A cloud-init drive is regenerated at each start and is not listed. */
   media: z.array(z.object({ key: z.string(), source: z.string() })),
-  /** It has a cloud-init drive; undefined: read by a release that did not record this. */
+  /** The VM has a cloud-init drive; undefined: read by a release that did not record this. */
   cloudInit: z.boolean().optional(),
   /** The volume IDs of the cloud-init snippets that a start reads; absent: none. */
   snippets: z.array(z.string()).optional(),
@@ -54,9 +57,9 @@ const VmConfig = z.object({
   cpus: z.number().optional(),
   /** The bytes to which ballooning can shrink the memory; absent: the memory is fixed. */
   minMemory: z.number().optional(),
-  /** The guest agent is configured; whether it answers is another question. */
+  /** The guest agent is configured. That does not mean that it responds. */
   agent: z.boolean(),
-  /** The machine is hibernated: it can be resumed, but neither backed up nor stopped. */
+  /** The VM is hibernated: it can be resumed, but neither backed up nor stopped. */
   hibernated: z.boolean(),
 });
 
@@ -65,7 +68,7 @@ export const ArchivedConfig = z.object({
   privileged: z.boolean(),
   protection: z.boolean(),
   template: z.boolean(),
-  /** `amd64`, `arm64`, …; null: not said. */
+  /** `amd64`, `arm64`, …; null: not set. */
   arch: z.string().nullable(),
   /** Bytes of the memory limit; null: the config has no number there. */
   memory: z.number().nullable(),
@@ -77,7 +80,7 @@ export const ArchivedConfig = z.object({
   /** Raw `lxc.*` lines. */
   raw: z.array(z.object({ key: z.string(), value: z.string() })),
   mounts: z.array(Mount),
-  /** Detached disks (`unused0`, …): in no backup, and deleted with the container. */
+  /** Detached disks (`unused0`, …). No backup contains them, and they are deleted with the guest. */
   unused: z.array(Mount).optional(),
   nets: z.array(Net),
   /** Keys that are unknown, or whose needs the API does not show (config-keys.ts); absent: none. */
@@ -90,14 +93,11 @@ export type ArchivedConfig = z.infer<typeof ArchivedConfig>;
 /** A bridge of a node, or a vnet of the cluster's SDN on that node. */
 export const Bridge = z.object({
   name: z.string(),
-  /**
-   * For a Linux bridge: whether it handles VLANs itself. Open vSwitch always does, and a vnet is a VLAN or the like
-   * of its own.
-   */
+  /** Whether a Linux bridge handles VLANs itself. Open vSwitch always does, and a vnet is itself a VLAN or similar. */
   vlanAware: z.boolean(),
-  /** Whether it has a port to the outside; null: not said. */
+  /** Whether the bridge has an uplink port; null: not reported. */
   hasPort: z.boolean().nullable(),
-  /** VLANs that a VLAN-aware bridge lets through (`2-4094`, `2 4 100-200`); null: not said. */
+  /** VLANs that a VLAN-aware bridge allows (`2-4094`, `2 4 100-200`); null: not reported. */
   vids: z.string().nullable(),
 });
 export type Bridge = z.infer<typeof Bridge>;

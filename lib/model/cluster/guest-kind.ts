@@ -1,12 +1,12 @@
 /**
- * The two kinds of guests, and all that differs between them but their configs. A vmid belongs to one guest of a cluster,
- * whatever its kind. Nothing that is stored says `lxc`: what has no `type` is a container, as in all files of earlier versions.
+ * The two kinds of guests and their differences, apart from their configs. A vmid is unique in a cluster across both
+ * kinds. `lxc` is never stored: a record without `type` is a container, as in all files of earlier versions.
  */
 import type { GuestKind } from './guest-kind-schema.ts';
 
 export { GuestKind } from './guest-kind-schema.ts';
 
-/** A guest as far as its names go. */
+/** The fields that are needed to name a guest. */
 export interface GuestRef {
   readonly vmid: number;
   readonly type?: GuestKind | undefined;
@@ -22,17 +22,17 @@ export function guestLabel({ vmid, type = 'lxc' }: GuestRef): string {
   return `${KINDS[type].word} ${vmid}`;
 }
 
-/** The word for a list of guests: "container" as long as all of them are containers. */
+/** The noun for a list of guests: "container" if all of them are containers. */
 export function guestNoun(guests: readonly Pick<GuestRef, 'type'>[]): 'container' | 'guest' {
   return guests.some(({ type }) => type === 'qemu') ? 'guest' : 'container';
 }
 
-/** Its name for the HA manager: `ct:101`, `vm:201`. */
+/** The guest's HA resource ID: `ct:101`, `vm:201`. */
 export function haSid({ vmid, type = 'lxc' }: GuestRef): string {
   return `${KINDS[type].ha}:${vmid}`;
 }
 
-/** The command that root types on the guest's node: `pct unlock 101`, `qm set 201 --onboot 1`. */
+/** The command to run as root on the guest's node: `pct unlock 101`, `qm set 201 --onboot 1`. */
 export function guestCommand({ vmid, type = 'lxc' }: GuestRef, verb: string, options?: string): string {
   return `${KINDS[type].program} ${verb} ${vmid}${options === undefined ? '' : ` ${options}`}`;
 }
@@ -76,7 +76,7 @@ export function storedKind({ type }: Pick<GuestRef, 'type'>): { readonly type?: 
   return type === 'qemu' ? { type } : {};
 }
 
-/** Whether an entry of the HA manager, or a member of its rules, is about the guest that has this vmid. */
+/** Whether an HA entry, or a member of an HA rule, refers to the guest with this vmid. */
 export function isHaSidOf(sid: string, vmid: number): boolean {
   return sid === `ct:${vmid}` || sid === `vm:${vmid}`;
 }

@@ -1,4 +1,4 @@
-/** Finds guests and their details by vmid, without going through a whole view for each container. Pure. */
+/** Finds guests and their details by vmid, without scanning the whole view for each guest. Pure. */
 import type { ClusterView, GuestDetail, GuestView, Observation } from './observation.ts';
 import { POOL_STEP } from '../inventory/vmid-pool.ts';
 
@@ -46,7 +46,7 @@ const originalVmid = (vmid: number): number => vmid % POOL_STEP;
 const guestsByOriginalVmid = new VmidIndex<GuestView>(originalVmid);
 const detailsByOriginalVmid = new VmidIndex<GuestDetail>(originalVmid);
 
-/** Guests with this vmid: at most one, unless the list is of two moments. */
+/** Guests with this vmid: at most one, unless the list combines reads from different times. */
 export function guestsAt(view: Pick<ClusterView, 'guests'>, vmid: number): readonly GuestView[] {
   return guests.at(view.guests, vmid);
 }
@@ -93,7 +93,7 @@ export function lineagesAt(view: Pick<ClusterView, 'lineages'>, vmid: number): C
 type GuestList = Pick<ClusterView, 'guests'> | undefined;
 type ListedGuest = Pick<GuestView, 'node' | 'vmid'>;
 
-/** Bytes of memory that a guest uses, by the cluster's list; null: it does not run, or the list doesn't say. */
+/** Bytes of memory that a guest uses, from the cluster's resource list; null: not running, or not reported. */
 export function memoryUsedBy(view: GuestList, guest: ListedGuest): number | null {
   return findRunningGuest(view, guest)?.memUsed ?? null;
 }

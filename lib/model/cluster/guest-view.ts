@@ -1,4 +1,4 @@
-/** A guest as an observation holds it: from the cluster's list, and in detail from its own node. */
+/** A guest in an observation: from the cluster's resource list, and in detail from its own node. */
 import { GuestKind } from './guest-kind.ts';
 import * as z from 'zod';
 import { ArchivedConfig } from './guest-config.ts';
@@ -9,15 +9,15 @@ export const GuestView = z.object({
   type: GuestKind,
   node: z.string(),
   name: z.string(),
-  /** running, stopped, unknown … as `/cluster/resources` says; up to five minutes old for a dead node's. */
+  /** running, stopped, unknown … from `/cluster/resources`; up to five minutes old if the node has failed. */
   status: z.string(),
   tags: z.array(z.string()),
   lock: z.string().nullable(),
   template: z.boolean(),
   memMax: z.number().nullable(),
-  /** Bytes of memory that the guest uses, as its node last reported; null or undefined: not said. */
+  /** Bytes of memory that the guest uses, as its node last reported; null or undefined: not reported. */
   memUsed: z.number().nullish(),
-  /** Bytes of the guest's root disk that are in use, as its node last reported; null or undefined: not said. */
+  /** Bytes in use on the guest's root disk, as its node last reported; null or undefined: not reported. */
   diskUsed: z.number().nullish(),
 });
 export type GuestView = z.infer<typeof GuestView>;
@@ -28,9 +28,9 @@ export const GuestDetail = z.object({
   type: GuestKind.optional(),
   node: z.string(),
   readAt: z.number(),
-  /** `status/current`; null when the node did not answer. */
+  /** `status/current`; null if the node did not respond. */
   status: z.string().nullable(),
-  /** Since when the guest runs; absent: it does not, or the time was not read. */
+  /** When the guest was started; absent: it is not running, or the time was not read. */
   startedAt: z.number().optional(),
   onboot: z.boolean(),
   lock: z.string().nullable(),
@@ -53,8 +53,7 @@ export const GuestDetail = z.object({
   /** The parts of the guest's config that can make a restore fail. */
   config: ArchivedConfig,
   /**
-   * The guest's last start, stop or shutdown task, read when the guest was stopped, and who asked for it. Null: not
-   * read, or none.
+   * The guest's last start, stop or shutdown task, and its user. Read if the guest is stopped; null: not read, or none.
    */
   lastTask: z
     .object({
@@ -64,24 +63,24 @@ export const GuestDetail = z.object({
       startedAt: z.number().optional(),
       endedAt: z.number(),
       ok: z.boolean(),
-      /** The task was asked for with the very token that reads it, so ProxWarden did it, and no person. */
+      /** The task was requested with ProxWarden's own token, so not by an operator. */
       ours: z.boolean().optional(),
-      /** A backup in mode `stop` has shut the virtual machine down, and nobody has stopped it since. */
+      /** A backup in mode `stop` has shut the VM down, and nobody has stopped it since. */
       forBackup: z.boolean().optional(),
     })
     .nullable(),
-  /** A task under way that starts the stopped guest, which may run any moment. Absent: not read, or none. */
+  /** A running task that is starting the stopped guest, which may be up at any moment. Absent: not read, or none. */
   starting: z.string().optional(),
   /**
-   * QEMU runs only for a backup of the stopped guest, or was left behind by one. No system runs in it, but its network
-   * interface is there all the same.
+   * QEMU runs only for a backup of the stopped guest, or was left behind by one. No operating system runs in it, but
+   * its network interface exists.
    */
   savedStopped: z.boolean().optional(),
-  /** Proxmox VE calls the virtual machine running, but its guest does nothing: a disk has no room left, or QEMU does not answer. */
+  /** Proxmox VE reports the VM as running, but it is stalled: a disk is out of space, or QEMU does not respond. */
   standstill: z.enum(['no-room', 'silent']).optional(),
-  /** Bytes that a virtual machine has read from its disks and written to them since its QEMU was started. */
+  /** Bytes that a VM has read from and written to its disks since its QEMU process started. */
   diskBytes: z.number().optional(),
-  /** The guest waits as a standby. */
+  /** Set if the guest is a standby. */
   standby: ObservedStandby.optional(),
 });
 export type GuestDetail = z.infer<typeof GuestDetail>;

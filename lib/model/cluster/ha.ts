@@ -1,11 +1,11 @@
-/** What Proxmox VE's own HA manager says, as an observation holds it. */
+/** The state of Proxmox VE's HA manager in an observation. */
 import * as z from 'zod';
 
 export const HaEntry = z.object({
   sid: z.string(),
   state: z.string(),
   group: z.string().nullable(),
-  /** For a guard of ours, this names the operation that set it. */
+  /** For an autostart block, names the operation that set it. */
   comment: z.string(),
 });
 export type HaEntry = z.infer<typeof HaEntry>;
@@ -13,7 +13,7 @@ export type HaEntry = z.infer<typeof HaEntry>;
 export const HaGroup = z.object({ group: z.string(), nodes: z.array(z.string()), restricted: z.boolean() });
 export type HaGroup = z.infer<typeof HaGroup>;
 
-/** A rule of Proxmox VE 9.x, where rules have taken the place of groups. */
+/** A rule of Proxmox VE 9.x, where rules have replaced groups. */
 export const HaRule = z.object({
   rule: z.string(),
   type: z.string(),
@@ -25,7 +25,7 @@ export const HaRule = z.object({
 });
 export type HaRule = z.infer<typeof HaRule>;
 
-/** The last status that the node's LRM wrote about itself. It stays as it was when the node falls silent. */
+/** The last status that the node's LRM wrote. It remains unchanged when the node stops responding. */
 export const LrmStatus = z.object({
   node: z.string(),
   /** `active`, `wait_for_agent_lock` … */

@@ -1,4 +1,4 @@
-/** A node by its name in the inventory, in plans and in keys of the state: `CLUSTER/NODE`. Pure. */
+/** Node keys, `CLUSTER/NODE`, as used in the inventory, in plans and in the state. Pure. */
 import type { FenceConfig } from '../inventory/fence.ts';
 import type { Inventory, Target } from '../inventory/inventory.ts';
 import { hostIn } from '../../util/url.ts';
@@ -8,7 +8,7 @@ export function parseNodeKey(key: string): Target {
   return { cluster: key.slice(0, slash), node: key.slice(slash + 1) };
 }
 
-/** Whether an endpoint of the API is that node: by its address, or by its name. */
+/** Whether an API endpoint belongs to that node, by address or by name. */
 export function isEndpointOfNode(
   { name, ip }: { readonly name: string; readonly ip?: string | null | undefined },
   endpoint: string,

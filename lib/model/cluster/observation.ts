@@ -18,37 +18,37 @@ import { PairView } from './pair.ts';
 export { GuestView, GuestDetail };
 
 export const ProbeResult = z.object({
-  /** The probe's label, `tcp 10.0.0.53:53`. */
+  /** The check's label, `tcp 10.0.0.53:53`. */
   probe: z.string(),
   ok: z.boolean(),
   /**
-   * Anything at that address gave a sign of life: an answer, a refused connection, a reset. Then a node that is
-   * believed dead doesn't count as dead. (A refusal from a loopback address comes from the runner's own kernel and is
-   * no sign.)
+   * Something at that address showed a sign of life: a response, a refused connection, a reset. A node that appears to
+   * have failed then does not count as failed. A refusal from a loopback address does not count, because it comes from
+   * the ProxWarden host's own kernel.
    */
   answered: z.boolean(),
   /**
-   * The probe failed before it could ask the service: no name server, no network on this side, a plugin that says
-   * UNKNOWN. That says nothing about the service, nor that its address is silent.
+   * The check failed before it could contact the service: no name server, no local network, or a plugin that reports
+   * UNKNOWN. This proves nothing about the service, nor that its address is unreachable.
    */
   unknown: z.boolean().optional(),
   /**
-   * The service itself answered, but not as wanted. `other`: another status or text, or a certificate that is not
-   * accepted; the service may work for everybody else. `failure`: it says that it fails. Absent: it said nothing, or
-   * answered as wanted.
+   * The service responded, but not as expected. `other`: a different status or text, or a rejected certificate; the
+   * service may work for other clients. `failure`: the service reports a failure. Absent: no response, or the expected
+   * one.
    */
   said: z.enum(['other', 'failure']).optional(),
   /** The HTTP status for which the check failed; absent: it passed, or failed for another reason. */
   httpStatus: z.number().int().optional(),
   /**
-   * The address that the name in the check led to; absent: the check names an address, or no name server answered.
+   * The address that the check's host name resolved to; absent: the check uses an address, or no name server responded.
    */
   address: z.string().optional(),
   /** For a UPS: it has no mains power. */
   onBattery: z.literal(true).optional(),
-  /** Latency of the last attempt; null when nothing answered. */
+  /** Latency of the last attempt; null if there was no response. */
   latencyMs: z.number().nullable(),
-  /** The result in words for people: `answered in 3 ms`, `connection refused`, `status 502, wanted 200-399`. */
+  /** The result as readable text, such as `connection refused`. */
   reason: z.string(),
   attempts: z.number().int(),
 });
@@ -58,58 +58,54 @@ export const NodeView = z.object({
   name: z.string(),
   /** As corosync sees it (`/cluster/status`). */
   online: z.boolean(),
-  /** Whether the node's own API answered just now, directly or proxied; null: not asked. */
+  /** Whether the node's own API responded in this poll, directly or proxied; null: not queried. */
   apiAnswers: z.boolean().nullable(),
-  /** The node's own address, as the cluster knows it; null or undefined: not said. */
+  /** The node's address, as the cluster knows it; null or undefined: not reported. */
   ip: z.string().nullish(),
   /**
-   * Whether that address answers a ping; null or undefined: it was not asked (only offline nodes are), or must not
-   * be.
+   * Whether that address responds to a ping; null or undefined: not pinged (only offline nodes are), or not allowed.
    */
   pingAnswers: z.boolean().nullish(),
   memTotal: z.number().nullable(),
   memUsed: z.number().nullable(),
   uptimeSeconds: z.number().nullable(),
-  /** When the node was started, epoch ms by its own clock. Read only where votes may be lowered. */
+  /** When the node booted, epoch ms by its own clock. Read only where the expected votes may be lowered. */
   bootedAt: z.number().optional(),
-  /** vmids that have a network interface on the node's host side (`netstat`); null: not asked or no answer. */
+  /** vmids that have a network interface on the node's host side (`netstat`); null: not queried, or no response. */
   netstat: z.array(z.number().int()).nullable(),
-  /** The node's bridges and vnets; null: not asked (only nodes that may take a copy soon are), or no answer. */
+  /** The node's bridges and vnets; null: not queried (only likely targets are), or no response. */
   bridges: z.array(Bridge).nullable(),
-  /** The node's processor, as `uname -m` says; null: as `bridges`. */
+  /** The node's architecture, as `uname -m` prints it; null: as for `bridges`. */
   machine: z.string().nullable(),
   /**
-   * Machine types that the node's QEMU knows, `pc-q35-9.2`. Undefined: not read (they are read only if a virtual machine names
-   * one), or no answer.
+   * Machine types that the node's QEMU supports, `pc-q35-9.2`. Read only if a VM names one. Undefined: not read, or no
+   * response.
    */
   machines: z.array(z.string()).optional(),
-  /** Flags of the node's processor, as Linux names them. As `machines`: read only if a virtual machine has a CPU type that needs some. */
+  /** The node's CPU flags, as Linux names them. Read only if a VM's CPU type requires any. */
   flags: z.array(z.string()).optional(),
   ...NodeHardware.shape,
   /**
-   * The node's Proxmox VE version (`8.4.21`), its time zone, and when it said so. For a silent node this is
-   * remembered. Undefined: not known.
+   * The node's Proxmox VE version (`8.4.21`), its time zone, and when they were read. For a node that is not
+   * responding, the last known values. Undefined: unknown.
    */
   version: z.object({ text: z.string(), readAt: z.number(), zone: z.string().optional() }).optional(),
-  /** The paths that the node's /etc/vzdump.conf leaves out of every backup (`exclude-path`); undefined: not read. */
+  /** The paths that the node's /etc/vzdump.conf excludes from every backup (`exclude-path`); undefined: not read. */
   leftOut: z.array(z.string()).optional(),
-  /**
-   * Proxmox VE's HA manager has the node in maintenance mode; undefined: it has not, or nobody can know
-   * (`haProblem`).
-   */
+  /** The node is in HA maintenance mode; undefined: it is not, or that is unknown (`haProblem`). */
   maintenance: z.boolean().optional(),
 });
 export type NodeView = z.infer<typeof NodeView>;
 
-/** The answer of an endpoint to `/cluster/status`. */
+/** An endpoint's response to `/cluster/status`. */
 export const EndpointView = z.object({
   endpoint: z.string(),
   ok: z.boolean(),
-  /** Why the endpoint gave no answer; with `ok`: why it didn't say whether it has quorum. */
+  /** Why the endpoint did not respond; with `ok`: why it did not report its quorum. */
   error: z.string().nullable(),
   /** The kind of that error. */
   failure: z.enum(['auth', 'tls', 'network', 'other']).nullish(),
-  /** The endpoint sent nothing at all, not even a refusal. A daemon that hangs looks the same. */
+  /** The endpoint sent nothing, not even a refusal. A hung daemon looks the same. */
   silent: z.boolean().optional(),
   /** The node that this endpoint belongs to. */
   node: z.string().nullable(),
@@ -118,22 +114,22 @@ export const EndpointView = z.object({
 });
 export type EndpointView = z.infer<typeof EndpointView>;
 
-/** A fence driver's status read, or a person's word. */
+/** A fence driver's status reading, or an operator's confirmation. */
 export const FenceStatus = z.object({
   node: z.string(),
   driver: z.string(),
   power: z.enum(['on', 'off', 'unknown']),
   at: z.number(),
   detail: z.string(),
-  /** When the fence will say off by itself, if the node stays silent until then. */
+  /** When the fence will report off if the node is still not responding by then. */
   dueAt: z.number().optional(),
 });
 export type FenceStatus = z.infer<typeof FenceStatus>;
 
-/** A task that starts or stops containers, as a list of tasks shows it; times are the node's own. */
+/** A task that starts or stops guests, from a task list. Times are by the node's clock. */
 export const PowerTask = z.object({
   node: z.string(),
-  /** `stopall` and `startall` are about a whole node. */
+  /** `stopall` and `startall` apply to a whole node. */
   type: z.enum([
     'stopall',
     'startall',
@@ -149,7 +145,7 @@ export const PowerTask = z.object({
   vmid: z.number().int().nullable(),
   user: z.string(),
   startedAt: z.number(),
-  /** null: under way, or its node died in the middle of it. */
+  /** Null: still running, or its node failed during the task. */
   endedAt: z.number().nullable(),
   ok: z.boolean(),
   /** As `GuestDetail.lastTask`. */
@@ -162,11 +158,11 @@ export const ClusterView = z.object({
   at: z.number(),
   endpoints: z.array(EndpointView),
   /**
-   * The quorate endpoint that the rest was read from, or the one that is left alone; null: there is none, and the
-   * lists are empty.
+   * The endpoint that the rest was read from: a quorate one, or the surviving node. Null: none, and the lists are
+   * empty.
    */
   via: z.string().nullable(),
-  /** The cluster is not quorate, but all that is listed is as it was with quorum. */
+  /** The cluster is not quorate, but the lists are unchanged since it had quorum. */
   leftAlone: SurvivingNode.optional(),
   /** With `via: null`: one of two nodes has booted, and waits for the other one. */
   bootedAlone: BootedAlone.optional(),
@@ -174,9 +170,9 @@ export const ClusterView = z.object({
   outdated: z.array(OutdatedEntry).optional(),
   /** Whether a QDevice votes. Read only while one of an even number of nodes is offline. */
   hasQdevice: z.boolean().optional(),
-  /** The runner is on one of two nodes, the other node is silent, and no QDevice says which of them is dead. */
+  /** ProxWarden runs on one of two nodes, the other is not responding, and no QDevice shows which one has failed. */
   runnerOnOne: z.literal(true).optional(),
-  /** With `via: null`: the whole cluster is silent, and `nodes` and `guests` are as they were at this time. */
+  /** With `via: null`: the whole cluster is not responding, and `nodes` and `guests` date from this time. */
   remembered: z.number().optional(),
   /** With `remembered`: the node is one of a pair. */
   pair: PairView.optional(),
@@ -190,9 +186,7 @@ export const ClusterView = z.object({
   haGroups: z.array(HaGroup),
   /** Only read from clusters with 9.x. */
   haRules: z.array(HaRule).default([]),
-  /**
-   * HA is disarmed with `resource-mode=ignore` (9.1), so guests with an HA entry start with their node all the same.
-   */
+  /** HA is disarmed with `resource-mode=ignore` (9.1), so guests start with their node despite an HA entry. */
   haIgnoresEntries: z.boolean().optional(),
   /** Why the HA entries could not be read, in which case missing ones prove nothing; undefined: they were read. */
   haProblem: z.string().optional(),
@@ -207,8 +201,8 @@ export const ClusterView = z.object({
   /** Whether the token may write HA entries (Sys.Console on `/`); null: not read. */
   mayGuard: z.boolean().nullable(),
   /**
-   * Nodes with a fence, where a root shell can write configs: once these nodes are off, the shell keeps their
-   * originals down. Undefined: not read.
+   * Nodes with a fence whose configs a root shell can write. Once such a node is off, the shell keeps its originals
+   * stopped. Undefined: not read.
    */
   offByShell: z.array(z.string()).optional(),
   /** Whether the token has Sys.Modify on `/`, which a restore of a privileged container needs; null: not read. */
@@ -229,27 +223,27 @@ export const ClusterView = z.object({
   /** Guests tagged `proxwarden` whose config could not be read (their node is down). */
   unread: z.array(z.object({ node: z.string(), vmid: z.number().int() })),
   details: z.array(GuestDetail),
-  /** Standbys on nodes that answer, of containers that are in trouble or looked at closely; undefined: not read. */
+  /** Standbys on online nodes, for guests that are failing or are inspected in detail; undefined: not read. */
   standbys: z.array(ObservedStandby).optional(),
   fences: z.array(FenceStatus),
-  /** Tasks of the nodes that failing containers are on; undefined: not read. */
+  /** Tasks of the nodes that host failing guests; undefined: not read. */
   powerTasks: z.array(PowerTask).optional(),
-  /** Backups under way on nodes that a container may be moved away from. `guest`: its vmid; empty: a job of several. */
+  /**
+   * Running backups on nodes that a guest may be moved away from. `guest`: its vmid; empty for a job of several guests.
+   */
   dumps: z.array(z.object({ node: z.string(), guest: z.string() })).optional(),
   /**
-   * Guests in `details` that a backup has locked. `cut`: no backup runs on their node any more, so the lock stays.
+   * Guests in `details` that a backup has locked. `cut`: no backup runs on their node any more, so the lock is stale.
    */
   backupLocks: z.array(z.object({ node: z.string(), vmid: z.number().int(), cut: z.boolean() })).optional(),
   /**
-   * MAC addresses of containers whose node is silent and which are missing in the state, read from configs in the
-   * cluster's file system.
+   * MAC addresses of guests that are missing from the state and whose node is not responding. They are read from the
+   * configs in the cluster file system.
    */
   silentConfigs: z
     .array(z.object({ node: z.string(), vmid: z.number().int(), macs: z.array(z.string()) }))
     .optional(),
-  /**
-   * Containers on silent nodes that have onboot=0, as a root shell read right before a start; undefined: not read.
-   */
+  /** Guests with onboot=0 on unresponsive nodes, read by a root shell right before a start; undefined: not read. */
   onbootOff: z.array(z.object({ node: z.string(), vmid: z.number().int() })).optional(),
   /** Why the view is incomplete, in sentences. */
   problems: z.array(z.string()),
@@ -262,10 +256,10 @@ export const Observation = z.object({
   at: z.number(),
   inventory: z.string(),
   canaries: z.array(ProbeResult),
-  /** By container name. */
+  /** By guest name. */
   probes: z.record(z.string(), z.array(ProbeResult)),
   clusters: z.record(z.string(), ClusterView),
-  /** Only backups of containers in trouble. */
+  /** Only backups of failing guests. */
   backups: z.array(BackupView),
   /** Backup storages that could not be listed, and why; `backups` has none of theirs. Absent: all were listed. */
   unlisted: z.array(z.object({ cluster: z.string(), storage: z.string(), why: z.string() })).optional(),

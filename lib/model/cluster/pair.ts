@@ -1,15 +1,15 @@
-/** What is known about a pair: two stand-alone nodes, each of which is the witness of the other. */
+/** The state of a pair: two stand-alone nodes, each of which is the witness of the other. */
 import * as z from 'zod';
 
 /** The result of asking one node to connect to the other's API. */
 export const WitnessReport = z.object({
-  /** `unreachable`: no route, or a timeout. `unclear`: anything else, including no answer from the witness. */
+  /** `unreachable`: no route, or a timeout. `unclear`: anything else, including no response from the witness. */
   result: z.enum(['online', 'unreachable', 'unclear']),
   detail: z.string(),
 });
 export type WitnessReport = z.infer<typeof WitnessReport>;
 
-/** Part of the view of a pair's node while it is silent. */
+/** Part of the view of a pair's node while it is not responding. */
 export const PairView = z.object({
   /** Absent: the witness was not asked, because no action is due. */
   witness: WitnessReport.optional(),

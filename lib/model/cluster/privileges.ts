@@ -5,7 +5,7 @@ export type Privileges = Readonly<Record<string, Readonly<Record<string, boolean
 /** Paths that PVE always lists if the token has any privilege there. */
 export const STANDARD_PATHS = '/ /access /access/groups /nodes /pool /sdn /storage /vms'.split(' ');
 
-/** The privileges at a path: those that are listed, or those that the nearest listed path above passes on. */
+/** The privileges at a path: those that are listed, or those inherited from the nearest listed parent. */
 export function heldAt(privileges: Privileges, path: string): ReadonlySet<string> {
   const own = privileges[path];
   if (own !== undefined) return new Set(Object.keys(own));

@@ -12,7 +12,7 @@ export interface ReplicationJob {
   /** Null: Proxmox VE's default. */
   readonly schedule: string | null;
   readonly enabled: boolean;
-  /** The job has been deleted, and goes with its next run. */
+  /** The job has been deleted, and disappears with its next run. */
   readonly isBeingRemoved: boolean;
 }
 

@@ -8,7 +8,9 @@ import type { ArchivedConfig } from './guest-config.ts';
 /** A device of a VM. `path`: its value in the config. */
 export type Device = ArchivedConfig['devices'][number];
 
-/** The node's own generator of random numbers. Whoever restores a guest that uses it needs a privilege, as for a mapping. */
+/**
+ * The node's hardware random number generator. Restoring a guest that uses it requires a privilege, as a mapping does.
+ */
 export const RANDOM_DEVICE = '/dev/hwrng';
 
 /**

@@ -1,6 +1,6 @@
-/** The rights that ProxWarden needs in a cluster, and where. `init` gives them, and `doctor` checks them. */
+/** The privileges that ProxWarden needs in a cluster, and their paths. `init` grants them, and `doctor` checks them. */
 
-/** The pool of the test copies that `drill` makes. */
+/** The pool of the test copies that `drill` creates. */
 export const DRILL_POOL = 'proxwarden-drill';
 
 export function leavePoolCommand(vmid: number): string {
@@ -8,8 +8,8 @@ export function leavePoolCommand(vmid: number): string {
 }
 
 /**
- * By role: each privilege and its purpose, in words that fit into a line of a terminal. To use a new privilege, add a line
- * here. Roles whose names begin with PVE come with Proxmox VE.
+ * By role: each privilege and its purpose, short enough for one terminal line. To use a new privilege, add a line here.
+ * Roles whose names begin with PVE are built into Proxmox VE.
  */
 export const ROLE_PRIVILEGES = {
   ProxWardenSee: {
@@ -52,8 +52,8 @@ export const ROLE_PRIVILEGES = {
 export type Role = keyof typeof ROLE_PRIVILEGES;
 
 /**
- * The privileges of a role, each with its purpose. `before9`: with the names of Proxmox VE 8. There, a single privilege allows
- * everything that a guest agent can do, including any command as root, so only test copies may be asked.
+ * The privileges of a role, each with its purpose. `before9`: with the names of Proxmox VE 8. There, a single privilege
+ * allows everything that a guest agent can do, including any command as root, so it is granted only for test copies.
  */
 export function privilegePurposes(role: Role, before9 = false): Readonly<Record<string, string>> {
   const entries = Object.entries(ROLE_PRIVILEGES[role]);
@@ -76,13 +76,13 @@ export function privilegesOf(role: Role, before9 = false): readonly string[] {
 export interface Grant {
   readonly path: string;
   readonly role: Role;
-  /** Whether the role also holds for the paths below. */
+  /** Whether the role also applies to the paths below. */
   readonly propagate: boolean;
 }
 
 /**
- * The places where each role is given, no further up than needed. `storages`: those of backups, and of the disks of copies.
- * `zones`: the SDN zones of the guests' vnets. `isPaired`: the node is the witness of another.
+ * The paths on which each role is granted, as narrow as possible. `storages`: those of backups, and of the disks of
+ * copies. `zones`: the SDN zones of the guests' vnets. `isPaired`: the node is the witness of another.
  */
 export function grantsFor(
   storages: readonly string[],
@@ -105,7 +105,7 @@ export function grantsFor(
   return places.map(([path, role]) => ({ path, role, propagate: role !== 'ProxWardenGuard' }));
 }
 
-/** The command that gives a role at a path to a user and to its token, since a token has only the rights that both have. */
+/** The command that grants a role at a path to a user and its token. A token has only the privileges that both have. */
 export function aclCommand(path: string, role: string, who: string): string {
   const [user = who] = who.split('!');
   const token = who === user ? '' : ` --tokens '${who}'`;
@@ -115,8 +115,8 @@ export function aclCommand(path: string, role: string, who: string): string {
 }
 
 /**
- * The command that gives a missing privilege at a path to a user. The role is given where `init` gives it, since an entry
- * further down would replace the inherited ones. `anyOf`: one of them is enough.
+ * The command that grants a missing privilege to a user. It uses the same path as `init`, since an entry further down
+ * would replace the inherited ones. `anyOf`: one of them is enough.
  */
 export function grantCommand(path: string, anyOf: readonly string[], who: string): string {
   const ownRole = Object.entries(ROLE_PRIVILEGES).flatMap(([role, held]) => {
@@ -126,7 +126,7 @@ export function grantCommand(path: string, anyOf: readonly string[], who: string
   })[0];
   const privilege = ownRole?.privilege ?? anyOf[0] ?? '';
   const role = ownRole?.role ?? BUILT_IN.find(([prefix]) => privilege.startsWith(prefix))?.[1];
-  // None of Proxmox's own small roles has privileges on the machine itself, or on the programs in a guest.
+  // None of Proxmox's small built-in roles has privileges on the host itself, or on the programs in a guest.
   const made = role === undefined ? `pveum role add ProxWardenMore --privs ${privilege} && ` : '';
   const where = role?.startsWith('ProxWarden') === true ? ' (its privileges: `proxwarden init --print`)' : '';
   return `${made}${aclCommand(grantAt(path, privilege), role ?? 'ProxWardenMore', who)}${where}`;

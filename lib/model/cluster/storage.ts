@@ -12,7 +12,7 @@ export const StorageView = z.object({
   content: z.array(z.string()),
   total: z.number().nullable(),
   used: z.number().nullable(),
-  /** dir, nfs, lvmthin, pbs …; null or undefined: not said. */
+  /** dir, nfs, lvmthin, pbs …; null or undefined: not reported. */
   type: z.string().nullish(),
   /** A ZFS storage without `sparse` reserves the whole size of a VM's disk. Absent: it does not, or that was not read. */
   reservesVmDisks: z.literal(true).optional(),
@@ -35,8 +35,8 @@ export const BackupView = z.object({
   /** When the backup was started, epoch ms by the clocks of the cluster. */
   at: z.number(),
   /**
-   * The difference between this machine's clock and those of the nodes (decide/backups/clocks.ts); absent: the clock
-   * is right, or the nodes are not asked.
+   * The difference between this host's clock and those of the nodes (decide/backups/clocks.ts); absent: the clocks
+   * agree, or the nodes were not queried.
    */
   clock: z.object({ aheadMs: z.number(), isSure: z.boolean() }).optional(),
   size: z.number(),
@@ -52,11 +52,10 @@ export const BackupView = z.object({
    */
   encrypted: z.string().nullable().default(null),
   /**
-   * Why the backup counts as not finished (it is being written, or its writer died); null: it is whole as far as a
-   * list tells.
+   * Why the backup counts as unfinished (it is being written, or its writer failed); null: it is listed as complete.
    */
   unfinished: z.string().nullable().default(null),
-  /** Where restores break off in the backup; null: it is not known to be damaged. */
+  /** Where restores of this backup abort; null: it is not known to be damaged. */
   damaged: z.string().nullable().default(null),
   /** The config inside the backup (`extractconfig`); null: not read. */
   archived: z
@@ -72,7 +71,7 @@ export const BackupView = z.object({
       config: ArchivedConfig,
     })
     .nullable(),
-  /** Why `archived` is null although it was asked for. */
+  /** Why `archived` is null although it was requested. */
   problem: z.string().nullable(),
 });
 export type BackupView = z.infer<typeof BackupView>;
@@ -85,7 +84,7 @@ export interface Volume {
   readonly vmid: number;
   /** Bytes. */
   readonly size: number;
-  /** When the volume was made, epoch ms; null: not said. */
+  /** When the volume was created, epoch ms; null: not reported. */
   readonly at: number | null;
 }
 
@@ -96,23 +95,23 @@ export interface BackupJob {
   readonly id: string;
   readonly enabled: boolean;
   readonly storage: string | null;
-  /** A calendar event as systemd's, `mon..fri 22:30`. */
+  /** A systemd-style calendar event, `mon..fri 22:30`. */
   readonly schedule: string | null;
-  /** `snapshot`, `suspend` or `stop`; null or undefined: its node's /etc/vzdump.conf says it. */
+  /** `snapshot`, `suspend` or `stop`; null or undefined: the node's /etc/vzdump.conf sets it. */
   readonly mode?: string | null | undefined;
-  /** The job names its guests one by one, so that it doesn't cover a copy under another vmid. */
+  /** The job lists its guests by vmid, so it does not cover a copy under another vmid. */
   readonly byVmid: boolean;
-  /** The guests that the job names, virtual machines among them; empty: it names none. */
+  /** The guests that the job lists, including VMs; empty: it lists none. */
   readonly vmids: readonly number[];
   /** The pool that the job backs up; null: it backs up no pool. */
   readonly pool: string | null;
   /** The only node on which the job runs; undefined: it runs on all. */
   readonly node?: string | undefined;
-  /** For a job over all guests: those that it leaves out. */
+  /** For a job over all guests: those that it excludes. */
   readonly excluded?: readonly number[] | undefined;
-  /** Null: the job has no rules of its own, and those of the storage hold. */
+  /** Null: the job sets no retention, so that of the storage applies. */
   readonly retention: Retention | null;
-  /** The vmids of the containers that the job backs up. */
+  /** The vmids of the guests that the job backs up. */
   readonly guests: readonly number[];
 }
 
@@ -120,7 +119,7 @@ export interface BackupJob {
 export interface JobChange {
   readonly id: string;
   readonly isNew: boolean;
-  /** The parameters by the names that the API has for them. */
+  /** The parameters, by their API names. */
   readonly params: Readonly<Record<string, string>>;
 }
 

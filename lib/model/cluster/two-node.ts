@@ -1,13 +1,13 @@
-/** Two nodes without a third vote, of which one is left. */
+/** A two-node cluster without a QDevice, in which one node has failed. */
 import * as z from 'zod';
 import { GuestKind } from './guest-kind.ts';
 
-/** The node that is left has no quorum until the votes that it expects are lowered. */
+/** The surviving node has no quorum until its expected votes are lowered. */
 export const SurvivingNode = z.object({
   node: z.string(),
-  /** The silent node. */
+  /** The node that is not responding. */
   other: z.string(),
-  /** When `node` was started, epoch ms by its own clock. */
+  /** When `node` booted, epoch ms by its own clock. */
   bootedAt: z.number(),
 });
 export type SurvivingNode = z.infer<typeof SurvivingNode>;
@@ -22,25 +22,26 @@ export const BootedAlone = z.object({
   other: z.string(),
   /** The address at which ssh reaches it. */
   host: z.string(),
-  /** When the node was started, epoch ms by its own clock, and how long ago that was. */
+  /** When the node booted, epoch ms by its own clock, and how long ago that was. */
   bootedAt: z.number(),
   upMs: z.number(),
-  /** Who votes beside the two nodes, by corosync's configuration. */
+  /** Where the votes come from, according to corosync's configuration. */
   votes: z.enum(['nodes', 'two-node', 'device']),
   /** The guests that start there once the node has quorum. Observations of an earlier version lack them. */
   guests: z.array(AutostartGuest).default([]),
   /** Their names, for messages: `CT 101 (web)`. */
   starts: z.array(z.string()),
-  /** Something answers a ping at the other node's address. */
+  /** The other node's address responds to a ping. */
   otherAnswers: z.boolean(),
-  /** ProxWarden may give it quorum again (decide/regain-quorum.ts). */
+  /** ProxWarden may restore the node's quorum (decide/regain-quorum.ts). */
   mayGoOn: z.boolean(),
 });
 export type BootedAlone = z.infer<typeof BootedAlone>;
 
 /**
- * Since the cluster last had quorum, with one of its two nodes, every run has read “off” of the other one's plugs, the last one `at`.
- * `cut`: when runs went on that a power cut had ended. `asked`: when ProxWarden first asked for quorum again.
+ * Since the cluster last had quorum on one of its two nodes, every run has read “off” from the other node's plugs.
+ * `at`: the last such reading. `cut`: when runs resumed after a power cut. `asked`: when ProxWarden first tried to
+ * restore quorum.
  */
 export const OffSince = z.object({
   at: z.number(),
@@ -49,11 +50,11 @@ export const OffSince = z.object({
 });
 export type OffSince = z.infer<typeof OffSince>;
 
-/** A node's root shell prints this when it is greeted, if a QDevice is set up and corosync-qdevice does not run. */
+/** A node's root shell prints this for `greet` if a QDevice is configured and corosync-qdevice is not running. */
 export const QDEVICE_STOPPED_MARKER = 'corosync-qdevice: ended';
 
 /**
- * Two readings of a node's start time, by its own clock, are the same start if they differ by less than this. A boot
- * moves the time by as long as the node had run before, and was off.
+ * Two readings of a node's boot time, by its own clock, are the same boot if they differ by less than this. A reboot
+ * shifts the time by the previous uptime plus the downtime.
  */
 export const SAME_BOOT_MS = 10_000;

@@ -1,8 +1,8 @@
-/** Reads a volid's parts from its form. Pure. */
+/** Parses volids. Pure. */
 import type { GuestKind } from './guest-kind.ts';
 import { hasUnprintable } from '../../util/text.ts';
 
-/** Whether a volume or an archive on a storage can have this name, and the name leads to no other place. */
+/** Whether this is a valid name for a volume or an archive, without path traversal. */
 export function isVolid(text: string): boolean {
   return (
     text.length <= 1024 &&
@@ -13,8 +13,7 @@ export function isVolid(text: string): boolean {
 }
 
 /**
- * The kind of guest that was backed up: `vzdump-qemu-201-….vma.zst`, `pbs:backup/vm/201/…`; all else counts as a
- * container.
+ * The kind of guest in a backup. VMs: `vzdump-qemu-201-….vma.zst`, `pbs:backup/vm/201/…`. Anything else is a container.
  */
 export function guestKindOfVolid(volid: string): GuestKind {
   return /:(?:backup\/)?(?:vm\/|.*vzdump-qemu-)\d/.test(volid) ? 'qemu' : 'lxc';
@@ -42,7 +41,7 @@ export function volidOnStorage(storage: string, volid: string): string {
   return `${storage}:${archiveOf(volid)}`;
 }
 
-/** The vmid of the guest that was backed up, as the backup's name says; null: the name says none. */
+/** The vmid of the guest that was backed up, from the backup's name; null: the name contains none. */
 export function vmidOfVolid(volid: string): number | null {
   const [, vmid] = /:(?:backup\/)?(?:(?:ct|vm)\/|.*vzdump-(?:lxc|qemu)-)(\d{1,9})[/-]/.exec(volid) ?? [];
   return vmid === undefined ? null : Number(vmid);

@@ -1,4 +1,7 @@
-/** Copies that an operation gave up and could not delete. The state records them, since their notes may be missing or unreadable. */
+/**
+ * Copies that an operation abandoned and could not delete. The state records them, since their notes may be missing or
+ * unreadable.
+ */
 import * as z from 'zod';
 import { Copy } from '../decision.ts';
 
@@ -10,7 +13,7 @@ export const AbandonedCopy = Copy.extend({
 });
 export type AbandonedCopy = z.infer<typeof AbandonedCopy>;
 
-/** The newest attempt has a field of its own, which earlier releases read. */
+/** The newest attempt has a separate field, which earlier releases read. */
 export interface Attempts {
   attempt: AbandonedCopy | null;
   earlierAttempts?: AbandonedCopy[] | undefined;

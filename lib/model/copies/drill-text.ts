@@ -1,9 +1,9 @@
-/** Describes the result of a test in one sentence. Pure. */
+/** Describes the result of a drill in one sentence. Pure. */
 import type { DrillHistory, DrillResult } from './drill.ts';
 import { listed } from '../../util/text.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 
-/** The result: `would be back in 48 s (restore 31 s, start 3 s, first answer 14 s) from the backup of 4 h ago`. */
+/** The result, with the expected recovery time, its phases, and the age of the backup. */
 export function drillResultText(result: DrillResult, now: number): string {
   const { failure, level, backupAt, without, unasked } = result;
   const ago = formatAgo(backupAt, now);
@@ -27,12 +27,12 @@ function phaseTimes({ restoreMs, startMs, answerMs }: DrillResult): { what: stri
   return Object.entries(parts).flatMap(([what, ms]) => (ms === null ? [] : [{ what, ms }]));
 }
 
-/** The whole time, `48 s`, from the first restored byte to the answer. */
+/** The total time, `48 s`, from the first restored byte until the checks pass. */
 function totalTimeText(result: DrillResult): string {
   return formatDuration(phaseTimes(result).reduce((sum, { ms }) => sum + ms, 0));
 }
 
-/** The container's last good test, `proven 3 d ago: back in 48 s`, or that the last test has failed. */
+/** The guest's last passed drill with its age and recovery time, or the failure of its last drill. */
 export function drillHistoryText({ last, passed }: DrillHistory, now: number): string {
   if (last.failure !== null)
     return `the last test failed ${formatAgo(last.at, now)}: ${last.failure}${passed === null ? '' : ` (before that: ${drillHistoryText({ last: passed, passed }, now)})`}`;

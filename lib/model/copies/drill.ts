@@ -1,16 +1,16 @@
 /**
- * Test copies: restored only to see whether a container would come back. They are nobody's incarnation: a pool, vmids and
- * a line of their own tell them from all others, and no earlier version takes one of these for a copy of its container.
+ * Test copies: restored only to verify that a guest can be recovered. They are not part of any lineage. A dedicated
+ * pool, vmid range and notes line distinguish them, and no earlier version mistakes one for a copy of its guest.
  */
 import * as z from 'zod';
 import { POOL_STEP } from '../inventory/vmid-pool.ts';
 
-/** The result of a test. It claims no more than was seen. */
+/** The result of a drill (a test restore). It claims only what was observed. */
 export const DrillResult = z.object({
   operation: z.string(),
   /** When the result was known, epoch ms. */
   at: z.number(),
-  /** Why the container would not come back; null: it would, as far as was seen. */
+  /** Why the guest would not recover; null: it would, as far as was observed. */
   failure: z.string().nullable(),
   /** `starts`: it started and stayed up. `answers`: its own checks passed, too. */
   level: z.enum(['starts', 'answers']),
@@ -18,23 +18,23 @@ export const DrillResult = z.object({
   node: z.string(),
   volid: z.string(),
   backupAt: z.number(),
-  /** A standby that holds that backup was started, and nothing restored. */
+  /** A standby of that backup was started, and nothing was restored. */
   standby: z.literal(true).optional(),
-  /** Milliseconds that the restore, the start and the first answer took; null: the test did not get that far. */
+  /** Milliseconds that the restore, the start and the first response took; null: the test did not get that far. */
   restoreMs: z.number().nullable(),
   startMs: z.number().nullable(),
   answerMs: z.number().nullable(),
-  /** Things that the test copy did without. */
+  /** What the test copy lacked. */
   without: z.array(z.string()),
-  /** Checks that could not be asked of the copy, while others were. */
+  /** Checks that could not be run against the copy, while others were. */
   unasked: z.array(z.string()),
 });
 export type DrillResult = z.infer<typeof DrillResult>;
 
-/** The results of a container's tests that matter. */
+/** The relevant results of a guest's drills. */
 export interface DrillHistory {
   readonly last: DrillResult;
-  /** The last test that the container passed; null: it has never passed one. */
+  /** The last drill that the guest passed; null: it has never passed one. */
   readonly passed: DrillResult | null;
 }
 
@@ -66,8 +66,8 @@ export function drillVmid(vmid: number, taken: readonly number[]): number | null
 }
 
 /**
- * The notes of a test copy: a sentence for people that begins with `what`, and the line by which the operation
- * recognises its copy. `volid` null: it was not restored, but is new.
+ * The notes of a test copy: a readable sentence that begins with `what`, and the line by which the operation recognises
+ * its copy. `volid` null: the guest was created, not restored.
  */
 export function drillDescription(what: string, operation: string, volid: string | null): string {
   const from = volid === null ? '' : `, restored from ${volid}`;
@@ -81,15 +81,12 @@ export function hasDrillLine(description: string): boolean {
   return description.split(/\r?\n/).some((line) => line.startsWith(PREFIX));
 }
 
-/** Whether this operation made the copy with these notes. */
+/** Whether this operation created the copy with these notes. */
 export function isDrillOf(description: string, operation: string): boolean {
   return description.split(/\r?\n/).includes(`${PREFIX} ${operation}`);
 }
 
-/**
- * Says what a test copy is. `until`: the copy stays until then, so that people can look into it (epoch ms); null: it
- * doesn't stay.
- */
+/** Describes a test copy. `until`: the copy is kept for inspection until then (epoch ms); null: it is not kept. */
 export function testCopyText(guest: string, until: number | null): string {
   return `a test copy of ${guest}${until === null ? '' : ` that stays until ${new Date(until).toISOString()}`}`;
 }
@@ -97,7 +94,7 @@ export function testCopyText(guest: string, until: number | null): string {
 export interface DrillNotes {
   readonly container: string;
   readonly operation: string;
-  /** When the test has ended at the latest, as far as it was planned, epoch ms. */
+  /** The latest planned end of the test, epoch ms. */
   readonly plannedUntil: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What a guest is to ProxWarden. Its notes decide, never its node or its pool. A vmid can only rule a role out: a standby keeps
- * its vmid when it takes over, and is an ordinary copy from then on. Pure.
+ * A guest's role for ProxWarden. Its notes decide, never its node or its pool. A vmid can only rule a role out: a
+ * standby keeps its vmid when it takes over, and is an ordinary copy from then on. Pure.
  */
 import { DRILL_TAG, hasDrillLine, isDrillVmid } from './drill.ts';
 import { lineageMatchesGuest, parseLineage, PROXWARDEN_TAG, type Lineage } from './lineage.ts';
@@ -31,7 +31,10 @@ export function parseGuestNotes(cluster: string, description: string): GuestNote
   return { cluster, line: parseLineage(description), description };
 }
 
-/** Without `notes` the tags count, which mirror them. A token may be unable to set tags, and a failed node's guests lose them. */
+/**
+ * Without `notes`, the tags decide, which mirror them. A token may be unable to set tags, and a failed node's guests
+ * lose them.
+ */
 export function roleOf({ node, vmid, tags }: ListedGuest, notes?: GuestNotes): GuestRole {
   const isReserved = isDrillVmid(vmid);
   if (notes?.line != null && lineageMatchesGuest(notes.line, { cluster: notes.cluster, node, vmid }))

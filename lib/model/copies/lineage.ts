@@ -1,9 +1,9 @@
 /**
- * The lineage line: one machine-readable line in the description of every copy, set in the very restore call. The
- * cluster, not the state file, is the truth about incarnations, and these lines are where it is written.
+ * The lineage line: one machine-readable line in the description of every copy, set by the restore call itself. These
+ * lines, not the state file, are the source of truth about a guest's copies.
  *
- * A description travels with an archive, so a line says for which cluster and vmid it was written. A line found anywhere
- * else belongs to somebody's restore of our copy, which is not ours. The node is only where the copy was last seen.
+ * A description is included in backups, so a line names the cluster and vmid that it was written for. A line found
+ * anywhere else belongs to somebody else's restore of our copy. The node is only where the copy was last seen.
  */
 import * as z from 'zod';
 import { hasPrefix, parseNotesLine, replaceNotesLine, formatNotesLine } from './notes-line.ts';
@@ -17,60 +17,55 @@ export const Lineage = z.object({
   node: z.string(),
   vmid: z.number().int(),
   epoch: z.number().int().min(0),
-  /** The incarnation that the copy takes over from: `pve1/101@0`. */
+  /** The copy that this one supersedes: `pve1/101@0`. */
   supersedes: z.string(),
   operation: z.string(),
   /** The volid of the backup that the copy was restored from. */
   source: z.string(),
   /**
-   * `restored`: the copy has not been started yet, and an original that returns wins. `live`: the copy wins, since
-   * its start has been asked for, or since it has taken over, stopped, from a stopped one.
+   * `restored`: the copy has not been started yet, and an original that returns wins. `live`: the copy wins, because
+   * its start was requested, or because it took over from a stopped guest without being started.
    */
   phase: z.enum(['restored', 'live']),
   at: z.number().int(),
-  /**
-   * The copy has taken over from a container that a person had stopped. This counts until somebody starts the copy.
-   */
+  /** The copy took over from a guest that an operator had stopped. This applies until the copy is started. */
   stopped: z.literal('by-hand').optional(),
   /**
-   * The guest is no copy, but has taken over again from copies that were given up. `was` and `wasSince`: its epoch
-   * before that, and since when it had it. Backups of that time are its own.
+   * The guest was not restored, but became current again after later copies were abandoned. `was` and `wasSince`: its
+   * previous epoch, and when that began. Backups from that period belong to it.
    */
   was: z.number().int().optional(),
   wasSince: z.number().int().optional(),
-  /**
-   * The guest that the copy took over from was stopped and backed up for it. That backup, the copy's `source`, holds
-   * all of that guest.
-   */
+  /** The superseded guest was stopped and then backed up, so that backup (`source`) contains all of its data. */
   whole: z.literal('yes').optional(),
-  /** The node that the container belongs on. It is written down when the copies that said so are deleted. */
+  /** The guest's home node. It is recorded when the older copies that showed it are deleted. */
   home: z.string().optional(),
   /**
-   * The copy that takes over from this guest under the container's own vmid (`pve1/101@2`), as a copy that comes home
-   * does. Without this field, that copy would pass for the original as soon as its own line can't be read.
+   * The copy that supersedes this guest under the original vmid (`pve1/101@2`), as in a failback. Without this field,
+   * that copy would be mistaken for the original whenever its own line can't be read.
    */
   next: z.string().optional(),
   /**
-   * The copy was restored whole and given up before its start. It waits, stopped, until the container answers again.
+   * The copy was fully restored, then abandoned before its start. It stays stopped until the guest passes its checks
+   * again.
    */
   kept: z.literal('yes').optional(),
 });
 export type Lineage = z.infer<typeof Lineage>;
 
 const PREFIX = 'proxwarden-lineage:';
-/** PVE accepts 8 KiB of description; the line and a person's own text must fit. */
+/** PVE accepts 8 KiB of description; the line and the user's own text must fit. */
 const DESCRIPTION_MAX = 8000;
 
 /** The tag of guests whose configs are worth reading. It is a hint, never a proof. */
 export const PROXWARDEN_TAG = 'proxwarden';
 
 /**
- * The tag of an original that a copy has taken over from. A token may not be allowed to set it, so the notes say the
- * same.
+ * The tag of an original that a copy has superseded. A token may not be allowed to set it, so the notes record it too.
  */
 export const RETIRED_TAG = `${PROXWARDEN_TAG}-retired`;
 
-/** Whether a guest is marked as taken over from: by its tag, or by the sentence in its notes. */
+/** Whether a guest is marked as superseded, by its tag or by the sentence in its notes. */
 export function isRetired({
   tags,
   description,
@@ -130,7 +125,7 @@ export function withLineage(description: string, line: Lineage): string {
   return replaceNotesLine(description, PREFIX, formatLineage(line));
 }
 
-/** Returns a person's own text, without our lines and the sentence above them. */
+/** Returns the user's own text, without our lines and the sentence above them. */
 export function withoutLineage(description: string): string {
   return description
     .split(/\r?\n/)
@@ -146,8 +141,8 @@ export function withoutLineage(description: string): string {
 const SUMMARY_PREFIX = 'ProxWarden:';
 
 /**
- * The description of a copy, a standby or a retired original: a sentence for people, the line for machines (if any), then the
- * text that was there before, cut to what PVE accepts.
+ * The description of a copy, a standby or a retired original: a readable sentence, the machine-readable line (if any),
+ * then the previous text, truncated to what PVE accepts.
  */
 export function composeDescription(parts: {
   sentence: string;

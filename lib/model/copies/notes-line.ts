@@ -1,6 +1,6 @@
 /**
- * A machine-readable line in a container's notes: `proxwarden-lineage: container=dns cluster=home …`. Values are
- * URI-encoded, so they hold no spaces.
+ * A machine-readable line in a guest's notes: `proxwarden-lineage: container=dns cluster=home …`. Values are
+ * URI-encoded, so they contain no spaces.
  */
 import { hasUnprintable, isReserved } from '../../util/text.ts';
 

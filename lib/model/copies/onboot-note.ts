@@ -1,16 +1,15 @@
 /**
- * The line above the config of an original whose onboot a root shell turned off while its node was dead. It says the
- * onboot from before and the operations that rely on the change. It is removed when the onboot is given back, or the
- * original is retired.
+ * The notes line of an original whose onboot a root shell turned off while its node was down. It records the previous
+ * onboot and the operations that rely on the change. It is removed when onboot is restored, or the original is retired.
  */
 import { hasPrefix, parseNotesLine, formatNotesLine } from './notes-line.ts';
 
-/** The beginning of the line as it stands in the file: Proxmox VE may have encoded the colon after it. */
+/** The start of the line in the config file. Proxmox VE may have encoded the colon after it. */
 export const ONBOOT_MARK = 'proxwarden-onboot';
 export const ONBOOT_PREFIX = `${ONBOOT_MARK}:`;
 
 export interface OnbootNote {
-  /** The onboot that the original gets back. */
+  /** The onboot value to restore. */
   readonly was: boolean;
   /** Ids of the operations that rely on it. */
   readonly by: readonly string[];
@@ -26,7 +25,7 @@ export function formatOnbootNote({ was, by }: OnbootNote): string {
   ]);
 }
 
-/** Returns the notes with `note` in place of the one that they have; null: without one. */
+/** Returns the description with its onboot note replaced by `note`; null removes the note. */
 export function withOnbootNote(description: string, note: OnbootNote | null): string {
   const others = description.split(/\r?\n/).filter((text) => !hasPrefix(text, ONBOOT_PREFIX));
   return [...(note === null ? [] : [formatOnbootNote(note)]), ...others].join('\n');

@@ -1,21 +1,21 @@
-/** The room that copies take on nodes and storages while they are being made. */
+/** The resources that copies reserve on nodes and storages while they are being created. */
 import type { ResourceDemand } from '../decision.ts';
 import type { Target } from '../inventory/inventory.ts';
 
-/** A copy that is being made. */
+/** A copy that is being created. */
 export interface PendingCopy {
   readonly operation: string;
   readonly container: string;
   readonly target: Target;
   /** The copy's vmid; null: not known yet. */
   readonly vmid: number | null;
-  /** The copy's restore has not ended, or not begun; false when the copy is being undone. */
+  /** The copy's restore is pending or running; false during a rollback. */
   readonly restoring: boolean;
-  /** The copy has its place among the restores; false: it prepares, or waits for one. */
+  /** The copy has a restore slot; false: it is preparing, or waiting for a slot. */
   readonly turn: boolean;
   /** `cluster/storage` that the backup is on. */
   readonly backups: string | null;
-  /** Null: a restore to look into, or a journal of an earlier version. */
+  /** Null: a restore for inspection, or a journal of an earlier version. */
   readonly takes: ResourceDemand | null;
 }
 

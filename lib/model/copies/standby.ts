@@ -1,7 +1,7 @@
 /**
- * Standbys: stopped copies, restored ahead of time where a failover would go, so that it only has to start one. While
- * they wait, they are nobody's incarnation: vmids and a line of their own tell them from all others, and no earlier
- * version takes one for a copy of its container.
+ * Standbys: stopped copies, restored ahead of time on the failover target, so that a failover only has to start one.
+ * Until then they are not part of any lineage. Dedicated vmids and a notes line distinguish them, and no earlier
+ * version mistakes one for a copy of its guest.
  */
 import { GuestKind } from '../cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../inventory/inventory.ts';
@@ -14,19 +14,19 @@ import { ownShareFirst } from '../inventory/vmid-pool.ts';
 export const Standby = z.object({
   container: z.string(),
   /**
-   * The cluster in which the standby was made. Notes travel with an archive, so a line found anywhere else belongs to
-   * somebody's restore of a standby.
+   * The cluster in which the standby was created. Notes are included in backups, so a line found anywhere else belongs
+   * to somebody else's restore of a standby.
    */
   cluster: z.string(),
   node: z.string(),
   vmid: z.number().int(),
   type: GuestKind.optional(),
-  /** The volid of the backup that the standby holds, as its cluster calls it. */
+  /** The volid, in the standby's cluster, of the backup that it was restored from. */
   source: z.string(),
-  /** When that backup was made, epoch ms. */
+  /** When that backup was created, epoch ms. */
   backupAt: z.number(),
   operation: z.string(),
-  /** When the standby's restore was asked for, epoch ms. */
+  /** When the standby's restore was requested, epoch ms. */
   at: z.number(),
   /**
    * The `netN` lines that the copy gets when it takes over, as the backup has them, on the bridges of its node.
@@ -39,26 +39,26 @@ export const Standby = z.object({
 });
 export type Standby = z.infer<typeof Standby>;
 
-/** A standby as its own node has described it. */
+/** A standby as its own node reports it. */
 export const ObservedStandby = Standby.extend({
   readAt: z.number(),
-  /** `stopped`, `running` …; null: the node did not say. */
+  /** `stopped`, `running` …; null: not reported. */
   status: z.string().nullable(),
   onboot: z.boolean(),
   lock: z.string().nullable(),
-  /** Each network card of the standby has its link down. */
+  /** Every NIC of the standby has its link down. */
   cutOff: z.boolean(),
-  /** The config's digest: a write can be made to depend on it. */
+  /** The config's digest, for conditional writes. */
   digest: z.string(),
   /**
-   * Whether anybody has started the standby since its restore, except for tests, so that it may hold data of its own;
-   * null: its node does not remember.
+   * Whether the standby was started since its restore, other than for tests, and so may contain unique data; null: the
+   * node's task history does not show it.
    */
   startedSinceRestore: z.boolean().nullable(),
 });
 export type ObservedStandby = z.infer<typeof ObservedStandby>;
 
-/** The tag of a standby. A token may not be allowed to set it, so the standby line says the same. */
+/** The tag of a standby. A token may not be allowed to set it, so the standby line records it too. */
 export const STANDBY_TAG = 'proxwarden-standby';
 
 export const STANDBY_PREFIX = 'proxwarden-standby:';
@@ -95,7 +95,7 @@ export function parseStandby(description: string): Standby | null {
   return parsed.success ? parsed.data : null;
 }
 
-/** Returns the description with a line that calls this start (a UPID) a test. */
+/** Returns the description with a line that marks this start (a UPID) as a test. */
 export function withTestStart(description: string, line: Standby, tested: string): string {
   return replaceNotesLine(description, STANDBY_PREFIX, formatStandby({ ...line, tested }));
 }
@@ -103,14 +103,14 @@ export function withTestStart(description: string, line: Standby, tested: string
 export const STANDBY_STEP = 100_000;
 
 /**
- * The vmids for standbys of CT 101: 999100101, 999200101 and so on to 999900101. Two of them are used in turn; the
- * others are there in case somebody has taken these.
+ * The vmids for standbys of CT 101: 999100101, 999200101 and so on to 999900101. Two of them are used alternately; the
+ * others are spares in case those are taken.
  */
 export function standbyVmids(vmid: number): readonly number[] {
   return Array.from({ length: 9 }, (_, turn) => toDrillRange(vmid + (turn + 1) * STANDBY_STEP));
 }
 
-/** The same in the order in which the guest takes them. */
+/** The same vmids in the guest's order of preference. */
 export function preferredStandbyVmids({
   vmid,
   vmidShare,

@@ -1,4 +1,4 @@
-/** The devices that cut a node's power, and what they say together. Pure. */
+/** The devices that cut a node's power, and how their readings combine. Pure. */
 import type { FenceStatus } from '../cluster/observation.ts';
 import type { SecretRef, Tls } from './references.ts';
 
@@ -8,16 +8,16 @@ export interface HttpCall {
   readonly body?: string | undefined;
 }
 
-/** A device that switches a node's power, and says afterwards whether the power is off. */
+/** A device that switches a node's power and reports whether it is off. */
 export type SwitchConfig =
   | {
       readonly driver: 'http';
       /** The kind of device in the inventory file; undefined: it was written as `http`. */
       readonly device?: 'shelly' | 'tasmota' | undefined;
       readonly off: HttpCall;
-      /** Switches the power on again, for people; undefined: the device can't. */
+      /** Switches the power on again, for `fence on`; undefined: the device can't. */
       readonly on?: HttpCall | undefined;
-      /** Read-back: the JSON answer's `field` (dots go deeper) equals `off` when the power is off. */
+      /** Read-back: `field` (a dotted path) in the JSON response equals `off` when the power is off. */
       readonly status: HttpCall & { readonly field: string; readonly off: string | number | boolean };
       readonly user?: string | undefined;
       readonly password?: SecretRef | undefined;
@@ -31,9 +31,9 @@ export type SwitchConfig =
     }
   | {
       readonly driver: 'agent';
-      /** A program of the fence-agents packages in /usr/sbin: `fence_ipmilan`. */
+      /** A program from the fence-agents packages in /usr/sbin: `fence_ipmilan`. */
       readonly agent: string;
-      /** The options by the names of the agent's manual, without secrets. */
+      /** The options, named as in the agent's manual, without secrets. */
       readonly options: Readonly<Record<string, string>>;
       /** Further options whose values are secrets. */
       readonly secrets: Readonly<Record<string, SecretRef>>;
@@ -55,15 +55,15 @@ export type FenceConfig =
   | SwitchConfig
   /** A node with several power supplies: it is off only when every one of them is. */
   | { readonly driver: 'all'; readonly of: readonly SwitchConfig[] }
-  /** A node whose HA manager has armed its watchdog resets itself without quorum. It can't be asked to. */
+  /** A node whose HA manager has armed its watchdog resets itself without quorum. This can't be triggered. */
   | { readonly driver: 'ha-watchdog' }
-  /** For people: the node's own API shuts it down while it answers. Proves nothing. */
+  /** Manual use only: shuts the node down through its own API, if that responds. Proves nothing. */
   | { readonly driver: 'pve' }
-  /** For people: a root shell on the node (`shell`) powers it off. Proves nothing. */
+  /** Manual use only: a root shell on the node (`shell`) powers it off. Proves nothing. */
   | { readonly driver: 'ssh' }
   | {
       readonly driver: 'manual';
-      /** How long a person's `fence confirm` holds. */
+      /** How long an operator's `fence confirm` is valid. */
       readonly validMs: number;
     };
 
@@ -84,7 +84,7 @@ export function fenceName(config: FenceConfig): string {
   }
 }
 
-/** The drivers that ProxWarden switches by itself, and whose "off" is a proof. */
+/** The drivers that ProxWarden switches automatically, and whose "off" is a proof. */
 export function switchesPower(
   config: FenceConfig,
 ): config is SwitchConfig | Extract<FenceConfig, { driver: 'all' }> {
@@ -107,15 +107,15 @@ export function canPowerOn(configs: readonly FenceConfig[]): boolean {
 type PowerReading = Pick<FenceStatus, 'driver' | 'power' | 'detail'>;
 
 /**
- * Returns the read that proves a node off: one fence says off, and none says on. Two that contradict each other prove
- * nothing: a second supply may feed the node, or one of them is somebody else's.
+ * Returns the reading that proves a node off: one fence reports off, and none reports on. Contradictory readings prove
+ * nothing: a second supply may feed the node, or one device may belong to another machine.
  */
 export function findOffReading<T extends PowerReading>(reads: readonly T[]): T | null {
   if (reads.some((read) => read.power === 'on')) return null;
   return reads.find((read) => read.power === 'off') ?? null;
 }
 
-/** Names a contradiction: `http says off (ison=false), redfish says on (PowerState=On)`; null: there is none. */
+/** Describes two contradictory readings, with their drivers and details; null: there is no contradiction. */
 export function fenceContradiction(reads: readonly PowerReading[]): string | null {
   const off = reads.find((read) => read.power === 'off');
   const on = reads.find((read) => read.power === 'on');

@@ -8,14 +8,13 @@ export const DEFAULT_MAX_AGE_MS = 24 * 3_600_000;
 
 export type { Tls };
 
-/** How a cluster's API is logged into: by an API token (`user@realm!name=secret`), or as a user (`user@realm`). */
+/** The login to a cluster's API: an API token (`user@realm!name=secret`), or a user (`user@realm`). */
 export type Credentials =
   | { readonly kind: 'token'; readonly token: SecretRef }
   | { readonly kind: 'password'; readonly user: string; readonly password: SecretRef };
 
 /**
- * How a copy is ended that runs on a node without a config there: by a person, by lxc-stop over a root shell, or by a
- * reboot.
+ * How to stop a copy that runs on a node without a config there: manually, by lxc-stop in a root shell, or by a reboot.
  */
 export type OrphanPolicy = 'tell' | 'stop' | 'reboot';
 
@@ -27,15 +26,15 @@ export interface NodeConfig {
 
 /** How a command is run as root on a node of the cluster. */
 export type ShellConfig =
-  /** The runner is a node of the cluster; it reaches the others as the nodes reach each other. */
+  /** The ProxWarden host is a node of the cluster, and reaches the others as the nodes reach each other. */
   | { readonly kind: 'local' }
   | {
       readonly kind: 'ssh';
       readonly user: string;
       readonly port: number;
-      /** Private key, absolute; null: ssh's own choice. */
+      /** Absolute path of the private key; null: ssh's default. */
       readonly key: string | null;
-      /** Absolute; null: ssh's own files. */
+      /** Absolute path; null: ssh's default files. */
       readonly knownHosts: string | null;
     };
 
@@ -51,9 +50,9 @@ export interface Cluster {
   readonly nodes: Readonly<Record<string, NodeConfig>>;
   /** Null: none, so `restoreVia: shell` and `identity: same-vmid` are not possible. */
   readonly shell: ShellConfig | null;
-  /** For nodes that have no setting of their own. Undefined: tell. */
+  /** The default for nodes without this setting. Undefined: `tell`. */
   readonly orphans?: Exclude<OrphanPolicy, 'reboot'> | undefined;
-  /** When one of two nodes is proven off, the other one goes on alone. Undefined: a person decides. */
+  /** When one of two nodes is proven off, the other one continues alone. Undefined: an operator decides. */
   readonly lowerVotes?: 'after-fence' | undefined;
   /** Set on both members of a pair, whose owner has accepted the risk of an unseen power-on. */
   readonly pair?: PairMember | undefined;
@@ -64,11 +63,11 @@ export interface PairMember {
   /** The only node of this cluster. It has a fence that switches its power. */
   readonly node: string;
   readonly peer: Target;
-  /** The owner confirms that a plug that is off stays off after a power cut. A device's own answer overrides this. */
+  /** The owner confirms that a plug that is off stays off after a power cut. What a device reports overrides this. */
   readonly plugsRestoreLastState: boolean;
 }
 
-/** A node that a container may go to. `cluster` is the container's own unless the inventory says `cluster/node`. */
+/** A node that a guest may fail over to. `cluster` is the guest's own unless the inventory has `cluster/node`. */
 export interface Target {
   readonly cluster: string;
   readonly node: string;
@@ -80,7 +79,7 @@ export interface DiskStorages {
   readonly mountStorage: Readonly<Record<string, string>>;
 }
 
-/** The settings that differ for a container's copies in another cluster. */
+/** The settings that differ for a guest's copies in another cluster. */
 interface RemoteClusterSettings extends DiskStorages {
   /** The vmids that copies may take there, in order. */
   readonly vmids: readonly number[];
@@ -88,7 +87,7 @@ interface RemoteClusterSettings extends DiskStorages {
   readonly backupStorage: string;
 }
 
-/** The proof that is needed before a copy is started: at least P3, P2 or P1. */
+/** The minimum proof before a copy is started: level 3 (fenced), 2 (stopped) or 1 (unreachable). */
 export type RequiredProof = 'fenced' | 'stopped' | 'offline-accepted';
 
 /** How many backups are kept, as PVE's `prune-backups` counts. At least one of them is above 0. */
@@ -108,7 +107,7 @@ export interface ProtectedGuest {
   readonly cluster: string;
   readonly vmid: number;
   readonly mode: 'protect' | 'observe' | 'off';
-  /** The order of containers; 1 comes first. */
+  /** The order of guests; 1 comes first. */
   readonly priority: number;
   readonly nodes: readonly Target[];
   readonly require: 'all' | 'any';
@@ -116,18 +115,15 @@ export interface ProtectedGuest {
   readonly intervalMs: number;
   readonly failureThreshold: number;
   readonly recoveryThreshold: number;
-  /** For this long after its node was shut down or rebooted on purpose, the container's failures are not counted. */
+  /** The guest's failures are not counted for this long after a deliberate shutdown or reboot of its node. */
   readonly rebootGraceMs: number;
   /**
-   * ProxWarden acts only after the service on a living node has failed for this long, or after the node has been
-   * silent for this long.
+   * ProxWarden acts only after a service on an online node has failed for `serviceGraceMs`, or after the node has not
+   * responded for `nodeGraceMs`.
    */
   readonly serviceGraceMs: number;
   readonly nodeGraceMs: number;
-  /**
-   * Older copies that hold nothing of their own are removed when the current one has lived for this long; null or
-   * undefined: never.
-   */
+  /** Older copies without unique data are removed once the current copy is this old; null or undefined: never. */
   readonly cleanupMs?: number | null | undefined;
   /**
    * How often check-and-failover runs a test restore; null or undefined: never. `between`: minutes of the day; null:
@@ -137,24 +133,24 @@ export interface ProtectedGuest {
     | { readonly everyMs: number; readonly between: { readonly from: number; readonly to: number } | null }
     | null
     | undefined;
-  /** The service can't start without other machines, so a test expects no answer from a copy without a network. */
+  /** The service can't start without other machines, so a drill expects no response from a copy without a network. */
   readonly needsNetwork?: boolean | undefined;
   /**
    * Where a stopped copy of the newest backup is kept, so that a failover only has to start it; undefined: nowhere.
    */
   readonly standby?: { readonly target: Target } | undefined;
-  /** Names of the containers that must answer before this one starts; undefined: none. */
+  /** Names of the guests that must pass their checks before this one starts; undefined: none. */
   readonly needs?: readonly string[] | undefined;
-  /** The node that the container goes home to; null: the original's node. */
+  /** The node that the guest fails back to; null: the original's node. */
   readonly home: string | null;
-  /** MAC addresses that identify the container's backups; empty: those that were last seen in its config. */
+  /** MAC addresses that identify the guest's backups; empty: those that were last seen in its config. */
   readonly macs: readonly string[];
   readonly backup: {
     readonly storage: string;
     readonly maxAgeMs: number;
     readonly beforeFailover: 'when-source-alive' | 'never';
     readonly requireVerified: boolean;
-    /** auto: snapshot where all of the container's volumes can, else suspend. */
+    /** `auto`: snapshot if all of the container's volumes support it, otherwise suspend. */
     readonly mode: 'auto' | 'snapshot' | 'suspend' | 'stop';
     /** The backups that `backup prune` keeps; null: it removes nothing. */
     readonly keep: RetentionPolicy | null;
@@ -165,14 +161,14 @@ export interface ProtectedGuest {
     readonly identity: 'new-vmid' | 'same-vmid';
     readonly proof: RequiredProof;
     readonly returnRisk: 'refused' | 'accepted';
-    /**
-     * proxwarden: the container's onboot is kept 0, and ProxWarden starts the current copy after a boot of its node.
-     */
+    /** `proxwarden`: the guest's onboot is kept at 0, and ProxWarden starts the current copy after its node boots. */
     readonly autostart: 'pve' | 'proxwarden';
-    /** accepted: if a cluster of the container's list can't be seen, it is taken to hold no later copy. */
+    /** `accepted`: an unreachable cluster in the guest's `nodes` is assumed to contain no later copy. */
     readonly unseenRisk: 'refused' | 'accepted';
     readonly cooldownMs: number;
-    /** Automatic failovers within 24 hours. When they are used up, a person has to look before the next one. */
+    /**
+     * The limit of automatic failovers within 24 hours. Once it is reached, an operator has to act before the next one.
+     */
     readonly maxPerDay: number;
     /** For the root disk, and for the mount points that `mountStorage` doesn't name. */
     readonly restoreStorage: string;
@@ -182,24 +178,21 @@ export interface ProtectedGuest {
     readonly nodeStorages?: Readonly<Record<string, DiskStorages>> | undefined;
     /** `shell`: `pct restore` as root on the target, for what a token cannot restore. */
     readonly restoreVia: 'api' | 'shell';
-    /** Mount points (and `lxc.mount.entry`) whose content is in no backup, and which a copy may do without. */
+    /** Mount points (and `lxc.mount.entry`) whose content is in no backup, and which a copy may lack. */
     readonly acceptLoss: readonly string[];
     /**
-     * The vmids of the copies at home, by epoch. Where they derive from the container's own vmid, only the first of
-     * them: inventory/vmid-pool.ts.
+     * The vmids of copies in the guest's own cluster, by epoch. If they derive from the guest's vmid, only the first
+     * few are listed: see inventory/vmid-pool.ts.
      */
     readonly vmids: readonly number[];
-    /** Vmids that would derive from the container's own, but that the inventory gives to others. */
+    /** Vmids that would derive from the guest's own, but that the inventory assigns to other guests. */
     readonly othersVmids?: readonly number[] | undefined;
-    /**
-     * Which node gets the copy, of those that can take it: the first of the list, or the one with the most memory
-     * free.
-     */
+    /** Which eligible node gets the copy: the first in the list, or the one with the most free memory. */
     readonly placement: 'order' | 'spread';
     readonly maxAttempts: number;
-    /** How long a started copy has until its probes pass. */
+    /** How long a started copy has to pass its checks. */
     readonly verifyMs: number;
-    /** Times a failing service on a living node is restarted in place before it is moved: 0 or 1. */
+    /** How often a failing guest on an online node is restarted in place before it is moved: 0 or 1. */
     readonly restart: number;
   };
   /** By `CLUSTER/NODE`, the bridge of each named network there; undefined: no node of its clusters names any. */
@@ -221,7 +214,7 @@ export interface Limits {
 }
 
 export interface Inventory {
-  /** Absolute path of the folder. */
+  /** Absolute path of the directory. */
   readonly dir: string;
   readonly files: readonly string[];
   /** SHA-256 of the resolved inventory; changes whenever anything in it does. */
@@ -229,12 +222,12 @@ export interface Inventory {
   readonly clusters: Readonly<Record<string, Cluster>>;
   readonly guests: Readonly<Record<string, ProtectedGuest>>;
   readonly limits: Limits;
-  /** Groups of containers of which no two are put on the same node: names by group. */
+  /** Guest names by group. No two guests of a group are placed on the same node. */
   readonly keepApart: Readonly<Record<string, readonly string[]>>;
   readonly notify: NotifyConfig;
-  /** Told of every run of check-and-failover, so that its listener notices when the runs stop. */
+  /** Notified of every run of check-and-failover, so that a monitor notices when the runs stop. */
   readonly heartbeat: MonitorEndpoint | null;
-  /** Sentences about things that are allowed but unwise (insecure TLS, a proof that no node can give). */
+  /** Warnings about settings that are allowed but unwise (insecure TLS, a proof that no node can give). */
   readonly warnings: readonly string[];
   /** The files are broken, and this run uses the last valid ones. Undefined: the files are valid. */
   readonly standIn?: InventoryFallback | undefined;
@@ -245,6 +238,6 @@ export interface InventoryFallback {
   readonly fingerprint: string;
   /** The errors, with file and line. */
   readonly why: string;
-  /** By name: containers that are only watched, and the reason why nothing more is done. */
+  /** By name: guests that are only monitored, and why no action is taken for them. */
   readonly held: Readonly<Record<string, string>>;
 }

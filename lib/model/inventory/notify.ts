@@ -1,23 +1,23 @@
-/** Who is told what, and by which way. */
+/** Notification targets, their topics and their channels. */
 
 import type { SecretRef, Hook, Tls, UrlRef } from './references.ts';
 
-/** The subjects of the messages that people get. */
+/** The topics that a notification target can subscribe to. */
 export type Topic = 'down' | 'up' | 'failover' | 'restart' | 'returned' | 'needs-person' | 'brake';
 
-/** How its server's certificate is checked; undefined: by the system's roots. */
+/** How the server's certificate is verified; undefined: against the system's root CAs. */
 interface TlsOptions {
   readonly tls?: Tls | undefined;
 }
 
-/** A way to tell people. `exec`: the program's path is absolute. */
+/** A notification channel. `exec`: the program's path is absolute. */
 export type NotifyChannel =
   | (TlsOptions & {
       readonly kind: 'email';
       readonly server: {
         readonly host: string;
         readonly port: number;
-        /** TLS from the first byte on. Otherwise STARTTLS is needed, unless `plaintext`. */
+        /** Implicit TLS. Otherwise STARTTLS is required, unless `plaintext` is set. */
         readonly tls: boolean;
         readonly plaintext: boolean;
       };
@@ -56,6 +56,6 @@ export interface NotifyTarget {
 
 export interface NotifyConfig {
   readonly to: readonly NotifyTarget[];
-  /** The message is repeated after this time as long as a person is needed; null: less and less often. */
+  /** An alert is repeated at this interval while action is required; null: at increasing intervals. */
   readonly repeatMs: number | null;
 }

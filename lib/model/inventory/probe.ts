@@ -1,14 +1,14 @@
-/** Questions to a service, an address or a guest. */
+/** Checks of a service, an address or a guest. */
 import { hostIn } from '../../util/url.ts';
 import type { GuestRef } from '../cluster/guest-kind.ts';
 import type { Target } from './inventory.ts';
 import type { Tls } from './references.ts';
 
 interface ProbeCommon {
-  /** The probe's name in tables and reasons, for example `tcp 10.0.0.53:53`. */
+  /** The check's name in tables and reasons, for example `tcp 10.0.0.53:53`. */
   readonly label: string;
   readonly timeoutMs: number;
-  /** How often the probe is tried within one run before it counts as failed. */
+  /** How often the check is tried within one run before it counts as failed. */
   readonly attempts: number;
 }
 
@@ -20,9 +20,9 @@ export type ProbeSpec =
       readonly method: 'GET' | 'HEAD';
       /** Inclusive ranges of acceptable status codes. */
       readonly status: readonly (readonly [number, number])[];
-      /** Plain text that the body must contain; only the first MiB is looked at. */
+      /** Plain text that the body must contain; only the first MiB is searched. */
       readonly body?: string | undefined;
-      /** true: the certificate is not checked (a probe sends no secret), unless `tls` says how. */
+      /** True: the certificate is not verified (a check sends no secret), unless `tls` is set. */
       readonly insecure: boolean;
       readonly tls?: Tls | undefined;
     })
@@ -34,27 +34,29 @@ export type ProbeSpec =
       readonly name: string;
       readonly type: 'A' | 'AAAA' | 'TXT' | 'MX' | 'NS' | 'SOA' | 'CNAME' | 'PTR';
     })
-  /** A UPS that a NUT server knows. Only canaries use it. */
+  /** A UPS on a NUT server. Only canaries use it. */
   | (ProbeCommon & {
       readonly kind: 'ups';
       readonly ups: string;
       readonly host: string;
       readonly port: number;
     })
-  /** Asked through the API: the guest agent of a virtual machine, or only whether the guest runs. */
+  /** Checked through the API: a VM's guest agent, or only whether the guest is running. */
   | (ProbeCommon & {
       readonly kind: 'agent' | 'runs';
-      /** The container that the check belongs to. */
+      /** The guest that the check belongs to. */
       readonly container: string;
-      /** The copy that is asked; undefined: the current one. */
+      /** The copy to check; undefined: the current one. */
       readonly at?: (Target & GuestRef) | undefined;
     })
   | (ProbeCommon & { readonly kind: 'exec'; readonly path: string; readonly args: readonly string[] });
 
-/** A probe that asks a guest, and not an address. */
+/** A check that targets a guest, not an address. */
 export type GuestProbe = Extract<ProbeSpec, { readonly container: string }>;
 
-/** The host that a probe asks, by name or address. That of an exec check is not known, and what the API is asked has none. */
+/**
+ * The host name or address that a check contacts. Empty for exec checks (unknown) and checks through the API (none).
+ */
 export function probeHost(spec: ProbeSpec): string {
   switch (spec.kind) {
     case 'tcp':

@@ -1,4 +1,4 @@
-/** Reads a resolved container back from JSON: operation journals keep the entry that they started with. */
+/** Reads a resolved guest back from JSON: operation journals keep the entry that they started with. */
 import * as z from 'zod';
 import { GuestKind } from '../cluster/guest-kind.ts';
 import type { ProtectedGuest } from './inventory.ts';
@@ -56,7 +56,7 @@ const RETENTION_KEYS = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'
 
 const Hook = z.object({ path: z.string(), args: z.array(z.string()), timeoutMs: z.number() });
 
-/** Parses a Container that `JSON.stringify` wrote. Keys of a newer version are dropped. */
+/** Parses a `ProtectedGuest` that `JSON.stringify` wrote. Keys of a newer version are dropped. */
 export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
   name: z.string(),
   file: z.string(),
@@ -125,7 +125,7 @@ export const StoredGuest: z.ZodType<ProtectedGuest> = z.object({
   }),
   bridges: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   vmidShare: z.object({ index: z.int(), count: z.int() }).optional(),
-  // Journals of an earlier version know no other clusters.
+  // Journals of an earlier version have no other clusters.
   elsewhere: z
     .record(
       z.string(),

@@ -1,11 +1,14 @@
-/** Containers and virtual machines of which nothing can be asked but whether they run. */
+/** Guests for which only the running state can be checked. */
 import type { ProtectedGuest } from './inventory.ts';
 
-/** Whether its checks pass as soon as it runs: a service that hangs is not noticed, nor one that does not come back after a failover. */
+/**
+ * Whether the guest passes its checks as soon as it runs. A service that hangs, or that does not recover after a
+ * failover, then goes unnoticed.
+ */
 export function hasOnlyStatusCheck({ checks, require }: Pick<ProtectedGuest, 'checks' | 'require'>): boolean {
   const runs = checks.filter(({ kind }) => kind === 'runs').length;
   return runs > 0 && (require === 'any' || runs === checks.length);
 }
 
-/** The same for people. */
+/** Describes this in messages. */
 export const STATUS_ONLY_TEXT = 'only that it runs is checked, not that its service answers';

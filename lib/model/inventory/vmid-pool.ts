@@ -1,14 +1,13 @@
 /**
- * The vmids that a container's copies take at home, by epoch: first those of a list of its own (`failover.vmids`),
- * then those that derive from its vmid. CT 101 has 1000101 … 9000101, 11000101 … and so on, 899 in all, which last
- * for as many moves. Nobody has to list them: arithmetic tells whose a vmid is, also for ten thousand containers.
- * Pure.
+ * The vmids that a guest's copies take in its own cluster, by epoch: first its explicit list (`failover.vmids`), then
+ * those derived from its vmid. CT 101 has 1000101 … 9000101, 11000101 … and so on: 899 vmids, for as many moves. They
+ * need not be listed, because a vmid's owner can be computed, even with ten thousand guests. Pure.
  */
 import type { ProtectedGuest } from './inventory.ts';
 
 /** The distance between derived vmids, so that a vmid modulo this is that of the original. */
 export const POOL_STEP = 1_000_000;
-/** Every tenth step is left out: those are the vmids of other clusters' copies (inventory/vmids.ts). */
+/** Every tenth step is skipped: those are the vmids of other clusters' copies (inventory/vmids.ts). */
 const REMOTE_STEP_INTERVAL = 10;
 const LAST_STEP = 998;
 const DERIVED_VMID_COUNT = LAST_STEP - Math.floor(LAST_STEP / REMOTE_STEP_INTERVAL);
@@ -22,9 +21,7 @@ export function derivedVmids(vmid: number): number[] {
   return Array.from({ length: STORED_VMID_COUNT }, (_, index) => (index + 1) * POOL_STEP + vmid);
 }
 
-/**
- * Whether the container's vmids derive from its own. A list that says the same as the default counts as the default.
- */
+/** Whether the guest's vmids derive from its own. A list that equals the default counts as the default. */
 export function usesDerivedVmids({ vmid, failover: { vmids } }: Owner): boolean {
   return (
     vmid < POOL_STEP &&
@@ -33,7 +30,7 @@ export function usesDerivedVmids({ vmid, failover: { vmids } }: Owner): boolean 
   );
 }
 
-/** The place of a vmid among those that derive from its original's, from 0; null: it is no derived one. */
+/** The index of a vmid among those derived from its original's, from 0; null: it is not a derived vmid. */
 export function derivedIndex(vmid: number): number | null {
   const step = Math.floor(vmid / POOL_STEP);
   return step < 1 || step > LAST_STEP || step % REMOTE_STEP_INTERVAL === 0
@@ -41,12 +38,12 @@ export function derivedIndex(vmid: number): number | null {
     : step - 1 - Math.floor(step / REMOTE_STEP_INTERVAL);
 }
 
-/** How many vmids the container has by a list of its own. */
+/** The number of vmids in the guest's explicit list. */
 function explicitVmidCount(guest: Owner): number {
   return usesDerivedVmids(guest) ? 0 : guest.failover.vmids.length;
 }
 
-/** How many copies can be made before a vmid is used again. */
+/** How many copies can be created before a vmid is reused. */
 export function poolSize(guest: Owner): number {
   const { vmid, failover } = guest;
   return failover.vmids.length === 0
@@ -54,7 +51,7 @@ export function poolSize(guest: Owner): number {
     : explicitVmidCount(guest) + (vmid < POOL_STEP ? DERIVED_VMID_COUNT : 0);
 }
 
-/** The place of a vmid in the container's pool, from 0; null: no copy of the container takes it. */
+/** The index of a vmid in the guest's pool, from 0; null: no copy of the guest takes it. */
 export function poolIndex(guest: Owner, vmid: number): number | null {
   const { vmids, othersVmids = [] } = guest.failover;
   const first = explicitVmidCount(guest);
@@ -67,10 +64,7 @@ export function poolIndex(guest: Owner, vmid: number): number | null {
   return index === null ? null : first + index;
 }
 
-/**
- * The vmid that the copy of `epoch` (from 1) takes. It is the same for every runner. Throws RangeError for an empty
- * pool.
- */
+/** The vmid of the copy of `epoch` (from 1), the same on every ProxWarden host. Throws RangeError for an empty pool. */
 export function vmidOfEpoch(guest: Owner, epoch: number): number {
   const size = poolSize(guest);
   if (size === 0) throw new RangeError('there are no failover vmids');
@@ -82,8 +76,8 @@ export function vmidOfEpoch(guest: Owner, epoch: number): number {
 }
 
 /**
- * Epochs after `highest`, one for each vmid, in the order in which the vmids are tried: those of a list come first,
- * again and again.
+ * Epochs after `highest`, one for each vmid, in the order in which the vmids are tried. Explicit vmids always come
+ * first.
  */
 export function* epochsAfter(guest: Owner, highest: number): Generator<number> {
   const size = poolSize(guest);

@@ -1,5 +1,5 @@
 /**
- * Runners on several machines may share a state, so a time in it may be ahead of this machine's clock by as much as
- * their clocks differ. A time that is further ahead was written before a clock was set back.
+ * Several ProxWarden hosts may share a state, so a time in it may be ahead of this host's clock by their clock skew. A
+ * time that is further ahead was written before a clock was set back.
  */
 export const MAX_CLOCK_SKEW_MS = 5_000;

@@ -1,7 +1,7 @@
-/** The state before anything is known. It is separate from the schemas, since most runs create a state but check none. */
+/** The initial state. It is separate from the schemas, since most runs create a state but validate none. */
 import type { GuestState, State } from './state.ts';
 
-/** The author of a pause that no person has begun: ProxWarden found that the state was lost. */
+/** The author of a pause that ProxWarden started itself, because the state was lost. */
 export const SYSTEM_AUTHOR = 'ProxWarden';
 
 export function emptyState(): State {

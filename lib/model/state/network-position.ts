@@ -1,11 +1,11 @@
-/** This machine's place in the network, and the names that lead out of it, as remembered between runs. */
+/** This host's position in the network, and the names that resolve outside it, stored between runs. */
 import * as z from 'zod';
 
 export const NetworkPosition = z.object({
   at: z.number(),
-  /** MAC addresses of the machine that has looked. */
+  /** MAC addresses of the host that recorded this. */
   macs: z.array(z.string()),
-  /** The machine is none of the cluster's nodes and no guest of it, and the cluster has at least three votes. */
+  /** The host is neither a node nor a guest of the cluster, and the cluster has at least three votes. */
   vouches: z.boolean(),
 });
 export type NetworkPosition = z.infer<typeof NetworkPosition>;
@@ -14,6 +14,6 @@ export type NetworkPosition = z.infer<typeof NetworkPosition>;
 export interface NetworkContext {
   /** By cluster. */
   readonly outside?: Readonly<Record<string, NetworkPosition>> | undefined;
-  /** Canaries whose names led to an address in the internet when they were last looked up. */
+  /** Canaries whose names last resolved to an internet address. */
   readonly namesOutside?: readonly string[] | undefined;
 }
