@@ -20,7 +20,8 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   const { storage } = guestForCluster(guest, cluster).backup;
   // Another cluster may use a different storage, so look for the backup there before the source is retired.
   const volid = volidInCluster(guest, cluster, chosen);
-  // Any node can protect the backup. If the target has just lost the storage, its restore fails, and the next target is tried.
+  // Any node can protect the backup. If the target has just lost the storage, its restore fails, and the next target is
+  // tried.
   const nodes = [action.target, ...action.alternatives]
     .filter((t) => t.cluster === cluster)
     .map((t) => t.node);

@@ -1,7 +1,9 @@
 /**
- * Takes a standby that has become the live guest out of the test pool, where the token may change network cards and run programs.
+ * Takes a standby that has become the live guest out of the test pool, where the token may change network cards and run
+ * programs.
  *
- * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that pool.
+ * `init` does not give the token Pool.Allocate for this: the same privilege would let it put any other guest into that
+ * pool.
  */
 import { heldAt } from '../../model/cluster/privileges.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';

@@ -124,7 +124,10 @@ export function gatedStart(
   };
 }
 
-/** Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Throws BlockedError. */
+/**
+ * Checks, before a running copy is stopped for a restart or a move, whether it could be started again. Throws
+ * BlockedError.
+ */
 export async function stopGate(context: ActContext, guest: ProtectedGuest, at: Copy): Promise<void> {
   const seen = await observeGuestFresh(context, guest, { neighbours: true, backups: false });
   await addOnbootOff(context, guest, seen, null);

@@ -55,7 +55,8 @@ export async function verifyCopy(
     if (passingSince === null && now >= until) {
       const bad = probes.find((p) => !p.ok);
       const unasked = probes.filter((p) => p.unknown === true);
-      // The node reports the copy, and has refused every request to its agent. It would refuse that for any other copy, too.
+      // The node reports the copy, and has refused every request to its agent. It would refuse that for any other copy,
+      // too.
       const isRefused =
         !wasAgentAsked && unasked.length > 0 && unasked.every((p) => agentChecks.includes(p.probe));
       if (detail?.status === 'running' && isRefused && !probesFail(guest, probes)) {

@@ -245,7 +245,10 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
   return message;
 }
 
-/** Records the unstarted copy of a failover that ends without a rollback. Its remains would otherwise pass for another host's. */
+/**
+ * Records the unstarted copy of a failover that ends without a rollback. The copy would otherwise be mistaken for
+ * another host's.
+ */
 export async function abandonCopy(context: OperationContext): Promise<void> {
   const { op } = context;
   if (op.kind !== 'failover' || op.action === null || op.data.startAsked) return;

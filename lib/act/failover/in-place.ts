@@ -78,7 +78,10 @@ export async function runInPlace(
   };
 }
 
-/** Whether a failure says nothing about the guest: Proxmox has accepted no task for the step, and refused none except for quorum. */
+/**
+ * Whether a failure says nothing about the guest: Proxmox has accepted no task for the step, and refused none except
+ * for quorum.
+ */
 async function wasNeverAttempted(context: OperationContext, at: Copy, error: unknown): Promise<boolean> {
   const failed = context.op.steps.at(-1);
   if (failed?.task !== null || failed.name === 'verify') return false;

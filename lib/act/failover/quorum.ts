@@ -1,4 +1,7 @@
-/** Lets a failover wait for quorum. Without quorum it can neither continue nor be rolled back, and no target is at fault. */
+/**
+ * Lets a failover wait for quorum. Without quorum it can neither continue nor be rolled back, and no target is at
+ * fault.
+ */
 import { messageOf, DeferredError } from '../../util/errors.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { lostQuorum, NoQuorumError, type OperationContext } from '../operation/steps.ts';
@@ -21,7 +24,10 @@ export async function pauseWithoutQuorum(
     });
 }
 
-/** Whether a new decision could bring the guest back without that quorum. A waiting operation would prevent that decision. */
+/**
+ * Whether a new decision could bring the guest back without that quorum. A waiting operation would prevent that
+ * decision.
+ */
 function canRecoverWithoutQuorum(
   { guest, inventory }: OperationContext,
   { from, target }: FailoverAction,

@@ -23,8 +23,8 @@ export function operationsRelyingOnFence(
 }
 
 /**
- * The operations to cancel before the node gets power: those that wait for quorum, which may need this very node. Throws
- * BlockedError if one can continue, or has requested the start of a copy.
+ * The operations to cancel before the node gets power: those that wait for quorum, which may need this very node.
+ * Throws BlockedError if one can continue, or has requested the start of a copy.
  */
 export async function operationsToCancel(context: ActContext, place: Target): Promise<Operation[]> {
   const dependent = operationsRelyingOnFence(context, place);
@@ -41,8 +41,9 @@ export async function operationsToCancel(context: ActContext, place: Target): Pr
 }
 
 /**
- * Turns the operations into rollbacks, which the next run with quorum carries out, and voids an operator's confirmation that the
- * node is off. That confirmation would outweigh the fence's "on" while the node boots. Returns the cancelled operations.
+ * Turns the operations into rollbacks, which the next run with quorum carries out, and voids an operator's confirmation
+ * that the node is off. That confirmation would outweigh the fence's "on" while the node boots. Returns the cancelled
+ * operations.
  */
 export async function revokeFenceProof(
   { operations, state }: ActContext,
@@ -63,8 +64,8 @@ export async function revokeFenceProof(
     if (isConfirmed) await state.update((s) => void delete s.fenceConfirmed[key]);
     return waiting;
   } catch (error) {
-    // A state in /etc/pve is read-only without quorum. The operations then cannot continue either, and read the fence again
-    // before any start. Only a confirmation would still mislead them.
+    // A state in /etc/pve is read-only without quorum. The operations then cannot continue either, and read the fence
+    // again before any start. Only a confirmation would still mislead them.
     const isReadOnly = error instanceof StandbyError || error instanceof StateError;
     if (!isReadOnly || (isConfirmed && waiting.length > 0)) throw error;
     return [];

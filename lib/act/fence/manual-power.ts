@@ -89,7 +89,10 @@ export async function powerOffManually(context: ActContext, request: PowerReques
   throw new FailedError(`${node} could not be powered off: ${failures.join('; ')}`);
 }
 
-/** Powers a node on. Throws as `powerOffManually` does, and BlockedError while an operation relies on the node being off. */
+/**
+ * Powers a node on. Throws as `powerOffManually` does, and BlockedError while an operation relies on the node being
+ * off.
+ */
 export async function powerOnManually(context: ActContext, request: PowerRequest): Promise<string> {
   const { node } = request.place;
   if (!request.dryRun) assertNameConfirmed(request, 'on', []);

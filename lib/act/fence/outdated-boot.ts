@@ -1,4 +1,6 @@
-/** Refuses to power on a node that would get quorum with outdated configs, and so start the originals of moved guests. */
+/**
+ * Refuses to power on a node that would get quorum with outdated configs, and so start the originals of moved guests.
+ */
 import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { firstQuorate } from '../../pve/quorate.ts';

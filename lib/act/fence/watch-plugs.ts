@@ -1,6 +1,6 @@
 /**
- * Reads the plugs of nodes that respond. A plug that reports "off" while its node keeps running does not feed that node, and
- * would later prove a disconnected node off.
+ * Reads the plugs of nodes that respond. A plug that reports "off" while its node keeps running does not feed that
+ * node, and would later prove a disconnected node off.
  */
 import { distrustFences, waitsForRehearsal } from '../../decide/nodes/wrong-plug.ts';
 import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
@@ -14,7 +14,9 @@ import type { ActContext } from '../operation/context.ts';
 const CONFIRM_DELAY_MS = 15_000;
 const READ_INTERVAL_MS = 60_000;
 
-/** Reads once a minute, however often polls run. Call it after the poll's actions, which must not wait for a slow plug. */
+/**
+ * Reads once a minute, however often polls run. Call it after the poll's actions, which must not wait for a slow plug.
+ */
 export async function watchPlugs(context: ActContext, { clusters }: Observation): Promise<void> {
   const state = context.state.read();
   const [before, latest] = state.recentRuns.slice(-2).map((at) => Math.floor(at / READ_INTERVAL_MS));

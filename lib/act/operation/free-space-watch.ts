@@ -1,6 +1,7 @@
 /**
- * Watches the storages that a restore writes to, and stops the restore before one is full. Proxmox VE does not: a full thin pool
- * makes the file systems of its other guests read-only, and shows nothing of it once the failed restore has removed its disks.
+ * Watches the storages that a restore writes to, and stops the restore before one is full. Proxmox VE does not: a full
+ * thin pool makes the file systems of its other guests read-only, and shows nothing of it once the failed restore has
+ * removed its disks.
  */
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { abortThreshold } from '../../decide/target/disk-space.ts';

@@ -53,7 +53,10 @@ export function failoverUnderWay(context: ActContext): string | null {
     : `the death of ${rehearsal.container} is being rehearsed (${rehearsal.id})`;
 }
 
-/** For a placement: the space that others have reserved, the nodes of its `keepApart` groups, and the guest's recorded use. */
+/**
+ * For a placement: the space that others have reserved, the nodes of its `keepApart` groups, and the guest's recorded
+ * use.
+ */
 export function reservationsOfOthers(
   context: ActContext,
   { guest, observation, but }: { guest: ProtectedGuest; observation: Observation; but?: string },

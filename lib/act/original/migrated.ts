@@ -1,4 +1,6 @@
-/** Records the new node of a migrated copy in its lineage line. From then on, its old node may fail or be switched off. */
+/**
+ * Records the new node of a migrated copy in its lineage line. From then on, its old node may fail or be switched off.
+ */
 import { migratedCopies, migrationText, type MigratedCopy } from '../../decide/copies/migrated.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { FailedError } from '../../util/errors.ts';

@@ -55,7 +55,10 @@ function restoreOnbootFinding(guest: ProtectedGuest, current: Copy, text: string
   };
 }
 
-/** The same for a guest whose entry no longer has `autostart: proxwarden`. If its old onboot is not known, an operator decides. */
+/**
+ * Like `missingOnbootFinding`, for a guest whose entry no longer has `autostart: proxwarden`. If its previous onboot is
+ * unknown, an operator decides.
+ */
 export function withheldOnbootFinding(
   record: GuestState | undefined,
   guest: ProtectedGuest,

@@ -22,7 +22,9 @@ import { pollForEffect } from '../operation/read-back.ts';
 import { proveOtherCopiesOff } from './prove-off.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 
-/** The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`. */
+/**
+ * The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`.
+ */
 function configPaths(op: Operation, { cluster, node, vmid, epoch }: Copy): { from: string; to: string } {
   return {
     from: configPath(node, { vmid }),

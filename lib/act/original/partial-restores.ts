@@ -19,7 +19,10 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import type { StepNote } from '../../model/step-note.ts';
 
-/** A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been pruned. */
+/**
+ * A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been
+ * pruned.
+ */
 export function partialRestoreFinding(
   { inventory }: ActContext,
   guest: ProtectedGuest,
@@ -70,7 +73,10 @@ function placeholderFinding(
   };
 }
 
-/** Throws BlockedError unless the node's task list proves that these are the remains of the restore that `op` has journaled. */
+/**
+ * Throws BlockedError unless the node's task list proves that these are the remains of the restore that `op` has
+ * journaled.
+ */
 async function deletePartialRestore(
   context: OperationContext,
   record: StepRecord,

@@ -37,13 +37,13 @@ export function olderCopyFinding(
 ): ReconcileFinding | null {
   const locked = staleLockFinding(context, guest, old, observation);
   const canFix = locked?.act != null;
-  // `startall` lifts the lock and starts the copy, and a stand-alone node has no autostart block. So this can't wait for the
-  // next run, nor for the end of a pause.
+  // `startall` lifts the lock and starts the copy, and a stand-alone node has no autostart block. So this can't wait
+  // for the next run, nor for the end of a pause.
   const view = observation.clusters[old.cluster];
   const detail = detailOf(view, old);
   const unlock = canFix && view?.standalone === true && detail?.onboot === true && detail.lock !== null;
   const back = !canFix || unlock ? returnedCopyFinding(guest, copies, old, observation, { unlock }) : null;
-  // The QEMU that a backup leaves of a virtual machine may hold all its memory.
+  // The QEMU process left by an interrupted VM backup may occupy all of the VM's memory.
   return back ?? (canFix || old.type === 'qemu' ? locked : null);
 }
 

@@ -1,4 +1,7 @@
-/** Handles other copies on nodes that do not respond. They forbid the start of the current copy until they are proven off and blocked. */
+/**
+ * Handles other copies on nodes that do not respond. They forbid the start of the current copy until they are proven
+ * off and blocked.
+ */
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { allCopies, copiesOf, isUnstarted } from '../../decide/copies/find-copies.ts';
 import { isProofSufficient, proofOf } from '../../decide/proof/proof.ts';
@@ -35,8 +38,8 @@ export async function unreachableCopies(
 }
 
 /**
- * Sets the autostart block of older copies that are proven off. Others are skipped: the start is refused anyway, and their nodes
- * may only be booting. Throws as `guardSuperseded` does.
+ * Sets the autostart block of older copies that are proven off. Others are skipped: the start is refused anyway, and
+ * their nodes may only be booting. Throws as `guardSuperseded` does.
  */
 export async function blockOlderCopies(context: OperationContext, current: Copy): Promise<void> {
   if (current.epoch === 0) return;

@@ -20,8 +20,8 @@ import type { ReconcileFinding } from './finding.ts';
 type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
 
 /**
- * The unfinished copies that may still take over. A copy cannot if it is ProxWarden's own and its start was never requested. If
- * another host may have restored it instead, its node must also be fenced.
+ * The unfinished copies that may still take over. A copy cannot if it is ProxWarden's own and its start was never
+ * requested. If another host may have restored it instead, its node must also be fenced.
  */
 export function copiesThatMayTakeOver(
   context: Context,

@@ -54,7 +54,10 @@ function onbootBeforeOf(
   return onboot ? undefined : onbootBefore;
 }
 
-/** Records which nodes lack the config of each current copy. Call it before the nodes of this observation are noted as seen. */
+/**
+ * Records which nodes lack the config of each current copy. Call it before the nodes of this observation are noted as
+ * seen.
+ */
 export function recordMissedFailovers(state: State, { clusters }: Observation): void {
   for (const record of Object.values(state.containers)) {
     const { current } = record;

@@ -1,4 +1,7 @@
-/** Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every database. */
+/**
+ * Saves the configs of current copies, which only the nodes that saw their failover have. Originals are in every
+ * database.
+ */
 import { messageOf, PveError, rethrowUnlessExpected, StateError } from '../../util/errors.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';

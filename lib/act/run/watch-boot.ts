@@ -1,6 +1,7 @@
 /**
- * Watches the boot of a pair's node after `fence on`. Its failed-over originals still have onboot=1, and only the node's start
- * delay leaves time to turn that off. If that fails, the power is cut again before `startall` begins. No run uses this (rule 5).
+ * Watches the boot of a pair's node after `fence on`. Its failed-over originals still have onboot=1, and only the
+ * node's start delay leaves time to turn that off. If that fails, the power is cut again before `startall` begins. No
+ * run uses this (rule 5).
  */
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
@@ -25,9 +26,9 @@ import { powerOffManually } from '../fence/manual-power.ts';
 import { fenceRows } from '../fence/overview.ts';
 
 const POLL_MS = 2_000;
-/** After a failed attempt, each of which leaves a journal. */
+/** The delay after a failed attempt. Each attempt leaves a journal. */
 const RETRY_MS = 10_000;
-/** The delay begins after the node's network is up. The rest of it is the time for the last poll and the plug. */
+/** The start delay begins once the node's network is up. The last 25 s are reserved for a final poll and the plug. */
 const CUT_AFTER_MS = ONBOOT_DELAY_SECONDS * 1000 - 25_000;
 /** Covers a long self-test and a file system check. */
 const WATCH_MS = 15 * 60_000;
@@ -73,8 +74,8 @@ export async function planBootWatch(
 }
 
 /**
- * Returns once no older copy on the node runs or can start. Throws BlockedError after it has cut the power, and FailedError if
- * the copies are still exposed when the time is up.
+ * Returns once no older copy on the node runs or can start. Throws BlockedError after it has cut the power, and
+ * FailedError if the copies are still exposed when the time is up.
  */
 export async function watchBoot(context: ActContext, watch: BootWatch): Promise<string> {
   const { runtime, signal } = context;
@@ -101,7 +102,8 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       const startall = await readStartall(context, watch);
       isPending = startall === 'pending';
       hasStartedGuests ||= startall === 'running' || startall === 'ended';
-      // A running startall has made its list, and starts a guest whose onboot has been turned off since.
+      // A running `startall` has already listed its guests, and starts them even if their onboot has since been
+      // cleared.
       if (exposed?.length === 0 && (startall === 'pending' || startall === 'ended'))
         return `${place.node} is online, and the old copies of ${names} are stopped with onboot=0`;
       const isStuck = exposed?.some((copy) => copy.isStuck) === true;
@@ -128,7 +130,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
   }
 }
 
-/** Does what a run would do for the older copies on the node. Returns those that are still exposed; null: not readable. */
+/** Reconciles the older copies on the node, as a run would. Returns those still exposed, or null if unreadable. */
 async function stopOlderCopies(context: ActContext, watch: BootWatch): Promise<ExposedCopy[] | null> {
   const before = await readExposedCopies(context, watch);
   const findings = (before ?? []).flatMap(({ finding }) => (finding?.act == null ? [] : [finding]));
