@@ -1,7 +1,8 @@
 /**
- * Any power-fencing program of the distribution's fence-agents packages (IPMI, iLO, iDRAC, APC, Eaton, libvirt …), by
- * ClusterLabs' contract (FenceAgentAPI.md): options as `name=value` lines on standard input, so that no secret is in
- * an argument; `action=status` ends with 0 for on and 2 for off, `action=off` with 0 once it is off.
+ * Drives any power fence agent from the distribution's fence-agents packages (IPMI, iLO, iDRAC, APC, Eaton, libvirt …),
+ * following ClusterLabs' FenceAgentAPI.md. Options are passed as `name=value` lines on standard input, so that no
+ * secret is in an argument. `action=status` exits with 0 for on and 2 for off; `action=off` exits with 0 once the power
+ * is off.
  */
 import { fenceName } from '../model/inventory/fence.ts';
 import { FailedError } from '../util/errors.ts';
@@ -17,7 +18,7 @@ type AgentFence = Extract<SwitchConfig, { driver: 'agent' }>;
 /** Where agents find the programs that they call (ipmitool, ssh, snmpget). */
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** A driver that runs the agent once per question. */
+/** A driver that runs the agent once per action. */
 export function createAgentFence(config: AgentFence, runtime: Pick<Runtime, 'env' | 'exec'>): PowerSwitch {
   function runAgent(action: 'status' | 'off' | 'on', signal: AbortSignal | undefined): Promise<ExecResult> {
     const secrets = Object.entries(config.secrets).map(
@@ -48,7 +49,7 @@ export function createAgentFence(config: AgentFence, runtime: Pick<Runtime, 'env
       const result = await runAgent('status', signal);
       const message = lastOutputLine(result);
       if (result.exitCode === 0) return { power: 'on', detail: message };
-      // Exit code 2 may also mean that the program was called wrongly, so "off" needs the word as well.
+      // Exit code 2 may also be a usage error, so the output must contain "off" as well.
       if (result.exitCode === 2 && /\boff\b/i.test(`${result.stdout}\n${result.stderr}`))
         return { power: 'off', detail: message };
       return { power: 'unknown', detail: `${message}${installHint(config.agent, result)}` };
@@ -63,7 +64,7 @@ function quoteValue(value: string): string {
   return /^\s|\s$|^".*"$/.test(value) ? `"${value}"` : value;
 }
 
-/** The last line of the output. With these programs that is the one that counts. */
+/** The last line of the output, where fence agents print their result. */
 function lastOutputLine({ exitCode, stdout, stderr, failure }: ExecResult): string {
   if (failure !== undefined) return failure;
   const lines = `${stderr}\n${stdout}`

@@ -1,12 +1,15 @@
-/** Drives a node with several power supplies, each behind a switch of its own: the node is off only when every one of them is. */
+/** Drives a node with several power supplies, each on a separate switch. The node is off only when all of them are. */
 import { FailedError, messageOf } from '../util/errors.ts';
 import type { PowerRead, PowerSwitch } from './switch.ts';
 
-/** Asks and orders all parts at the same time. If one is on, the result is on; if one is silent, it is unknown. */
+/**
+ * Queries and switches all parts concurrently. The result is on if any part is on, else unknown if any does not
+ * respond.
+ */
 export function createAllFence(parts: readonly PowerSwitch[]): PowerSwitch {
   const labeled = parts.map((part, index) => ({ ...part, label: `${index + 1}. ${part.name}` }));
 
-  /** Gives every part the order, whatever the others say. */
+  /** Sends the command to every part, even if others fail. */
   async function runOnAll(signal: AbortSignal | undefined, command: (part: PowerSwitch) => Promise<void>) {
     const results = await Promise.allSettled(labeled.map(command));
     signal?.throwIfAborted();

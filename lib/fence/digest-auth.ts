@@ -1,11 +1,11 @@
-/** HTTP digest authentication (RFC 7616) with `qop=auth`, as far as plugs ask for it: SHA-256 (Shelly), MD5. */
+/** HTTP digest authentication (RFC 7616) with `qop=auth`, limited to what plugs use: SHA-256 (Shelly) and MD5. */
 import { createHash } from 'node:crypto';
 
 /** In characters. No plug sends a longer challenge. */
 const CHALLENGE_MAX = 2000;
 
 export interface DigestRequest {
-  /** The `WWW-Authenticate` header of the refusal. */
+  /** The `WWW-Authenticate` header of the 401 response. */
   readonly challenge: string;
   readonly method: string;
   /** Path and query, as they are sent. */

@@ -1,6 +1,6 @@
 /**
- * Builds the drivers of fences, which switch nodes off and prove it. Each driver has a file here; `fenceDrivers` builds them
- * from the inventory.
+ * Builds fence drivers, which power nodes off and verify that they are off. Each driver has a file in this directory;
+ * `fenceDrivers` builds them from the inventory.
  */
 import { DeadlineError, withDeadline, type Clock } from '../util/clock.ts';
 import type { FenceConfig, SwitchConfig } from '../model/inventory/fence.ts';
@@ -18,14 +18,14 @@ export type DriverRuntime = Pick<
 >;
 
 /**
- * The longest time for the status of a plug or a BMC, whatever its own timeout, so that the other reads are still young enough
- * for a proof.
+ * The time limit for reading the status of a plug or a BMC, regardless of its own timeout, so that the other reads are
+ * still recent enough for a proof.
  */
 const STATUS_TIMEOUT_MS = 5_000;
 
 /**
- * The drivers that switch a node's power, in the inventory's order. Other fences only prove that a node is off, or serve
- * people; their code is elsewhere.
+ * The drivers that switch a node's power, in inventory order. Other fences only prove that a node is off, or are used
+ * by operators; they are implemented elsewhere.
  */
 export function fenceDrivers(configs: readonly FenceConfig[], runtime: DriverRuntime): FenceDriver[] {
   return powerSwitches(configs, runtime).map(({ name, status, off }) => ({ name, status, off }));
@@ -63,7 +63,7 @@ function createSwitch(config: SwitchConfig, runtime: DriverRuntime): PowerSwitch
   }
 }
 
-/** Asks all drivers at once and returns their answers. */
+/** Reads the power state from all drivers concurrently. */
 export function readAllPower(
   drivers: readonly FenceDriver[],
   { clock }: Pick<DriverRuntime, 'clock'>,

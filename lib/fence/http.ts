@@ -5,10 +5,10 @@ import { plainText } from '../util/text.ts';
 import type { PowerSwitch } from './switch.ts';
 import { createPlug, type HttpFence, type PlugRuntime } from './plug.ts';
 
-/** States that Home Assistant reports for a plug that it does not reach. */
+/** States that Home Assistant reports for an unreachable plug. */
 const UNKNOWN_STATES: ReadonlySet<unknown> = new Set(['unavailable', 'unknown']);
 
-/** A driver for one plug. Its answers must be JSON; `status.field` says where the power state is in them. */
+/** A driver for one plug. Its responses must be JSON; `status.field` is the path of the power state in them. */
 export function createHttpFence(config: HttpFence, runtime: PlugRuntime): PowerSwitch {
   const plug = createPlug(config, runtime);
   const { on } = config;
@@ -34,7 +34,7 @@ export function createHttpFence(config: HttpFence, runtime: PlugRuntime): PowerS
 const Scalar = z.union([z.string(), z.number(), z.boolean()]);
 const JsonObject = z.record(z.string(), z.unknown());
 
-/** The value at `path` (dots go deeper) of a JSON text, or undefined. */
+/** The value at the dot-separated `path` in a JSON text, or undefined. */
 function fieldOf(text: string, path: string): string | number | boolean | undefined {
   let value: unknown;
   try {

@@ -1,4 +1,4 @@
-/** Asks a smart plug, or a hub in front of it, over HTTP. The answers are texts, which the caller interprets. */
+/** Sends HTTP requests to a smart plug, or to a hub in front of it. The caller interprets the response text. */
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Dispatcher } from 'undici';
@@ -15,13 +15,13 @@ import { waitingFor } from '../util/waits.ts';
 export type HttpFence = Extract<SwitchConfig, { driver: 'http' }>;
 export type PlugRuntime = Pick<Runtime, 'clock' | 'env' | 'httpDispatcher' | 'randomHex'>;
 
-/** In bytes. No plug sends a longer answer. */
+/** In bytes. No plug sends a longer response. */
 const BODY_MAX = 65_536;
 
 export interface Plug {
-  /** Sends a request and returns the answer's text. Throws when there is none, or an error. */
+  /** Sends a request and returns the response body. Throws if there is no response or it has an error status. */
   readonly call: (what: HttpCall, signal: AbortSignal | undefined) => Promise<string>;
-  /** Sends an order. Throws FailedError, which names the plug, when the plug does not accept it. */
+  /** Sends a command. Throws FailedError, which names the plug, when the plug does not accept it. */
   readonly command: (what: HttpCall, signal: AbortSignal | undefined) => Promise<void>;
   /** Returns the result of `read`, or `unknown` with the reason when it throws. Rejects only when `signal` aborts. */
   readonly status: (
@@ -33,7 +33,7 @@ export interface Plug {
 /** The plug of an `http` fence, with its login. */
 export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
   async function call(what: HttpCall, signal: AbortSignal | undefined): Promise<string> {
-    // Loaded before the clock runs.
+    // Import before the timeout starts.
     const { request } = await import('../util/undici.ts');
     const dispatcher = await runtime.httpDispatcher();
     const url = new URL(what.url);
@@ -54,7 +54,7 @@ export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
       const login = loginOf(config, runtime.env);
       const basic = login === null || config.auth === 'digest' ? null : basicAuthorization(login);
       let answer = await readResponse(send(basic, inner));
-      // The plug has refused the request and done nothing, so it is asked once more, with the answer to its challenge.
+      // The plug rejected the request without acting on it, so repeat it with the response to the challenge.
       if (answer.status === 401 && login !== null && config.auth === 'digest') {
         const digestHeader = digestAuthorization({
           challenge: String(answer.headers['www-authenticate'] ?? ''),
@@ -98,9 +98,9 @@ export function createPlug(config: HttpFence, runtime: PlugRuntime): Plug {
 }
 
 /**
- * The `Referer` header. Unless its SetOption128 is 1, Tasmota answers only if this header begins with its own host name or IPv4
- * address. It may not know the name in the URL, but it knows its address. Tasmota speaks no https, and other plugs that do may
- * want the name.
+ * The `Referer` header. Unless SetOption128 is 1, Tasmota responds only if this header starts with its own host name or
+ * IPv4 address. It may not know the name in the URL, but it knows its address. Tasmota does not support HTTPS, and
+ * plugs that do may require the name.
  */
 async function refererOf(url: URL): Promise<string> {
   const named = `${url.origin}/`;

@@ -1,4 +1,6 @@
-/** Finds out how a smart plug behaves when the mains comes back after a power cut. Only Shelly and Tasmota tell. */
+/**
+ * Determines how a smart plug behaves when mains power returns after an outage. Only Shelly and Tasmota report this.
+ */
 import * as z from 'zod';
 import type { FenceConfig } from '../model/inventory/fence.ts';
 import { switchesPower } from '../model/inventory/fence.ts';
@@ -13,7 +15,7 @@ const STAYS_OFF_VALUES = ['restore_last', 'last', '3', 'off', '0', 'OFF'];
 interface PowerOnSetting {
   readonly url: string;
   readonly field: string;
-  /** Values that may give the node power although it had been switched off. */
+  /** Values that may power the node on although it had been switched off. */
   readonly powerOnValues: readonly string[];
 }
 
@@ -33,7 +35,7 @@ function powerOnSettingOf({ device, status }: HttpFence): PowerOnSetting | null 
 }
 
 export interface PowerOnBehavior {
-  /** The settings (`shelly: initial_state=on`) with which plugs give a node power by themselves. */
+  /** The settings (`shelly: initial_state=on`) with which plugs power a node on automatically. */
   readonly powerOnSettings: string[];
   /** Every device has reported a setting with which it stays off if it was off. */
   readonly staysOff: boolean;
@@ -61,7 +63,7 @@ export async function readPowerOnBehavior(
           staysOff: STAYS_OFF_VALUES.includes(value),
         };
       } catch (error) {
-        // A silent plug has a finding of its own.
+        // A plug that does not respond is reported in a separate finding.
         if (signal?.aborted === true) throw error;
         return null;
       }

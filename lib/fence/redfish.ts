@@ -14,11 +14,11 @@ import { waitingFor } from '../util/waits.ts';
 
 type RedfishFence = Extract<SwitchConfig, { driver: 'redfish' }>;
 
-/** In bytes. The answers that are read here have a few KiB. */
+/** In bytes. The responses that are read here are a few KiB. */
 const BODY_MAX = 1_048_576;
 const ROOT = '/redfish/v1/';
 const SYSTEMS = '/redfish/v1/Systems';
-/** An iLO redirects every address to the same one with a slash at its end; no known controller redirects more than twice. */
+/** iLO redirects every URL to the same one with a trailing slash; no known controller redirects more than twice. */
 const MAX_REDIRECTS = 3;
 
 const Link = z.looseObject({ '@odata.id': z.string() });
@@ -35,7 +35,7 @@ const System = z.looseObject({
     .optional(),
 });
 
-/** The controller knows no such address. */
+/** The controller returned 404. */
 class NotFoundError extends FailedError {}
 
 /** A driver for one machine behind one controller. */
@@ -66,7 +66,8 @@ export function createRedfishFence(
         if (text.length > BODY_MAX) throw new FailedError('the answer is too long');
       }
       const { statusCode: status, headers } = response;
-      // An order is redirected only if the status means: not done, send the same request there (RFC 9110, 15.4).
+      // A command follows a redirect only if the status means "not executed, repeat the request there" (RFC 9110,
+      // 15.4).
       if ((body === null ? [301, 302, 303, 307, 308] : [307, 308]).includes(status)) {
         to = redirectTarget(config.url, to, headers['location']);
         continue;
@@ -82,7 +83,7 @@ export function createRedfishFence(
     throw new FailedError(`it sends ${path} on and on to other addresses`);
   }
 
-  /** The machines of the controller. Their list is nearly always at the same place, which saves a request. */
+  /** The controller's machines. Their list is nearly always at the standard path; trying that first saves a request. */
   async function listSystems(signal: AbortSignal): Promise<readonly string[]> {
     let path = SYSTEMS;
     let text: string;
@@ -146,7 +147,7 @@ export function createRedfishFence(
     try {
       await withTimeout(signal, async (inner) => {
         const system = await readSystem(inner);
-        // Many controllers answer such an order with an error if the machine is in that state already.
+        // Many controllers reject the command if the machine is already in that state.
         if (system.PowerState === (turn === 'off' ? 'Off' : 'On')) return;
         const target = system.Actions?.['#ComputerSystem.Reset']?.target;
         const defaultTarget = `${system.path.replace(/\/$/, '')}/Actions/ComputerSystem.Reset`;
@@ -169,7 +170,7 @@ export function createRedfishFence(
           const { path, PowerState: state } = await readSystem(inner);
           if (state === undefined || state === null)
             return { power: 'unknown', detail: `${path} has no PowerState` };
-          // PoweringOff, Paused and what a vendor may add are not off.
+          // PoweringOff, Paused and vendor-specific states do not count as off.
           return { power: state === 'Off' ? 'off' : 'on', detail: `PowerState=${plainText(state)}` };
         });
       } catch (error) {
@@ -182,14 +183,14 @@ export function createRedfishFence(
   };
 }
 
-/** A link in an answer must stay on the controller: the password goes with the request. */
+/** A link in a response must point to the same controller, since the password is sent with the request. */
 function sameHostPath(link: string): string {
   if (!/^\/[^/\\]/.test(link)) throw new FailedError('its answer points to another machine');
   if (!/^[!-~]{1,300}$/.test(link)) throw new FailedError('its answer has a link that is none');
   return link;
 }
 
-/** The target of a redirect on this very controller. Throws when it leads anywhere else. */
+/** The target of a redirect within the same controller. Throws if it points anywhere else. */
 function redirectTarget(
   origin: string,
   from: string,

@@ -3,9 +3,12 @@ import type { FenceStatus } from '../model/cluster/observation.ts';
 
 export interface FenceDriver {
   readonly name: string;
-  /** Reads the power state. For a silent device it returns `unknown` with the reason, and never throws. */
+  /** Reads the power state. If the device does not respond, returns `unknown` with the reason instead of throwing. */
   readonly status: (signal?: AbortSignal) => Promise<PowerRead>;
-  /** Switches off. Idempotent. Throws FailedError when the device does not take the order; only `status` proves it. */
+  /**
+   * Powers off. Idempotent. Throws FailedError if the device rejects the command; only `status` proves the power is
+   * off.
+   */
   readonly off: (signal?: AbortSignal) => Promise<void>;
 }
 
@@ -14,8 +17,8 @@ export interface PowerRead {
   readonly detail: string;
 }
 
-/** A driver with the functions that only people use: nothing automatic ever powers a node on (rule 5). */
+/** A driver with the functions that only operators use: a node is never powered on automatically (rule 5). */
 export interface PowerSwitch extends FenceDriver {
-  /** Null: the device can't. Throws FailedError when the device does not accept the order. */
+  /** Null if the device can't power on. Throws FailedError when the device does not accept the command. */
   readonly on: ((signal?: AbortSignal) => Promise<void>) | null;
 }

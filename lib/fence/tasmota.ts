@@ -1,6 +1,6 @@
 /**
- * Speaks Tasmota's commands over HTTP. The owner of a device chooses the names of its fields and states: a device with one
- * relay says POWER (POWER1 with SetOption26), one with several POWER1, POWER2 …; the word for off is in StateText1.
+ * Sends Tasmota commands over HTTP. Field and state names depend on the device's configuration: a device with one relay
+ * reports POWER (POWER1 with SetOption26), one with several POWER1, POWER2 …; the word for off is in StateText1.
  */
 import * as z from 'zod';
 import { FailedError } from '../util/errors.ts';
@@ -23,7 +23,7 @@ export function createTasmotaFence(config: HttpFence, runtime: PlugRuntime): Pow
     return parseResponse(await plug.call({ url: url.href, method: 'GET' }, signal));
   }
 
-  /** The name of the answer's field for the relay. */
+  /** The name of the relay's field in the response. */
   async function relayField(
     answer: z.infer<typeof TasmotaResponse>,
     signal: AbortSignal | undefined,
@@ -44,7 +44,7 @@ export function createTasmotaFence(config: HttpFence, runtime: PlugRuntime): Pow
         const answer = await sendCommand(null, inner);
         const field = await relayField(answer, inner);
         const value = String(answer[field]);
-        // A firmware without this command uses the usual words.
+        // Firmware without this command uses the default words.
         const { StateText1: off = 'OFF', StateText2: other = 'ON' } = await sendCommand('StateText', inner);
         if (off === other)
           throw new FailedError('its words for on and off are the same (StateText1, StateText2)');

@@ -1,13 +1,13 @@
 /**
- * Asks a test copy from inside its own network, which nothing else reaches. Some guests give themselves an address only on a
- * link with a carrier, so the copy gets one: its link is on no bridge, and the other end answers nothing and forwards nothing
- * (PROXMOX.md, “A copy that nobody hears”).
+ * Checks a test copy from inside its own network namespace, which is unreachable from outside. Some guests configure an
+ * address only on a link with a carrier, so the copy gets one: its link is on no bridge, and the host end neither
+ * responds nor forwards (PROXMOX.md, “A copy that nobody hears”).
  */
 import type { InGuestProbe, ShellCommand } from '../model/runtime.ts';
 
 /**
- * Asks from the network in which `there` runs a program. Arguments: the parameters of the way to ask. A plugin runs without
- * root's privileges.
+ * Runs a check in the network namespace that `there` enters. Arguments: the parameters of the check method. A plugin
+ * runs without root privileges.
  */
 export const CHECK_FUNCTION = `
 ask_there() {
@@ -24,7 +24,7 @@ ask_there() {
 }
 `;
 
-/** Arguments: the vmid, the program below, the way to ask, and its parameters. */
+/** Arguments: the vmid, the program below, the check method, and its parameters. */
 export const CHECK_CONTAINER_SCRIPT = `
 vmid=$1 program=$2 how=$3
 shift 3
@@ -47,7 +47,7 @@ ask_there "$@"
 ended $?
 `;
 
-/** Seconds for a question and its answer. */
+/** The time limit for a request and its response. */
 const TIMEOUT_SECONDS = 10;
 
 /** Every node has Perl with these modules, since Proxmox VE itself is written in it. Certificates are not checked. */
@@ -82,7 +82,7 @@ export function askArguments({ vmid, ask }: Extract<ShellCommand, { kind: 'ask-c
   return [String(vmid), CHECK_PROGRAM, ...checkArguments(ask)];
 }
 
-/** The way to ask, and its parameters. */
+/** The check method and its parameters. */
 export function checkArguments(ask: InGuestProbe): string[] {
   switch (ask.how) {
     case 'exec':

@@ -1,7 +1,8 @@
 /**
- * Asks a virtual machine's test copy at its real address, while the original answers there, too. The copy's network cards move
- * from their bridges to a network namespace, and only then get a carrier (PROXMOX.md, “A copy that nobody hears”). The copy's
- * config still has `link_down=1`, so that another start of the machine disturbs nobody either.
+ * Checks a virtual machine's test copy at its real address, while the original is using the same address. The copy's
+ * network interfaces move from their bridges to a network namespace, and only then get a carrier (PROXMOX.md, “A copy
+ * that nobody hears”). The copy's config keeps `link_down=1`, so that the machine stays isolated if it is started
+ * again.
  */
 import { isIPv6 } from 'node:net';
 import type { ShellCommand } from '../model/runtime.ts';
@@ -16,8 +17,8 @@ cards() { "$@" ip -o link | sed -n "s/^[0-9]*: \\\\(tap\${vmid}i[0-9]*\\\\)[@:].
 `;
 
 /**
- * Arguments: the vmid, pairs of the copy's address and one for the node's side, two programs, the way to ask, and its parameters. A card that
- * moves into a namespace leaves its bridge, that of Proxmox's firewall as well.
+ * Arguments: the vmid, address pairs (the copy's and one for the node's side), two programs, the check method, and its
+ * parameters. An interface that moves into a namespace leaves its bridge, including a Proxmox firewall bridge.
  */
 export const CHECK_VM_SCRIPT = `${NAMESPACE}
 pairs=$2 program=$3 leasing=$4 how=$5
@@ -57,7 +58,7 @@ printf '%s\\n' "$answer"
 ended 0
 `;
 
-/** Argument: the vmid. A card in the namespace belongs to a running machine. */
+/** Argument: the vmid. An interface in the namespace means that the machine is still running. */
 export const REMOVE_NAMESPACE_SCRIPT = `${NAMESPACE}
 [ -e "/run/netns/$space" ] || ended 0
 [ -z "$(cards there)" ] || refuse "VM $vmid still runs on $node"
@@ -66,13 +67,14 @@ ip netns del "$space" 2>&1
 ended $?
 `;
 
-/** Seconds after which the lease's program ends itself. No test takes longer. */
+/** The DHCP program exits after this time. No test takes longer. */
 const DHCP_LIFETIME_SECONDS = 1_800;
 
 /**
- * Gives a machine that uses DHCP the address that its check goes to (RFC 2131): the network's own server reserves it for the
- * machine's MAC address, but can't be reached from here. For an IPv6 address it names the prefix every second, as a router does
- * (RFC 4861), and the machine makes the same address of it as ever. 25 is SO_BINDTODEVICE, 18 IPV6_MULTICAST_HOPS.
+ * Leases the check's target address to a machine that uses DHCP (RFC 2131). The network's real server reserves that
+ * address for the machine's MAC address, but is unreachable from here. For an IPv6 address the program advertises the
+ * prefix every second, as a router does (RFC 4861), and the machine derives its usual address from it. 25 is
+ * SO_BINDTODEVICE, 18 is IPV6_MULTICAST_HOPS.
  */
 const DHCP_PROGRAM = `
 use strict;

@@ -1,6 +1,7 @@
 /**
- * The scripts that a root shell runs on a node. Their texts are fixed: everything else is an argument. The last line of the
- * output says how it went: `not begun` (certainly nothing was done), `begun`, or `ended` with an exit code.
+ * The scripts that a root shell runs on a node. Their text is fixed; all variable data is passed as arguments. The last
+ * line of output reports the outcome: `not begun` (guaranteed to have changed nothing), `begun`, or `ended` with an
+ * exit code.
  */
 import {
   HOLD_FILE,
@@ -15,12 +16,12 @@ import { DRILL_POOL } from '../model/cluster/roles.ts';
 import { CHECK_CONTAINER_SCRIPT, askArguments } from './check-container-copy.ts';
 import { CHECK_VM_SCRIPT, vmCheckArguments, REMOVE_NAMESPACE_SCRIPT } from './check-vm-copy.ts';
 
-/** How long pct is watched for a refusal; a restore that goes on has forked its worker by then. */
+/** How long to watch pct for an early error; a restore that proceeds has forked its worker by then. */
 const WATCH_SECONDS = 2;
 /**
- * A script that was held up longer than this before it could begin doesn't begin. A runner that lost the connection looks for a
- * minute at what came of a move (act/operation/read-back.ts); pmxcfs itself holds a write up for some eight seconds
- * (PROXMOX.md, “/etc/pve as a place for state”).
+ * A script that was delayed longer than this aborts before its write. After losing the connection, ProxWarden polls for
+ * the result of a move for one minute (act/operation/read-back.ts); pmxcfs itself can delay a write by about eight
+ * seconds (PROXMOX.md, “/etc/pve as a place for state”).
  */
 const STALE_SECONDS = 20;
 
@@ -36,9 +37,9 @@ name=$(uname -n)
 `;
 
 /**
- * Checks the quorum. pmxcfs knows it, but denies it after `pvecm expected 1`; then corosync is asked. Without quorum a write
- * would fail, and reads show an old state. A stand-alone node has none to lose: its pmxcfs names no cluster. Nor does that of a
- * node that has just booted, but that one has a corosync.conf.
+ * Checks for quorum. pmxcfs reports it, but wrongly reports none after `pvecm expected 1`, so corosync is the fallback.
+ * Without quorum, writes fail and reads are stale. A stand-alone node needs no quorum: its pmxcfs names no cluster. The
+ * same is true of a cluster node that has just booted, but that node has a corosync.conf.
  */
 const QUORUM = `
 quorate() {
@@ -49,7 +50,10 @@ quorate() {
 [ -e "$root/.members" ] && quorate || refuse "$node has no quorum, or $root is not the cluster's file system"
 `;
 
-/** Arguments: the number of paths, the paths, pct's arguments. A pct command that takes long goes on by itself, in its own session. */
+/**
+ * Arguments: the number of paths, the paths, pct's arguments. A slow pct command continues in the background, in its
+ * own session.
+ */
 const PCT = `
 paths=$1
 shift
@@ -97,8 +101,9 @@ ended 1
 `;
 
 /**
- * Arguments: the path, SHA-1, onboot, the line of notes. Snapshots follow under headings of their own, each with its own
- * onboot. The new file is written beside the old one, as Proxmox does, so that the node never finds half of it.
+ * Arguments: the path, SHA-1, onboot, the line for the notes. Snapshots follow in separate sections, each with its own
+ * onboot. The new file is written beside the old one and renamed, as Proxmox does, so that the node never reads a
+ * partial file.
  */
 const SET_ONBOOT = `
 file=$root/$1 sha1=$2 onboot=$3 note=$4 begun=$(date +%s)
@@ -118,9 +123,9 @@ ended $?
 `;
 
 /**
- * Closes the watchdog of this node. That is dangerous if the node has lost another one: it would stay alive while the others
- * may believe it dead. The HA entries are counted once more here, since the service would arm the watchdog again for any of
- * them.
+ * Disarms this node's watchdog. That is dangerous if the node has lost contact with another one: it would keep running
+ * while the others may consider it fenced. The HA entries are checked again here, since any of them would make the
+ * service rearm the watchdog.
  */
 const DISARM = `
 grep -q '"online": *0' "$root/.members" && refuse "$node does not see all other nodes"
@@ -132,7 +137,10 @@ systemctl restart pve-ha-lrm 2>&1
 ended $?
 `;
 
-/** Argument: the vmid. If its config is on this node, the guest is no orphan; if it is on no node, the guest may be all there is. */
+/**
+ * Argument: the vmid. If its config is on this node, the guest is not an orphan; if it is on no node, the guest may be
+ * the only copy.
+ */
 const STOP_ORPHAN = `
 vmid=$1
 [ ! -e "$root/nodes/$node/lxc/$vmid.conf" ] || refuse "CT $vmid has its config on $node: it is no orphan"
@@ -151,14 +159,15 @@ pveum pool modify ${DRILL_POOL} --vms "$1" --delete 1 2>&1
 ended $?
 `;
 
-/** The exit code of `flock` (util-linux) when somebody else holds the lock. */
+/** The exit code of `flock` (util-linux) when another process holds the lock. */
 const LOCK_HELD_CODE = 99;
 const TASK_RUNNING_CODE = 98;
 
 /**
- * Argument: the vmid. Every running backup holds that file locked (PVE::VZDump). With the lock in our hands, a guest that is
- * still locked was left so by a backup that is over, and no other backup can begin. A snapshot lock is a backup's by the rule
- * of model/cluster/backup-lock.ts. A task's worker has the task ID as its process title; a console holds no lock.
+ * Argument: the vmid. Every running backup holds a lock on vzdump.lock (PVE::VZDump). While we hold that lock, no
+ * backup can start, and a guest that is still locked was left so by a backup that has ended.
+ * model/cluster/backup-lock.ts defines when a snapshot lock belongs to a backup. A task's worker has the task ID as its
+ * process title; a console holds no lock.
  */
 const UNLOCK = `
 config=$root/nodes/$node/lxc/$1.conf program=pct
@@ -182,8 +191,9 @@ ended "$code"
 `;
 
 /**
- * Argument: the vmid. A restore writes the config at its end, and holds that file locked until then (PVE::LXC::Config). A
- * killed restore may have left disks mounted, or last writes under way; the disks can't be deleted before that is over.
+ * Argument: the vmid. A restore writes the config last, and holds the config's lock file until then (PVE::LXC::Config).
+ * A killed restore may have left disks mounted or writes in progress; the disks can't be deleted until those have
+ * ended.
  */
 const DISCARD_RESTORE = `
 vmid=$1 config=$root/nodes/$node/qemu-server/$1.conf
@@ -208,7 +218,7 @@ pct unlock "$vmid" 2>&1 && pct destroy "$vmid" --destroy-unreferenced-disks 1 2>
 ended $?
 `;
 
-/** Snapshots follow the config in the same file, each under a heading of its own. */
+/** Snapshots follow the config in the same file, each in a separate section. */
 const LIST_ONBOOT = `
 for file in "$root/nodes/$node/lxc"/*.conf "$root/nodes/$node/qemu-server"/*.conf; do
   config=$(sed '/^\\[/,$d' "$file" 2>/dev/null)
@@ -240,8 +250,8 @@ ended 0
 `;
 
 /**
- * Argument: when the node was started, in seconds since 1970 by its own clock. If it has booted since, it may have old configs,
- * and would start guests that run elsewhere.
+ * Argument: the node's boot time, in epoch seconds by its own clock. If it has rebooted since, it may have stale
+ * configs, and would start guests that run elsewhere.
  */
 const LOWER_VOTES = `
 apart=$((booted - $1))
@@ -259,7 +269,7 @@ pvesh delete "/nodes/$node/tasks/$1" 2>&1
 ended $?
 `;
 
-/** The script answers first, since the order itself ends the connection. */
+/** The script reports its result first, since powering off ends the connection. */
 const POWER_OFF = `
 command -v systemctl >/dev/null || refuse "there is no systemctl on $node"
 setsid sh -c 'sleep 2; systemctl poweroff' </dev/null >/dev/null 2>&1 &
@@ -278,7 +288,7 @@ grep -qs '^ExecStartPre=-' ${ETC}/${HOLD_FILE} && echo '${HOLD_INSTALLED}'
 ended 0
 `;
 
-/** The script with its arguments, as `sh -c` takes them. `root`: the folder of the cluster's file system. */
+/** The script with its arguments, as `sh -c` takes them. `root`: the mount point of the cluster file system. */
 export function scriptOf(order: ShellCommand, node: string, root: string): string[] {
   const call = (script: string, ...args: readonly string[]): string[] => [
     `${PREAMBLE}${script}`,

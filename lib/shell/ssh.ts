@@ -15,15 +15,15 @@ const CONNECT_SECONDS = 10;
 const TIMEOUT_MS = 60_000;
 
 interface ShellOptions {
-  /** The PATH in which ssh is looked for. */
+  /** The PATH that is searched for ssh. */
   readonly path: string;
-  /** The folder of the cluster's file system on the nodes. */
+  /** The mount point of the cluster file system on the nodes. */
   readonly pmxcfs?: string;
-  /** The time limit of an order. Default: a minute. */
+  /** The time limit of a command. Default: one minute. */
   readonly timeoutMs?: number;
 }
 
-/** Runs an order on the node. Rejects only when the signal aborts. */
+/** Runs a command on the node. Rejects only when the signal aborts. */
 export async function rootShell(
   request: ShellRequest,
   { path, pmxcfs = '/etc/pve', timeoutMs = TIMEOUT_MS }: ShellOptions,
@@ -38,7 +38,10 @@ export async function rootShell(
   return parseShellResult(await $`${command}`, request, timeoutMs);
 }
 
-/** Arguments of ssh up to the host; null: the runner is that node. If ssh can't be used, it returns the result that says so. */
+/**
+ * The ssh arguments up to and including the host; null if ProxWarden runs on that node. If ssh can't be used, returns a
+ * result with the reason.
+ */
 function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult | null {
   if (!/^[0-9A-Za-z]([0-9A-Za-z.:_-]*[0-9A-Za-z])?$/.test(host))
     return { kind: 'not-sent', why: `its address ${JSON.stringify(host)} is none that ssh could take` };
@@ -81,7 +84,10 @@ function sshTarget({ shell, node, host }: ShellRequest): string[] | ShellResult 
   ];
 }
 
-/** Checks the key file. If ssh can't read it, it goes on without it and then reports a misleading error. */
+/**
+ * Checks that the key and known-hosts files are readable. ssh would continue without them and report a misleading
+ * error.
+ */
 function keyProblem({ key, knownHosts }: Extract<ShellConfig, { kind: 'ssh' }>): string | null {
   for (const file of [key, knownHosts]) {
     if (file === null) continue;
@@ -95,7 +101,7 @@ function keyProblem({ key, knownHosts }: Extract<ShellConfig, { kind: 'ssh' }>):
   return null;
 }
 
-/** ssh's messages from before it could run anything, and the next step for a person. */
+/** ssh errors that occur before any command has run, and the operator's next step. */
 const CONNECTION_ERRORS: readonly (readonly [
   RegExp,
   (request: ShellRequest) => { why: string; hint: string },

@@ -1,6 +1,6 @@
 /**
- * days/<date>.json: each container's day in numbers, which `report` shows. There is one small file per day (UTC), so that a run
- * writes only today's. Two runs at the same instant may lose one's numbers, since no lock is taken. No decision depends on
+ * days/<date>.json: daily statistics per guest, shown by `report`. There is one small file per day (UTC), so that a run
+ * writes only today's. No lock is taken, so one of two simultaneous runs may lose its numbers. No decision depends on
  * them.
  */
 import { readdirSync, rmSync } from 'node:fs';
@@ -13,28 +13,30 @@ import { DurableJson, errnoOf, fileFailure, removeStaleTempFiles } from './durab
 const DAY_MS = 86_400_000;
 /** How many days are kept, today included. */
 export const RETENTION_DAYS = 90;
-/** How many of the newest days are read completely; of older ones only each container's availability is read. */
+/** How many of the newest days are read in full; for older days only each guest's availability is read. */
 export const DETAILED_DAYS = 30;
 const NAME = /^(\d{4}-\d{2}-\d{2})\.json$/;
 
 export const GuestDay = z.object({
   /**
-   * Runs that have seen the container healthy or unhealthy. Times in which it was stopped by hand, in maintenance or out of
-   * sight don't count.
+   * Runs that found the guest healthy or unhealthy. Periods in which it was stopped manually, in maintenance or not
+   * observable don't count.
    */
   runs: z.number().int().min(0),
   healthy: z.number().int().min(0),
-  /** Milliseconds between such runs, and how many of them ended in an unhealthy one. */
+  /** Total milliseconds between such runs, and the part of that time that ended in an unhealthy run. */
   seenMs: z.number().min(0),
   downMs: z.number().min(0),
   /** When the last such run was, epoch ms. */
   lastAt: z.number(),
-  /** Latencies of the slowest probe in healthy runs, milliseconds: the runs by bucket (latency.ts), and the highest. */
+  /**
+   * Latency of the slowest check in healthy runs, in milliseconds: run counts by bucket (latency.ts), and the maximum.
+   */
   latency: z.record(z.string(), z.number().int().min(1)),
   maxMs: z.number().nullable(),
   /**
-   * The hours of the day (hours.ts). Absent: only earlier versions have written the file; if they share the folder, they drop
-   * this field.
+   * Hourly statistics (hours.ts). Absent if an earlier version wrote the file: earlier versions that share the
+   * directory drop this field.
    */
   hours: z.string().optional(),
 });
@@ -75,8 +77,8 @@ function fileOf<T>(dir: string, date: string, schema: z.ZodType<T>): DurableJson
 }
 
 /**
- * Changes the file for the day of `at` in the state folder `dir`, durably, and removes days that are too old. Throws
- * StateError: the file is then as it was.
+ * Durably updates the file for the day of `at` in the state directory `dir`, and removes expired days. Throws
+ * StateError, in which case the file is unchanged.
  */
 export function updateDay(dir: string, at: number, change: (day: Day) => void): void {
   const date = dateOf(at);
@@ -88,7 +90,7 @@ export function updateDay(dir: string, at: number, change: (day: Day) => void): 
   file.write(day);
 }
 
-/** Tidies up in the first run of a day. */
+/** Removes expired days and stale temp files. Called in the first run of a day. */
 function pruneDays(dir: string, now: number): void {
   const folder = join(dir, 'days');
   try {
@@ -111,7 +113,7 @@ export interface ReadDays {
   readonly problems: readonly string[];
 }
 
-/** The stored days in the state folder `dir`, up to that of `now`. */
+/** The stored days in the state directory `dir`, up to the day of `now`. */
 export function readDays(dir: string, now: number): ReadDays {
   const [oldest, whole, newest] = [firstOf(RETENTION_DAYS, now), firstOf(DETAILED_DAYS, now), dateOf(now)];
   const days: Day[] = [];

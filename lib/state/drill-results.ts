@@ -1,6 +1,6 @@
 /**
- * drilled.json: the results of each container's last tests. It has a file of its own, since earlier versions, which may share
- * the state, leave that alone.
+ * drilled.json: the results of each guest's latest drills. It is a separate file because earlier versions, which may
+ * share the state, don't touch it.
  */
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -13,7 +13,7 @@ import { withLockSync } from './lock/lock.ts';
 const DrillsFile = z.object({
   version: z.literal(1),
   containers: z.record(z.string(), z.object({ last: DrillResult, passed: DrillResult.nullable() })),
-  /** Containers that could not be tested at the last try. */
+  /** Guests that could not be tested at the last attempt. */
   untested: z.record(z.string(), z.object({ at: z.number(), why: z.string() })).default({}),
 });
 type DrillsFile = z.infer<typeof DrillsFile>;
@@ -29,12 +29,12 @@ function drillsFile(dir: string): DurableJson<DrillsFile> {
   });
 }
 
-/** By container. `given`: the state folder. Throws StateError. */
+/** The results by guest name. Throws StateError. */
 export function readDrillResults(stateDir: string): Readonly<Record<string, DrillHistory>> {
   return drillsFile(stateLocation(stateDir).dir).read()?.containers ?? {};
 }
 
-/** Why containers could not be tested, by name. Throws StateError. */
+/** Why guests could not be tested, by name. Throws StateError. */
 export function readUntested(stateDir: string): Readonly<Record<string, Untested>> {
   return drillsFile(stateLocation(stateDir).dir).read()?.untested ?? {};
 }
@@ -42,7 +42,7 @@ export function readUntested(stateDir: string): Readonly<Record<string, Untested
 /** Throws StateError and LockedError. */
 export function recordDrillResult(stateDir: string, clock: Clock, guest: string, result: DrillResult): void {
   updateFile(stateDir, clock, (stored) => {
-    // The copy of this test could only be deleted now, and there has been a newer test since.
+    // This drill's copy was deleted late, and a newer drill has been recorded since.
     if ((stored.containers[guest]?.last.at ?? 0) > result.at) return;
     const passed = result.failure === null ? result : (stored.containers[guest]?.passed ?? null);
     stored.containers[guest] = { last: result, passed };

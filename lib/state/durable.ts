@@ -15,7 +15,7 @@ import { replaceFile } from '../util/write-file.ts';
 import { CLUSTER_FS, isOnClusterFs, readFromCluster } from './directory/pmxcfs.ts';
 import { describeBadJson } from './json-position.ts';
 
-/** File system errors in words that people understand, and the next step. */
+/** A readable reason and the next step for each file system error. */
 const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]>> = {
   ENOSPC: ['no space left on device', 'free space there and run the command again'],
   EDQUOT: ['disk quota exceeded', 'free space there and run the command again'],
@@ -29,7 +29,7 @@ const REASONS: Readonly<Record<string, readonly [reason: string, advice: string]
   ENOTDIR: ['a part of the path is not a folder', 'name another folder with --state'],
 };
 
-/** The same on pmxcfs, where it differs (PROXMOX.md, “/etc/pve as a place for state”). */
+/** Overrides for pmxcfs (PROXMOX.md, “/etc/pve as a place for state”). */
 const CLUSTER_REASONS: typeof REASONS = {
   EFBIG: [
     'a file on the cluster file system may have 1 MiB at most',
@@ -44,8 +44,8 @@ export function errnoOf(error: unknown): string | undefined {
 }
 
 /**
- * Turns a file system error into a sentence; anything else (a bug) comes back as it is. `what`: the verb and the path (`write
- * state/state.json`); `consequence`: the state after the error.
+ * Wraps a file system error in an error with a readable message; any other error (a bug) is returned unchanged. `what`:
+ * the verb and the path (`write state/state.json`); `consequence`: the state after the error.
  */
 export function fileFailure(
   path: string,
@@ -56,13 +56,14 @@ export function fileFailure(
   const code = errnoOf(error);
   if (code === undefined) return error instanceof Error ? error : new Error(String(error));
   const onCluster = path.startsWith(`${CLUSTER_FS}/`);
-  // When quorum is lost, pmxcfs answers EPERM to calls under way, and EACCES from then on.
+  // When quorum is lost, pmxcfs returns EPERM for calls in progress, and EACCES from then on.
   if (onCluster && (code === 'EACCES' || code === 'EPERM'))
     return new StandbyError(
       `cannot ${what}: this node has no quorum, so the cluster file system is read-only here — ${consequence}`,
       { hint: 'the runners on the nodes that have quorum go on', cause: error },
     );
-  // The node has lost the others in the middle of a write: EBUSY, and EIO from pve-cluster 9.1.10 on (Proxmox's source).
+  // The node lost contact with the cluster during a write: EBUSY, or EIO since pve-cluster 9.1.10 (per Proxmox's
+  // source).
   if (onCluster && (code === 'EBUSY' || code === 'EIO'))
     return new StandbyError(
       `cannot ${what}: this node lost its connection to the cluster meanwhile, so the others may have the change`,
@@ -74,9 +75,9 @@ export function fileFailure(
 }
 
 /**
- * Replaces the file's text, so that it is on the disk when this returns. Mode 0600. `beforeReplace` is called last; if it
- * throws, the old file stays. Throws StateError (StandbyError on pmxcfs without quorum); unless the error says otherwise, the
- * old file is as it was.
+ * Replaces the file's content, which is on disk when this returns. Mode 0600. `beforeReplace` is called just before the
+ * replacement; if it throws, the old file stays. Throws StateError (StandbyError on pmxcfs without quorum); unless the
+ * error states otherwise, the old file is unchanged.
  */
 export function writeDurable(path: string, text: string | Buffer, beforeReplace?: () => void): void {
   try {
@@ -118,7 +119,7 @@ export function readText(path: string): string | null {
   return readBytes(path)?.toString('utf8') ?? null;
 }
 
-/** Enough for the state of sixty thousand containers. Reading takes six times as much memory. */
+/** Enough for the state of 60,000 guests. Reading takes six times as much memory. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
 function readBytes(path: string): Buffer | null {
@@ -136,11 +137,11 @@ function readBytes(path: string): Buffer | null {
   return bytes;
 }
 
-/** Every file here begins with its format, so that it can be recognised without reading the rest. */
+/** Every file starts with its format version, so that the version can be read without parsing the rest. */
 const HEAD = /^\s*\{\s*"version"\s*:\s*(\d{1,9})\b/;
 const HEAD_BYTES = 64;
 
-/** Nobody reads a longer file, and indentation would make it half as long again. */
+/** Longer files are not indented: nobody reads them, and indentation would add 50% to their size. */
 const READABLE_LENGTH = 500_000;
 
 export interface JsonFile<T> {
@@ -151,15 +152,17 @@ export interface JsonFile<T> {
   readonly oldest?: number;
   /** The file's name in messages: `state file`. */
   readonly what: string;
-  /** The advice for a person when the file is corrupt. */
+  /** The advice for the operator when the file is corrupt. */
   readonly advice: string;
   /** Spaces of indentation, unless the file is long; 0 for files that nobody reads. Default 2. */
   readonly indent?: number;
-  /** Compressed, for files that grow with the fleet in places where they must be small. */
+  /** Compress the file. For files that grow with the fleet and are stored where size is limited. */
   readonly packed?: boolean;
 }
 
-/** A JSON file that is checked when it is read and written; lowdb's adapter. A file that can't be trusted is never replaced. */
+/**
+ * A lowdb adapter for a JSON file that is validated on read and write. A file that can't be trusted is never replaced.
+ */
 export class DurableJson<T> implements SyncAdapter<T> {
   readonly path: string;
   readonly #file: JsonFile<T>;
@@ -178,8 +181,8 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   /**
-   * Reads the file for callers that only look. As long as its bytes are the same, they get the same frozen object: a large
-   * fleet's state takes a tenth of a second to check, and a run looks at it ten times.
+   * Reads the file for read-only callers. While its bytes are unchanged, they get the same frozen object: validating a
+   * large fleet's state takes 0.1 s, and a run reads it ten times.
    */
   peek(): T | null {
     const bytes = readBytes(this.path);
@@ -199,7 +202,7 @@ export class DurableJson<T> implements SyncAdapter<T> {
    */
   write(data: T, beforeReplace?: () => void): void {
     const { what, indent = 2, packed = false } = this.#file;
-    // For a packed file, its reader checks this while it holds the lock.
+    // For a packed file, the preceding read under the lock has checked the version.
     if (!packed) this.#refuseNewer(Number(HEAD.exec(readHead(this.path))?.[1]));
     const checked = this.#check(data);
     if (!checked.success)
@@ -283,7 +286,7 @@ export function readHead(path: string, most = HEAD_BYTES): string {
   }
 }
 
-/** Freezes the value and everything in it, so that a change causes an error at once, and not a mystery elsewhere. */
+/** Freezes the value recursively, so that a mutation throws immediately instead of causing an obscure bug elsewhere. */
 export function deepFreeze<T>(value: T): T {
   if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
   for (const inner of Object.values(value)) deepFreeze(inner);

@@ -1,4 +1,4 @@
-/** events.ndjson: transitions only, one JSON object per line, for people. Rotation limits its size. */
+/** events.ndjson: an operator-facing log of transitions only, one JSON object per line. Rotation limits its size. */
 import {
   closeSync,
   fstatSync,
@@ -16,7 +16,7 @@ import { errnoOf, fileFailure, readText } from './durable.ts';
 import { withLockSync } from './lock/lock.ts';
 import { EventRecord } from '../model/operation.ts';
 
-/** From this size on, the file is renamed and a new one begun. Two old ones are kept. */
+/** The file is rotated at this size. Two old files are kept. */
 export const EVENTS_MAX_BYTES = 5 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
@@ -26,8 +26,9 @@ function eventFiles(dir: string): [string, string, string] {
 }
 
 /**
- * Appends the events; they are on the disk when this returns. It needs the lock only to rotate: each line is appended by one
- * write, which the kernel does not mix with others. Throws StateError; then half a line may be there, which readers skip.
+ * Appends the events, which are on disk when this returns. Only rotation needs the lock: each line is appended by a
+ * single write, which the kernel does not interleave with others. Throws StateError; a partial line may then remain,
+ * which readers skip.
  */
 export function appendEvents(dir: string, events: readonly EventRecord[]): void {
   if (events.length === 0) return;
@@ -101,8 +102,8 @@ function rotate(dir: string): void {
   const [current, first, second] = eventFiles(dir);
   if (sizeOf(current) < EVENTS_MAX_BYTES) return;
   withLockSync(dir, { clock: systemClock }, () => {
-    // Another process may have done it while we waited; doing it again would push the newest events out. Syncing the next new
-    // file makes these names durable, too.
+    // Another process may have rotated while we waited; rotating again would push the newest events out. The directory
+    // sync for the next new file also makes these renames durable.
     if (sizeOf(current) < EVENTS_MAX_BYTES) return;
     moveIfThere(first, second);
     moveIfThere(current, first);

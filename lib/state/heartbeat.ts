@@ -1,6 +1,6 @@
 /**
- * heartbeat.json: the last calls to the monitor of the runs. All runs of this machine use it; if it is lost, the monitor gets
- * one more call.
+ * heartbeat.json: the latest calls to the heartbeat monitor. Shared by all runs on this host; if the file is lost, the
+ * monitor gets one extra call.
  */
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -26,7 +26,7 @@ function heartbeatFile(dir: string): DurableJson<z.infer<typeof HeartbeatRecord>
   });
 }
 
-/** `dir`: the folder with files that only this machine's runs use. Null: nothing is known. */
+/** `dir`: the directory for host-local files. Returns null if the record is missing or unreadable. */
 export function readHeartbeatRecord(dir: string): HeartbeatRecord | null {
   try {
     return heartbeatFile(dir).read();
@@ -36,7 +36,9 @@ export function readHeartbeatRecord(dir: string): HeartbeatRecord | null {
   }
 }
 
-/** Notes the calls. A full disk must not silence the heartbeat: if they can't be noted, the monitor is called again. */
+/**
+ * Records the calls. A full disk must not stop the heartbeat: if they can't be recorded, the monitor is called again.
+ */
 export function writeHeartbeatRecord(dir: string, record: HeartbeatRecord): void {
   try {
     heartbeatFile(dir).write({ ...record, version: 1 });

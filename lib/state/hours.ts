@@ -1,7 +1,7 @@
 /**
- * Stores the hours of a container's day (UTC) as one short text: `9:60/58/184.3 10:…` says that at nine o'clock 60 runs have
- * seen it, 58 of them healthy, and that these took 184.3 ms together to answer. It is a text, since every run reads and checks
- * the whole day, whose size would double with ten thousand containers. Pure.
+ * Encodes a guest's hourly statistics for one day (UTC) as a short string. `9:60/58/184.3 10:…` means that in hour 9,
+ * 60 runs observed the guest, 58 found it healthy, and their latencies total 184.3 ms. A string is used because every
+ * run reads and validates the whole day's file, whose size would otherwise double with 10,000 guests. Pure.
  */
 const HOUR = /^(\d{1,2}):(\d+)\/(\d+)\/(\d+(?:\.\d+)?)$/;
 
@@ -10,11 +10,11 @@ export interface Hour {
   readonly hour: number;
   readonly runs: number;
   readonly healthy: number;
-  /** The latency of all healthy runs together, milliseconds. */
+  /** The total latency of all healthy runs, in milliseconds. */
   readonly latencyMs: number;
 }
 
-/** The hours in such a text; wrong parts are skipped. */
+/** Parses such a string; malformed parts are skipped. */
 export function hoursOf(text: string): Hour[] {
   return text.split(' ').flatMap((part) => {
     const [, hour, runs, healthy, latencyMs] = HOUR.exec(part)?.map(Number) ?? [];

@@ -1,4 +1,4 @@
-/** Reads the files of operations: one journal each. */
+/** Reads the journal files, one per operation. */
 import { readdirSync } from 'node:fs';
 import { basename } from 'node:path';
 import { StateError } from '../util/errors.ts';
@@ -27,7 +27,7 @@ export function readJournal(path: string): Operation | null {
   return found;
 }
 
-/** The operation in that file; null when it runs, can't be read, or is gone. */
+/** The operation in that file; null if it is still running, or the file is unreadable or missing. */
 export function readEndedJournal(path: string): Operation | null {
   try {
     const op = readJournal(path);
@@ -41,8 +41,8 @@ export function readEndedJournal(path: string): Operation | null {
 const WEEK_MS = 7 * 86_400_000;
 
 /**
- * Whether the operation began more than a week ago and has ended, by the file's name and one line of its text, since checking
- * all of it takes much longer.
+ * Whether the operation started more than a week ago and has ended. Uses only the file name and one line of the text,
+ * since validating the whole file takes much longer.
  */
 export function isOldJournal(path: string, now: number): boolean {
   const day = new Date(now - WEEK_MS).toISOString().slice(0, 10).replaceAll('-', '');
@@ -68,7 +68,7 @@ export function createJournalDirectory(folder: string): void {
   }
 }
 
-/** The container of a broken journal: its name is among the first lines, which may have survived. */
+/** The guest name in a corrupt journal. The name is in the first lines, which may be intact. */
 export function guestNameInJournal(path: string): string | null {
   let text: string | null;
   try {

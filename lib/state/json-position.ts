@@ -1,10 +1,12 @@
-/** Finds the place where a text stops being JSON. Node's own message has a position only sometimes, and quotes the content. */
+/**
+ * Locates the syntax error in invalid JSON. Node's own message has a position only sometimes, and quotes the content.
+ */
 
 const TOKEN = /\s*(?:("(?:[^"\\]|\\.)*")|(-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)|([{}[\],:]))/y;
 
 type Expected = 'value' | 'value-or-close' | 'key' | 'key-or-close' | 'colon' | 'comma-or-close' | 'end';
 
-/** The place in a text that JSON.parse has refused: `line 3, column 14`, or `it ends too early`. */
+/** Describes the error position in a text that JSON.parse rejected: `line 3, column 14`, or `it ends too early`. */
 export function describeBadJson(text: string): string {
   if (text.trim() === '') return 'it is empty';
   const offset = badOffset(text);
@@ -28,7 +30,7 @@ function badOffset(text: string): number {
   }
 }
 
-/** The kind of token that may follow this one, or null when this one may not stand here. Keeps `open` up to date. */
+/** The kind of token that may follow this one, or null if this one is not allowed here. Updates `open`. */
 function after(expected: Expected, [, text, scalar, sign]: RegExpExecArray, open: string[]): Expected | null {
   const afterValue = (): Expected => (open.length === 0 ? 'end' : 'comma-or-close');
   const inObject = open.at(-1) === '{';

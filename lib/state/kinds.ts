@@ -1,6 +1,7 @@
 /**
- * kinds.json: remembers which guests are virtual machines. state.json says so, too, but an earlier version that shares the
- * state drops fields that it doesn't know; this file it leaves alone. Without virtual machines there is no such file.
+ * kinds.json: records which guests are virtual machines. state.json has this too, but an earlier version that shares
+ * the state drops unknown fields there, whereas it doesn't touch this file. The file doesn't exist without virtual
+ * machines.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { join } from 'node:path';
@@ -11,7 +12,7 @@ import { DurableJson } from './durable.ts';
 
 const Kinds = z.object({
   version: z.literal(1),
-  /** By the container's name: its current copy. */
+  /** The current copy of each guest, by guest name. */
   guests: z.record(z.string(), z.object({ cluster: z.string(), vmid: z.number().int(), type: GuestKind })),
 });
 type Guests = z.infer<typeof Kinds>['guests'];
@@ -19,7 +20,7 @@ type Guests = z.infer<typeof Kinds>['guests'];
 export interface KindsFile {
   /** Returns the state with the missing kinds filled in. Throws StateError. */
   fillIn(state: State): State;
-  /** Writes the state's kinds, if they are new. Throws StateError, and the errors of `assertHeld`. */
+  /** Writes the state's kinds if they have changed. Throws StateError, and the errors of `assertHeld`. */
   save(state: State, assertHeld: () => void): void;
 }
 
@@ -32,12 +33,12 @@ function kindsFile(folder: string): DurableJson<z.infer<typeof Kinds>> {
   });
 }
 
-/** The names of all known virtual machines; none if the folder doesn't exist. Throws StateError. */
+/** The names of all known virtual machines; none if the directory doesn't exist. Throws StateError. */
 export function virtualMachines(folder: string): string[] {
   return Object.keys(kindsFile(folder).peek()?.guests ?? {});
 }
 
-/** `folder`: the folder of state.json. */
+/** `folder`: the directory of state.json. */
 export function openKinds(folder: string): KindsFile {
   const file = kindsFile(folder);
   return {

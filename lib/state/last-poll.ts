@@ -1,9 +1,14 @@
-/** `glanced`: an empty file whose time says when a quick look last found all well. So these looks need not write the state. */
+/**
+ * `glanced`: an empty file whose mtime is the last healthy quick poll, so that quick polls need not write the state.
+ */
 import { closeSync, futimesSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errnoOf } from './durable.ts';
 
-/** Notes a quick look. `dir`: the folder with files that only this machine's runs use; `at`: epoch ms. Whole runs notice a full disk. */
+/**
+ * Records a quick poll. `dir`: the directory for host-local files; `at`: epoch ms. Write errors are ignored, since full
+ * runs detect a full disk.
+ */
 export function recordQuickPoll(dir: string, at: number): void {
   try {
     const file = openSync(join(dir, 'glanced'), 'a', 0o600);
@@ -18,13 +23,13 @@ export function recordQuickPoll(dir: string, at: number): void {
 }
 
 /**
- * When the services were last looked at, epoch ms, given the last whole run. Quick looks follow it for a minute at most, so a
- * later time belongs to a copied folder, or to a clock that was set.
+ * When the services were last polled, in epoch ms, given the last full run. Quick polls follow a full run for at most a
+ * minute, so a later time comes from a copied directory or a clock change.
  */
 export function lastPollAt(dir: string, lastRunAt: number): number {
   const polledAt = Math.round(statSync(join(dir, 'glanced'), { throwIfNoEntry: false })?.mtimeMs ?? 0);
   return polledAt > lastRunAt && polledAt <= lastRunAt + QUICK_POLL_WINDOW_MS ? polledAt : lastRunAt;
 }
 
-/** For this long after a whole run it is enough to ask the services. */
+/** For this long after a full run, polling only the services is enough. */
 export const QUICK_POLL_WINDOW_MS = 60_000;

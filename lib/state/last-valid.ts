@@ -1,6 +1,6 @@
 /**
- * last-valid.json: the inventory that the last whole run has used, as it was written, for the time when somebody breaks it. It
- * stays on this machine, even if the state is on pmxcfs: an inventory may be too large for a file there.
+ * last-valid.json: the source of the inventory that the last full run used, as a fallback if the inventory becomes
+ * invalid. It stays on this host even if the state is on pmxcfs, where an inventory may exceed the file size limit.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { stateLocation } from './directory/location.ts';
 
 const LastValidFile = z.object({
   version: z.literal(1),
-  /** The same for the same files, programs and folder. It comes first, so that a run need not read the rest. */
+  /** Identical for the same files, programs and directory. It comes first, so that a run need not read the rest. */
   stamp: z.string(),
-  /** The folder as it was named, absolute: a link in it may lead elsewhere after each release. */
+  /** The directory as given, absolute but unresolved: a symlink in it may point elsewhere after each release. */
   dir: z.string(),
   files: z.array(z.object({ file: z.string(), data: z.record(z.string(), z.json()) })),
   programs: z.record(z.string(), z.string()),
@@ -22,7 +22,7 @@ export type StoredInventory = Omit<z.infer<typeof LastValidFile>, 'version'>;
 const HEAD = /^\{"version":1,"stamp":"([0-9a-f]{64})"/;
 const HEAD_BYTES = 96;
 
-/** `local`: the folder for files that other runners don't need (directory/location.ts). */
+/** `local`: the directory for host-local files (directory/location.ts). */
 function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>> {
   return new DurableJson(join(local, 'last-valid.json'), {
     schema: LastValidFile,
@@ -33,7 +33,7 @@ function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>
   });
 }
 
-/** Whether the very same inventory is stored already. Throws StateError. */
+/** Whether an identical inventory is already stored. Throws StateError. */
 export function isInventoryStored(local: string, stamp: string): boolean {
   return HEAD.exec(readHead(lastValidFile(local).path, HEAD_BYTES))?.[1] === stamp;
 }
@@ -43,10 +43,10 @@ export function storeInventory(local: string, stored: StoredInventory): void {
   lastValidFile(local).write({ version: 1, ...stored });
 }
 
-/** The stored inventory of this very folder; null: there is none. Throws StateError. */
+/** The stored inventory if it was loaded from `dir`, otherwise null. Throws StateError. */
 export function readStoredInventory(local: string, dir: string): StoredInventory | null {
   const file = lastValidFile(local);
-  // There may be no state folder either, if a person only validates.
+  // The state directory may not exist either, if the operator only validates.
   if (!existsSync(file.path)) return null;
   const stored = file.read();
   return stored !== null && stateLocation(stored.dir).dir === stateLocation(dir).dir ? stored : null;

@@ -1,6 +1,6 @@
 /**
- * Stores how long answers took, in few numbers: the runs are counted in buckets, each a tenth wider than the one before. So any
- * percentile is right within a tenth, and several days can be added up. Pure.
+ * Stores latencies as a compact histogram: runs are counted in buckets, each 10% wider than the previous one. Any
+ * percentile is therefore accurate to 10%, and several days can be summed. Pure.
  */
 
 const GROWTH = 1.1;
@@ -32,7 +32,7 @@ export function percentile(latencies: Latencies, share: number): number | null {
   let before = 0;
   for (const [bucket, count] of buckets) {
     before += count;
-    // The middle of the bucket, which is off by half a tenth at most.
+    // The middle of the bucket, which is off by at most 5%.
     if (before >= share * total) return LEAST_MS * GROWTH ** (bucket - 0.5);
   }
   return null;

@@ -23,14 +23,14 @@ function observationFile(dir: string): DurableJson<Observation> {
 }
 
 /**
- * Replaces the observation, even if the old one can't be read: the next `check` reads everything anew. Throws StateError, also
- * when a newer version has written the present one.
+ * Replaces the observation, even if the old one can't be read: the next `check` reads everything again. Throws
+ * StateError, also when a newer version wrote the existing file.
  */
 export function writeObservation(dir: string, observation: Observation): void {
   observationFile(dir).write(observation);
 }
 
-/** The last observation, however old; null when there is none that can be dated. */
+/** The last observation, however old; null if there is none or its timestamp is in the future. */
 export function lastObservation(dir: string, now: number): Observation | null {
   try {
     return readObservation(dir, { now, maxAgeMs: Number.POSITIVE_INFINITY });
@@ -65,7 +65,9 @@ export function readObservation(
   return observation;
 }
 
-/** The last observation of this very inventory, no older than two intervals. Throws as readObservation does. */
+/**
+ * The last observation, if it is of this exact inventory and at most two intervals old. Throws as readObservation does.
+ */
 export function freshObservation(
   dir: string,
   { guests, digest }: Pick<Inventory, 'guests' | 'digest'>,

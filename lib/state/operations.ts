@@ -1,6 +1,6 @@
 /**
- * operations/<id>.json: the journal of each operation, and its owner. All writes are under the lock and synchronous: a journal
- * is written between the decision to ask for something and the request.
+ * operations/<id>.json: the journal of each operation, and its owner. All writes are synchronous and under the lock: a
+ * journal is written between the decision to send a request and the request itself.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,17 +33,17 @@ import {
 
 /** How many ended journals are kept as the audit trail. */
 const MAX_JOURNALS = 200;
-/** How many of the newest are kept in any case. Older ones make room in two rounds: see pruneEnded. */
+/** How many of the newest are always kept. Older ones are deleted in two passes: see pruneEnded. */
 const ALWAYS_RETAINED = 20;
 const OPERATION_ID = /^op-\d{8}T\d{6}-[0-9a-f]{6}$/;
 
 /** An operation before it has an owner. */
 export type OperationDraft = Omit<Operation, 'lease'>;
 
-/** A journal that can't be read. Until a person has seen to it, its container is not touched. */
+/** A journal that can't be read. Its guest is not touched until an operator has fixed it. */
 interface OperationProblem {
   readonly path: string;
-  /** The container of the journal, if that can be found out; null: it may be any container's. */
+  /** The journal's guest, if that can be determined; null: it may belong to any guest. */
   readonly container: string | null;
   /** A sentence that names the file. */
   readonly message: string;
@@ -56,15 +56,16 @@ interface Journals {
 
 export interface OperationStore {
   /**
-   * Begins a journal with a lease of this process. Throws LockedError when another process executes an operation of that
-   * container, BlockedError when one has to be resumed first or a journal can't be read, StateError on disk errors, and the
-   * errors of `admit`: it gets all running operations, under the lock, so that limits hold over all processes.
+   * Creates a journal with a lease for this process. Throws LockedError when another process is executing an operation
+   * on that guest, BlockedError when one must be resumed first or a journal can't be read, StateError on disk errors,
+   * and the errors of `admit`. `admit` receives all running operations under the lock, so that limits apply across
+   * processes.
    */
   create(draft: OperationDraft, admit?: (running: readonly Operation[]) => void): Operation;
   /**
-   * Writes the journal and renews the lease (in `op`, too). Durable when it returns. Throws LockedError when the lease is not
-   * ours any more, StateError on disk errors, and the errors of `admit`: it gets all running operations, under the lock, this
-   * one as it was. If the lease is lost or `admit` throws, nothing is written.
+   * Writes the journal and renews the lease (in `op`, too). Durable when it returns. Throws LockedError when the lease
+   * is lost, StateError on disk errors, and the errors of `admit`. `admit` receives all running operations under the
+   * lock, this one as last saved. If the lease is lost or `admit` throws, nothing is written.
    */
   save(op: Operation, admit?: (running: readonly Operation[]) => void): void;
   /** Renews the lease of a running operation, and changes nothing else. Throws as `save` does. */
@@ -73,19 +74,22 @@ export interface OperationStore {
   load(id: string): Operation;
   /** All journals, oldest first, and the files that can't be read. */
   list(): Journals;
-  /** The same without operations that ended more than a week ago: this is all that a run needs, and stays as quick after a year. */
+  /**
+   * Like `list`, without ended operations that started more than a week ago. A run needs no more, and this stays fast
+   * as journals accumulate.
+   */
   recent(): Journals;
   /** The operations that have not ended, oldest first. */
   running(): readonly Operation[];
   /**
-   * Whether an operation could only be taken over because its owner, who can't be seen from here, has been silent for long.
-   * Clocks may be wrong, so its heartbeat has to be watched between reading `op` and claiming it.
+   * Whether the only ground for a takeover is that the owner, which is not visible from here, has sent no heartbeat for
+   * a long time. Clocks may be wrong, so the heartbeat must be watched between reading `op` and claiming it.
    */
   isRemoteLeaseExpired(op: Operation): boolean;
   /**
-   * Takes over a running operation whose owner is dead. True: it is ours, and `op` now has the journal's content (the owner may
-   * have gone on since `op` was read). False: the operation has ended, its owner lives, or an invisible owner has had a
-   * heartbeat since `op` was read.
+   * Takes over a running operation whose owner is dead. True: this process owns it, and `op` now has the journal's
+   * content (the owner may have made progress since `op` was read). False: the operation has ended, its owner is
+   * running, or an owner that is not visible from here has sent a heartbeat since `op` was read.
    */
   claim(op: Operation): boolean;
   /**
@@ -102,31 +106,31 @@ export interface OperationStore {
 
 export interface OperationDeps {
   readonly clock: Clock;
-  /** The owner of our leases; a scenario runs several runners in one process. Default: this process. */
+  /** The owner of our leases; a scenario simulates several ProxWarden hosts in one process. Default: this process. */
   readonly self?: Owner;
   readonly liveness?: (owner: Operation['lease']) => Liveness;
   /**
-   * The folder of the journals. Those of tests have their own, since earlier versions, which may share the state, don't know
-   * them. Default: `operations`.
+   * The journal directory. Drills, rehearsals and standbys have separate ones, since earlier versions, which may share
+   * the state, don't know these operations. Default: `operations`.
    */
   readonly folder?: 'operations' | 'drills' | 'rehearsals' | 'standbys';
 }
 
 /**
- * On a node without quorum pmxcfs goes on showing an old journal, so there a write proves a lease: it must have been renewed no
- * longer ago than this.
+ * On a node without quorum pmxcfs keeps serving a stale journal, so only a write proves a lease there. The lease must
+ * have been renewed within this time.
  */
 const LEASE_PROOF_MS = 2_000;
 
-/** Makes an id that sorts by time: `op-20261122T201647-a1b2c3`. `now` in epoch ms. */
+/** Creates an id that sorts by time: `op-20261122T201647-a1b2c3`. `now` in epoch ms. */
 export function newOperationId(now: number, randomHex: (bytes: number) => string): string {
   return `op-${new Date(now).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}-${randomHex(3)}`;
 }
 
 /**
- * Whether an operation may begin while another one of the container runs. An original may be kept down while its failover still
- * has to back up the copy, since after the copy's start a failover never touches the original. And the remains of a test or a
- * standby on a dead node don't keep anybody from making another one elsewhere.
+ * Whether an operation may start while another one is running on the same guest. An original may be kept stopped while
+ * its failover still has to back up the copy, since a failover never touches the original after the copy has started.
+ * And leftovers of a drill or a standby on a failed node don't prevent creating another one elsewhere.
  */
 function mayRunConcurrently(draft: OperationDraft, running: Operation): boolean {
   return (
@@ -135,7 +139,7 @@ function mayRunConcurrently(draft: OperationDraft, running: Operation): boolean 
   );
 }
 
-/** Opens the journals in the state folder `given`, which openState has checked. */
+/** Opens the journals in `stateDir`, which openState has checked. */
 export function openOperations(stateDir: string, deps: OperationDeps): OperationStore {
   const { clock, self = thisProcess() } = deps;
   const { dir } = stateLocation(stateDir);
@@ -228,9 +232,9 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   /**
-   * Deletes ended journals, the oldest first, but before them those that only tidied up: a clean-up that fails is tried in
-   * every run, and would push out the failovers. Journals that run or can't be read stay, however old, and so does `own`, which
-   * has just ended.
+   * Deletes ended journals, oldest first, starting with the `reconcile` ones: a failing clean-up is retried in every
+   * run, and would push out the failovers. Running and unreadable journals are kept, however old, and so is `own`,
+   * which has just ended.
    */
   function pruneEnded(own: string): void {
     const names = journalNames(folder);
@@ -300,7 +304,7 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
     isRemoteLeaseExpired: ({ lease }) =>
       liveness(lease) === 'unknown' && !sameOwner(lease, self) && !isLeaseValid(lease, clock.now(), liveness),
     claim(op) {
-      // A process that waits for the end of a living owner doesn't take the lock for this.
+      // Check without the lock first, so that a process that waits for a running owner doesn't contend for it.
       const seen = readJournal(join(folder, `${op.id}.json`));
       if (seen === null || seen.status !== 'running') return false;
       if (!sameOwner(seen.lease, self) && isLeaseValid(seen.lease, clock.now(), liveness)) return false;

@@ -24,7 +24,7 @@ function planFile(dir: string, id: string): DurableJson<Plan> {
   });
 }
 
-/** Writes the plan and deletes old ones. If the same plan is found again, it gets a new time of expiry. Throws StateError. */
+/** Writes the plan and deletes old ones. Saving the same plan again renews its expiry time. Throws StateError. */
 export function savePlan(dir: string, plan: Plan, now: number): void {
   if (!PLAN_ID.test(plan.id)) throw new Error(`bug: the plan id ${plan.id} can't be a file name`);
   const folder = join(dir, 'plans');

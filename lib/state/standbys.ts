@@ -1,6 +1,6 @@
 /**
- * standbys.json: the standbys that were last seen, and why a container has none of its newest backup. The cluster is the truth:
- * if this file is lost, the standbys are found again by their lines.
+ * standbys.json: the standbys that were last seen, and why a guest has no standby of its newest backup. The cluster is
+ * the source of truth: if this file is lost, the standbys are rediscovered from the marker lines in their notes.
  */
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -11,9 +11,9 @@ import { stateLocation } from './directory/location.ts';
 import { withLockSync } from './lock/lock.ts';
 
 const StoredStandby = Standby.extend({
-  /** Bytes that the standby's disks may take; null: not said. */
+  /** The space that the standby's disks may use, in bytes; null: not reported. */
   bytes: z.number().nullable(),
-  /** Why only a person may delete the standby; null: it is as it was made. */
+  /** Why only an operator may delete the standby; null: it is unchanged since its creation. */
   kept: z.string().nullable(),
 });
 export type KnownStandby = z.infer<typeof StoredStandby>;
@@ -28,7 +28,7 @@ const Refreshed = z.object({
 });
 const StandbysFile = z.object({
   version: z.literal(1),
-  /** When newer backups were last looked for. */
+  /** The time of the last check for newer backups. */
   lookedAt: z.number().nullable(),
   containers: z.record(z.string(), Refreshed),
   standbys: z.array(StoredStandby),
@@ -48,7 +48,7 @@ function standbysFile(dir: string): DurableJson<StandbysFile> {
 
 const EMPTY: StandbyRecord = { lookedAt: null, containers: {}, standbys: [] };
 
-/** `given`: the state folder. Throws StateError. */
+/** Throws StateError. */
 export function readStandbys(stateDir: string): StandbyRecord {
   return standbysFile(stateLocation(stateDir).dir).read() ?? EMPTY;
 }

@@ -1,4 +1,4 @@
-/** state.json: the data that is kept between runs, by lowdb. Read without the lock, changed under it. */
+/** state.json: the data that persists between runs, stored with lowdb. Read without the lock, changed under it. */
 import { existsSync, lstatSync, type Stats } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { LowSync } from 'lowdb';
@@ -15,13 +15,13 @@ import { assertSupportedFileSystem, assertOnClusterFs, stateLocation } from './d
 import { createDirectory } from '../util/directory.ts';
 
 export interface StateStore {
-  /** Absolute path of the state folder. */
+  /** Absolute path of the state directory. */
   readonly dir: string;
-  /** The folder for files that other runners don't need (state/directory/location.ts). */
+  /** The directory for host-local files (state/directory/location.ts). */
   readonly local: string;
-  /** Throws InputError when the folder's file system is known to be unsafe for a state. */
+  /** Throws InputError when the directory's file system is known to be unsafe for the state. */
   assertSupported(): void;
-  /** The same, and StandbyError when the state can't be written here now: on pmxcfs without quorum. */
+  /** Like assertSupported, and throws StandbyError when the state is currently read-only: on pmxcfs without quorum. */
   assertWritable(): void;
   /**
    * The state as it was last written, frozen. It is empty when there is none yet, and paused when it was lost. Throws
@@ -37,8 +37,8 @@ export interface StateStore {
 }
 
 /**
- * Opens the state folder, and makes it (mode 0700) when it doesn't exist. Throws InputError when it can't be trusted, or when
- * this user or this program must not use it, FailedError when it can't be opened.
+ * Opens the state directory, and creates it (mode 0700) if it doesn't exist. Throws InputError when it can't be
+ * trusted, or when this user or this program must not use it, FailedError when it can't be opened.
  */
 export function openState(dir: string, { clock }: { readonly clock: Clock }): StateStore {
   refuseLink(resolve(dir));
@@ -53,7 +53,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
   const file = stateFile(folder);
   const kinds = openKinds(folder);
   let seen = false;
-  /** The state when there is no file. Throws StateError when there has been one. */
+  /** The state to use when there is no file. Throws StateError if this process has seen the file before. */
   const missingState = (): State => {
     if (seen)
       throw new StateError(
@@ -62,7 +62,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
     return wasUsed(local) ? lostState(file.path, clock.now()) : emptyState();
   };
   const open = (assertHeld: () => void): LowSync<State> => {
-    // This is a new one each time, since another process may have written meanwhile.
+    // Create a new adapter each time, since another process may have written meanwhile.
     const adapter = {
       read: () => {
         const state = file.read();
@@ -107,7 +107,7 @@ export function openState(dir: string, { clock }: { readonly clock: Clock }): St
   };
 }
 
-/** On pmxcfs the file is packed: it grows with the fleet, and each 4 KiB of it are a message to all nodes. */
+/** On pmxcfs the file is compressed: it grows with the fleet, and every 4 KiB is a message to all nodes. */
 function stateFile(folder: string): DurableJson<State> {
   const packed = isOnClusterFs(folder);
   if (packed && tryLstat(join(folder, 'state.json')) !== undefined)
@@ -125,23 +125,23 @@ function stateFile(folder: string): DurableJson<State> {
 }
 
 /**
- * Whether the folder was used before. A run writes its first state before its first observation, so an observation without a
- * state means that the state was lost.
+ * Whether the directory was used before. A run writes its first state before its first observation, so an observation
+ * without a state means that the state was lost.
  */
 function wasUsed(local: string): boolean {
   return existsSync(join(local, 'observation.json'));
 }
 
 /**
- * Replaces a lost state. The cluster knows which copies are current, but not people's orders: a pause, a maintenance, hands
- * off. So nothing is done automatically until somebody has looked.
+ * Replaces a lost state. The cluster records which copies are current, but not pauses, maintenance or error states. So
+ * automatic actions are paused until an operator has reviewed the situation.
  */
 function lostState(path: string, now: number): State {
   const reason = `${path} is gone: put a backup of it back, or see that no pause, maintenance or error in it still matters`;
   return { ...emptyState(), paused: { since: now, until: null, by: SYSTEM_AUTHOR, reason } };
 }
 
-/** A link is refused, since somebody can change its target between two reads. */
+/** A symlink is refused, since its target could be changed between two reads. */
 function refuseLink(folder: string): void {
   if (tryLstat(folder)?.isSymbolicLink() === true)
     throw new InputError(
@@ -149,7 +149,7 @@ function refuseLink(folder: string): void {
     );
 }
 
-/** Anybody who can write into the folder can make a run fail over, or prevent that. */
+/** Anyone who can write to the directory can trigger or prevent a failover. */
 function ensureStateDirectory(folder: string): void {
   const found = tryLstat(folder);
   if (found === undefined) {

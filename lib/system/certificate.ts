@@ -5,12 +5,12 @@ import { InputError, messageOf } from '../util/errors.ts';
 import { readRegularFile } from '../util/read-file.ts';
 import type { Tls } from '../model/inventory/references.ts';
 
-/** In bytes. A bundle of all existing roots has a quarter of that. */
+/** In bytes. A bundle of all public root certificates is a quarter of this size. */
 const CA_BYTES_MAX = 1024 ** 2;
 
 /**
- * The options for node:tls. With a fingerprint, TLS accepts any certificate, so `strangeness` has to return null before
- * anything is sent. Throws InputError when the CA file can't be used.
+ * The options for node:tls. With a fingerprint, TLS accepts any certificate, so `fingerprintMismatch` must return null
+ * before anything is sent. Throws InputError when the CA file can't be used.
  */
 export function certificateOptions(tls: Tls): Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> {
   switch (tls.kind) {
@@ -21,12 +21,15 @@ export function certificateOptions(tls: Tls): Pick<ConnectionOptions, 'ca' | 're
     case 'fingerprint':
     case 'insecure':
       if (tls.kind === 'fingerprint' && tls.names !== undefined) return { rejectUnauthorized: false };
-      // No authority is asked, so Node need not read the 150 that it comes with, which takes it some 20 ms.
+      // No CA is consulted, so Node need not load its 150 bundled ones, which takes about 20 ms.
       return { rejectUnauthorized: false, ca: [] };
   }
 }
 
-/** Why this is not the server whose certificate is pinned, whoever signed it; null: it is, or no certificate is pinned. */
+/**
+ * Why the server's certificate does not match the pin, regardless of its signer; null: it matches, or nothing is
+ * pinned.
+ */
 export function fingerprintMismatch(socket: unknown, tls: Tls): string | null {
   if (tls.kind !== 'fingerprint') return null;
   const shown = fingerprintOf(socket);
@@ -37,7 +40,9 @@ export function fingerprintMismatch(socket: unknown, tls: Tls): string | null {
   return `its certificate fingerprint is ${shown ?? 'missing'}, the inventory pins ${accepted.join(' and ')}`;
 }
 
-/** The DNS names of the server's certificate, if the connection's authorities vouch for it. The address that was dialed is ignored. */
+/**
+ * The DNS names in the server's certificate, if the connection's CAs trust it. The address that was dialed is ignored.
+ */
 export function vouchedNames(socket: TLSSocket): string[] {
   // Node compares the name only after it has verified the chain and the dates.
   if (!socket.authorized && String(socket.authorizationError) !== 'ERR_TLS_CERT_ALTNAME_INVALID') return [];
@@ -55,7 +60,7 @@ export function withCertificateHint(why: string): string {
     : why;
 }
 
-/** SHA-256, upper case with colons; undefined when the socket has no certificate of its own handshake. */
+/** SHA-256, upper case with colons; undefined if the socket's handshake did not include a certificate. */
 function fingerprintOf(socket: unknown): string | undefined {
   if (!(socket instanceof TLSSocket)) return undefined;
   const certificate: { fingerprint256?: string } = socket.getPeerCertificate();
@@ -70,7 +75,7 @@ function readCa(path: string): string {
     throw new InputError(`The CA file ${path} cannot be read: ${messageOf(error)}.`, { cause: error });
   }
   try {
-    // OpenSSL ignores a part that it does not understand, and then the server would look untrusted.
+    // OpenSSL ignores data that it can't parse, which would make the server appear untrusted.
     void new X509Certificate(pem);
     return pem;
   } catch (error) {

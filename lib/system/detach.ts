@@ -1,4 +1,4 @@
-/** Gives an operation a process of its own. */
+/** Runs an operation in a detached process. */
 import { spawn } from 'node:child_process';
 import { fstatSync } from 'node:fs';
 import type { Runtime } from '../model/runtime.ts';
@@ -6,9 +6,9 @@ import type { Runtime } from '../model/runtime.ts';
 const STDERR = 2;
 
 /**
- * Starts this very program anew, in a process that outlives the present one. It has its own session, so it survives when the
- * present process group is ended (by a terminal, `timeout`, or the clean-up of cron or CI). systemd ends whole control groups,
- * so the unit has to say KillMode=process.
+ * Starts this program again in a process that outlives the current one. It has its own session, so it survives when the
+ * current process group is killed (by a terminal, `timeout`, or the clean-up of cron or CI). systemd kills whole
+ * control groups, so the unit must set KillMode=process.
  */
 export function detachProcess(args: readonly string[], env: Runtime['env']): Promise<void> {
   const log = isLog(STDERR, env) ? STDERR : 'ignore';

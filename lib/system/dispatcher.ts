@@ -1,6 +1,6 @@
 /**
- * Makes connections to HTTP APIs. If an endpoint's certificate does not fit, the connection is closed before a byte of a
- * request, and with it the token, is sent. Imported lazily: undici is a third of the start-up time.
+ * Creates connections to HTTP APIs. If an endpoint's certificate does not match, the connection is closed before any
+ * part of a request, and so the token, is sent. Imported lazily: undici is a third of the start-up time.
  */
 import { lookup } from 'node:dns';
 import type { LookupFunction } from 'node:net';
@@ -48,11 +48,11 @@ export function plainDispatcher(): Dispatcher {
 function connector(origin: string, tls: Tls): buildConnector.connector {
   if (tls.kind === 'fingerprint') return pinned(origin, tls);
   const options = certificateOptions(tls);
-  // Otherwise Node would read the authorities again for each connection.
+  // Otherwise Node would reload the CA certificates for each connection.
   return buildConnector({ ...CONNECT, ...options, secureContext: createSecureContext(options) });
 }
 
-/** What connections have in common that ask no authority. */
+/** The TLS context shared by connections that consult no CA. */
 const noAuthority = once(() => createSecureContext({ ca: [] }));
 
 /** Accepts only certificates with these fingerprints or names. */

@@ -1,6 +1,7 @@
 /**
- * Runs an executable (hook, exec check, fence agent, ping, fping) with an argument array, never a shell, and an environment of
- * its own. These are real processes, so the timers here are the machine's; everything else takes the injected clock.
+ * Runs an executable (hook, exec check, fence agent, ping, fping) with an argument array and a dedicated environment,
+ * never through a shell. These are real processes, so the timers here use real time; all other code uses the injected
+ * clock.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
@@ -15,27 +16,30 @@ const OUTPUT_LIMIT_BYTES = 4096;
 const LINE_MAX = 4096;
 /** The time between SIGTERM and SIGKILL. */
 const KILL_GRACE_MS = 2000;
-/** The time after SIGKILL. A process in uninterruptible sleep (a dead NFS mount) may never end, and must not hold the run. */
+/**
+ * The wait after SIGKILL. A process in uninterruptible sleep (a hung NFS mount) may never exit, and must not block the
+ * run.
+ */
 const REAP_GRACE_MS = 500;
 /** The time after the exit in which output in the pipes is still read. A grandchild that keeps them open is not waited for. */
 const DRAIN_GRACE_MS = 100;
 
 /**
- * systemd often stops us and our children at the same moment, and theirs may end first. A child that was told to stop has not
- * failed if we are told to stop within this time.
+ * systemd often stops this process and its children simultaneously, and a child may exit first. A child that was
+ * stopped by a signal has not failed if this process is also asked to stop within this time.
  */
 const STOPPED_TOGETHER_MS = 200;
 /** The exit codes that a shell reports for a program that SIGINT or SIGTERM has ended. */
 const STOPPED_CODES: readonly (number | null)[] = [130, 143];
 
 export interface ExecOptions {
-  /** The program has nothing to tidy up, so it gets no SIGTERM first. */
+  /** The program has nothing to clean up, so it gets no SIGTERM first. */
   readonly killAtOnce?: boolean;
-  /** Gets every whole line of either stream as soon as it is there; the result then has no output. */
+  /** Receives each complete line of either stream as it arrives; the result then has no output. */
   readonly onLine?: (line: string, from: 'stdout' | 'stderr') => void;
 }
 
-/** Process groups that were started and may still live. */
+/** Process groups that were started and may still be running. */
 const groups = new Set<number>();
 let watchesExit = false;
 
@@ -66,7 +70,7 @@ export async function execFile(request: ExecRequest, options: ExecOptions = {}):
       env: { ...request.env },
       stdio: [request.stdin === '' ? 'ignore' : 'pipe', 'pipe', 'pipe'],
       shell: false,
-      // A process group of its own, so that the program's own children can be killed with it.
+      // A separate process group, so that the program's children can be killed with it.
       detached: true,
     });
   } catch (error) {
@@ -99,7 +103,7 @@ interface ExitInfo {
   readonly aborted: boolean;
 }
 
-/** Resolves when the child is gone or given up. */
+/** Resolves when the child has exited, or waiting for it has been abandoned. */
 function waitForExit(
   child: ChildProcess,
   request: ExecRequest,
@@ -109,13 +113,14 @@ function waitForExit(
     let why: 'timeout' | 'abort' | undefined;
     let killTimer: NodeJS.Timeout | undefined;
     let reapTimer: NodeJS.Timeout | undefined;
-    /** Set when the child has ended and we wait to see whether we are told to stop, too. */
+    /** Set when the child has exited and we are waiting to see whether this process is also asked to stop. */
     let endNow: (() => void) | undefined;
     const finish = (exited: boolean, exitCode: number | null, failure: string | undefined): void => {
       clearTimeout(deadline);
       clearTimeout(reapTimer);
       request.signal?.removeEventListener('abort', onAbort);
-      // The rest of the group has had its SIGTERM and keeps its two seconds. If the group is empty, nobody has to be killed.
+      // The rest of the group has received SIGTERM and keeps its two-second grace period. An empty group needs no
+      // SIGKILL.
       if (child.pid === undefined || why === undefined || !killGroup(child.pid, 0)) {
         clearTimeout(killTimer);
         untrackProcessGroup(child.pid);
@@ -139,7 +144,7 @@ function waitForExit(
       if (killAtOnce) kill();
       else {
         killGroup(pid, 'SIGTERM');
-        // If our process ends earlier, its exit listener sends SIGKILL, so it need not stay for that.
+        // If this process exits earlier, its exit listener sends SIGKILL, so the timer need not keep it alive.
         killTimer = setTimeout(kill, KILL_GRACE_MS).unref();
       }
       endNow?.();
@@ -166,8 +171,8 @@ function waitForExit(
 }
 
 /**
- * Closes the pipes of a child of zx, which would wait for them: a program may outlive the child and keep them open (a
- * connection that ssh shares). The child gets a second, since its output may be long.
+ * Closes the pipes of a zx child, which zx would otherwise wait for: a program may outlive the child and keep them open
+ * (a shared ssh connection). The pipes stay open for a second after the exit, since the output may be long.
  */
 export function releasePipes(child: ChildProcess | undefined): void {
   child?.once('exit', () => {
@@ -184,7 +189,7 @@ async function drained(child: ChildProcess): Promise<void> {
   const open = [child.stdout, child.stderr].filter((stream) => stream !== null && !stream.readableEnded);
   if (open.length === 0) return;
   await new Promise<void>((resolve) => {
-    // Only after a turn of the event loop: if this process was busy itself, the output in the pipes is read first.
+    // Resolve only after a turn of the event loop, so that if this process was busy, pending output is read first.
     const timer = setTimeout(() => setImmediate(resolve), DRAIN_GRACE_MS);
     let left = open.length;
     for (const stream of open)
@@ -207,7 +212,7 @@ function collect(stream: Readable | null): () => string {
     size += kept.length;
     chunks.push(kept);
   });
-  // A broken pipe has simply ended, and what was read until then counts.
+  // Treat a broken pipe as the end of the stream, and keep what was read.
   stream?.on('error', () => stream.destroy());
   // `stream: true` leaves out a character that the limit has cut in two.
   return () => new TextDecoder().decode(Buffer.concat(chunks), { stream: true });
@@ -243,13 +248,13 @@ function startFailure(error: unknown): string {
   return `could not be started: ${plainText(messageOf(error))}`;
 }
 
-/** Makes the process group end with our process, if that ends first. */
+/** Ensures that the process group is killed if this process exits first. */
 export function trackProcessGroup(pid: number | undefined): void {
   if (pid === undefined) return;
   groups.add(pid);
   if (watchesExit) return;
   watchesExit = true;
-  // The children are in groups of their own, so they would not notice that our process has ended.
+  // The children are in separate process groups, so they would not notice that this process has exited.
   process.once('exit', () => {
     for (const group of groups) killGroup(group, 'SIGKILL');
   });

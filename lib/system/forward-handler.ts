@@ -1,6 +1,6 @@
 import type { Dispatcher } from 'undici';
 
-/** A handler that passes all events of a request on, except those that `instead` handles. */
+/** A handler that forwards all events of a request, except those that `overrides` handles. */
 export function forwardingHandler(
   handler: Dispatcher.DispatchHandler,
   overrides: Dispatcher.DispatchHandler,

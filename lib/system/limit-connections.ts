@@ -1,10 +1,9 @@
-/** Keeps connections few: a handshake costs both sides more than most answers do. */
+/** Limits the number of connections: a handshake costs both sides more than most responses do. */
 import type { Dispatcher } from 'undici';
 import { forwardingHandler } from './forward-handler.ts';
 
-/** So many requests are sent at once. */
 const MAX_CONCURRENT = 2;
-/** Each further one first waits this long for one of them to end. Some take seconds: those about a node that hangs. */
+/** A further request waits up to this long for a free slot. Requests about a hung node can take seconds. */
 const MAX_QUEUE_MS = 100;
 
 /** A dispatcher that sends at most two requests at once as long as they are answered quickly. */
@@ -25,7 +24,7 @@ export function limitConnections(dispatcher: Dispatcher, maxQueueMs = MAX_QUEUE_
         options,
         forwardingHandler(handler, {
           onResponseEnd(...args) {
-            // undici makes the connection free one turn later, and we come right after that.
+            // undici frees the connection one event loop turn later; run right after that.
             queueMicrotask(() => setImmediate(ended));
             handler.onResponseEnd?.(...args);
           },

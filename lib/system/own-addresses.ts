@@ -1,7 +1,7 @@
 /** The network addresses of the machine that ProxWarden runs on. */
 import { networkInterfaces } from 'node:os';
 
-/** The machine's own addresses, and those of its network cards (upper case, with colons). */
+/** This host's IP addresses and MAC addresses (upper case, with colons). */
 export function hostAddresses(): { readonly addresses: readonly string[]; readonly macs: readonly string[] } {
   const external = Object.values(networkInterfaces())
     .flatMap((list) => list ?? [])

@@ -1,4 +1,4 @@
-/** Reads how this machine reaches a host, from the tables of Linux. Where a table is missing, that part is unknown. */
+/** Reads the route to a host from Linux's network tables. If a table is missing, that part is unknown. */
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
@@ -31,12 +31,12 @@ export async function readRoute(host: string, clock: Clock): Promise<HostRoute> 
   };
 }
 
-/** The text of a file; empty: this system has none, or hides it. */
+/** The text of a file; empty if it is missing or unreadable. */
 function table(path: string): Promise<string> {
   return readFile(path, 'utf8').catch(() => '');
 }
 
-/** Null: the name has no address now. The checks of whatever has that name report it. */
+/** Null if the name does not resolve now. The checks of the host with that name report this. */
 function resolve(name: string, clock: Clock): Promise<string | null> {
   return withDeadline(clock, LOOKUP_TIMEOUT_MS, undefined, () => lookup(name, { all: true })).then(
     (all) => (all.find(({ family }) => family === 4) ?? all[0])?.address ?? null,
@@ -48,7 +48,7 @@ function rowsOf(text: string): string[][] {
   return text.split('\n').map((line) => line.trim().split(/\s+/));
 }
 
-/** The name servers in resolv.conf. The stub of systemd-resolved stands for the servers that it asks. */
+/** The name servers in resolv.conf. The systemd-resolved stub is replaced by its upstream servers. */
 export function nameServersIn(resolver: string, systemd = ''): string[] {
   return rowsOf(resolver)
     .flatMap(([key, server]) => (key === 'nameserver' && server !== undefined ? [server] : []))

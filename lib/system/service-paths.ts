@@ -1,8 +1,8 @@
-/** Where `install` writes the service, and which folders an installed one uses. */
+/** Where `install` writes the service, and which directories an installed service uses. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The folder for the files of each kind. */
+/** The directory for each kind of service. */
 export const SERVICE_DIRS = { systemd: '/etc/systemd/system', cron: '/etc/cron.d' } as const;
 
 /** The names of the files there. */
@@ -11,7 +11,7 @@ export const SERVICE_FILES = {
   cron: ['proxwarden'],
 } as const;
 
-/** The inventory and the state of the installed service. Null: there is none, or a path is no ordinary one. */
+/** The installed service's inventory and state directories. Null: no service, or a path has unusual characters. */
 export function installedDirs(
   dirs: Readonly<Record<keyof typeof SERVICE_DIRS, string>> = SERVICE_DIRS,
 ): { readonly inventory: string; readonly state: string } | null {

@@ -1,6 +1,6 @@
 /**
- * Runs command lines of our own (git, systemctl, ssh) with zx. Programs that an inventory names are started by exec.ts, without
- * a shell. By default zx needs bash and quotes for it alone; here any POSIX `sh` is enough.
+ * Runs ProxWarden's own command lines (git, systemctl, ssh) with zx. Programs that an inventory names are started by
+ * exec.ts, without a shell. By default zx needs bash and uses bash-only quoting; here any POSIX `sh` is enough.
  */
 import { plainText } from '../util/text.ts';
 import { formatDuration } from '../util/units.ts';
@@ -18,12 +18,12 @@ export interface ShOptions {
 export interface CommandResult {
   /** The command line, as a shell takes it. */
   readonly line: string;
-  /** Null: a signal has ended it. */
+  /** Null if the command was killed by a signal. */
   readonly exitCode: number | null;
   readonly stdout: string;
   readonly stderr: string;
   readonly timedOut: boolean;
-  /** The error in one line: the command's last words, or how it ended; null: it has succeeded. */
+  /** A one-line error: the end of the command's output, or how it exited; null on success. */
   readonly failure: string | null;
 }
 
@@ -33,17 +33,17 @@ export type Sh = (
   ...words: readonly (string | readonly string[])[]
 ) => Promise<CommandResult>;
 
-/** Makes a `$` like that of zx. It rejects only when the signal aborts, with its reason. */
+/** Creates a `$` like that of zx. It rejects only when the signal aborts, with its reason. */
 export function sh({ env, timeoutMs, signal }: ShOptions): Sh {
   return async (pieces, ...words) => {
-    // Loaded here: most runs have no use for it, and zx is 30 ms of start-up.
+    // Imported lazily: most runs don't need zx, which adds 30 ms to start-up.
     const { $ } = await import('zx/core');
     signal?.throwIfAborted();
     const run = $({
       env,
       nothrow: true,
       quiet: true,
-      // A process group of its own, so that the command's children can be killed with it.
+      // A separate process group, so that the command's children can be killed with it.
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
       shell: 'sh',

@@ -1,21 +1,21 @@
 /**
- * Judges a file system as the place of a state folder. It is refused if it is known to lack something that the state needs: a
- * link is made with its target in one step, by only one of several processes; a file is replaced in one step, also while it is
- * read; and a reader sees everything that was written before.
+ * Classifies a file system as a location for the state directory. It is refused if it is known to lack a guarantee that
+ * the state needs: a symlink is created atomically with its target, and by only one of several processes; a file is
+ * replaced atomically, even while it is being read; and a reader sees all earlier writes.
  */
 import type { Mount } from './mounts.ts';
 import { getOwn } from '../../util/lists.ts';
 
 export type FileSystemSupport =
-  /** A disk of this machine. */
+  /** A local disk. */
   | { readonly kind: 'own' }
-  /** Runners on several machines may share it. */
+  /** Several ProxWarden hosts may share it. */
   | { readonly kind: 'shared' }
-  /** All is well until the files disappear, with the container or at the next boot. */
+  /** Works, but the files are lost when the container is removed or at the next boot. */
   | { readonly kind: 'volatile' }
-  /** Nobody has tried this file system. */
+  /** An untested file system. */
   | { readonly kind: 'unknown' }
-  /** pmxcfs, which has rules of its own. */
+  /** pmxcfs, which has separate rules. */
   | { readonly kind: 'cluster' }
   | { readonly kind: 'refused'; readonly why: string };
 
@@ -49,13 +49,13 @@ const REFUSED: Readonly<Record<string, string>> = {
   'fuse.mountpoint-s3': OBJECTS,
 };
 
-/** Judges the mount of a state folder (null: not known), which is not pmxcfs. Pure. */
+/** Classifies the mount of a state directory that is not on pmxcfs (null: mount unknown). Pure. */
 export function fileSystemSupportOf(mount: Mount | null): FileSystemSupport {
   if (mount === null) return { kind: 'unknown' };
   const { type, options } = mount;
   const why = getOwn(REFUSED, type);
   if (why !== undefined) return { kind: 'refused', why };
-  // The lock needs close-to-open consistency there.
+  // On NFS the lock needs close-to-open consistency.
   if (/^nfs4?$/.test(type) && options.includes('nocto'))
     return { kind: 'refused', why: `it is mounted with nocto: ${CACHED}` };
   if (LOCAL.has(type)) return { kind: 'own' };

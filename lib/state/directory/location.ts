@@ -1,8 +1,8 @@
 /**
- * Finds the place of a state folder. On a node of Proxmox VE it may be on pmxcfs, the cluster's own file system: replicated to
- * all nodes, and read-only without quorum. Then data that runners have to share is there. Files that only one machine's runs
- * use (observation, plans, events) are on that machine's disk, since every byte on pmxcfs is sent to all nodes and no file
- * there may have more than 1 MiB.
+ * Locates the state directory. On a Proxmox VE node it may be on pmxcfs, the cluster file system, which is replicated
+ * to all nodes and read-only without quorum. In that case only the data that ProxWarden hosts must share is stored
+ * there. Host-local files (observation, plans, events) stay on the local disk, since every byte on pmxcfs is sent to
+ * all nodes and files there are limited to 1 MiB.
  */
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -12,18 +12,21 @@ import { errnoOf } from '../durable.ts';
 import { fileSystemSupportOf, type FileSystemSupport } from './file-system.ts';
 import { mountOf, readMounts } from './mounts.ts';
 
-/** Our folder there: the state folder is this one or below it. */
+/** ProxWarden's directory on pmxcfs: the state directory is this one or a subdirectory. */
 const CLUSTER_STATE_ROOT = `${CLUSTER_FS}/proxwarden`;
 const LOCAL_STATE_ROOT = '/var/lib/proxwarden';
 
 export interface StateLocation {
-  /** The state folder, absolute and without symbolic links. */
+  /** The state directory, absolute and without symbolic links. */
   readonly dir: string;
-  /** The folder for files that only this machine's runs use; `dir` itself unless that is on pmxcfs. */
+  /** The directory for host-local files; `dir` itself unless that is on pmxcfs. */
   readonly local: string;
 }
 
-/** How well a state folder's file system suits it; `type`: its name, null if not known. The folder need not exist yet. */
+/**
+ * How well the file system supports a state directory; `type`: its name, null if unknown. The directory need not exist
+ * yet.
+ */
 export function fileSystemSupportAt(dir: string): FileSystemSupport & { readonly type: string | null } {
   const { dir: real } = stateLocation(dir);
   if (isOnClusterFs(real)) return { kind: 'cluster', type: 'pmxcfs' };
@@ -31,7 +34,7 @@ export function fileSystemSupportAt(dir: string): FileSystemSupport & { readonly
   return { ...fileSystemSupportOf(mount), type: mount?.type ?? null };
 }
 
-/** Throws InputError when the state folder `dir` is on a file system that is known to be unsuitable. */
+/** Throws InputError when the state directory `dir` is on a file system that is known to be unsuitable. */
 export function assertSupportedFileSystem(dir: string): void {
   const found = fileSystemSupportAt(dir);
   if (found.kind === 'refused')
@@ -41,7 +44,7 @@ export function assertSupportedFileSystem(dir: string): void {
     );
 }
 
-/** The place of the state folder `dir`, which need not exist yet. */
+/** The location of the state directory `dir`, which need not exist yet. */
 export function stateLocation(dir: string): StateLocation {
   const real = realPath(resolve(dir));
   return {
@@ -53,8 +56,8 @@ export function stateLocation(dir: string): StateLocation {
 }
 
 /**
- * Throws when the state folder has to be on pmxcfs but can't be: InputError for a wrong user or path, FailedError when pmxcfs
- * is not there (files below its mount point would keep it from being mounted again).
+ * Throws when the state directory is meant to be on pmxcfs but can't be: InputError for a wrong user or path,
+ * FailedError when pmxcfs is not mounted (files below its mount point would prevent it from being mounted again).
  */
 export function assertOnClusterFs({ dir }: StateLocation): void {
   if (!isWithin(dir, CLUSTER_STATE_ROOT))
@@ -81,7 +84,7 @@ function realPath(path: string): string {
     return realpathSync(path);
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
-    // If the folder can't be examined, the code that opens it refuses it with an explanation.
+    // If the directory can't be examined, the code that opens it reports the error.
     return errnoOf(error) === 'ENOENT' && dirname(path) !== path
       ? join(realPath(dirname(path)), basename(path))
       : path;

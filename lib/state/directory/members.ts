@@ -6,7 +6,7 @@ import { readText } from '../durable.ts';
 
 const FILE = `${CLUSTER_FS}/.members`;
 
-/** On a node without a cluster there is only its name. */
+/** A stand-alone node reports only its name. */
 const Members = z.object({
   nodename: z.string(),
   cluster: z.object({ quorate: z.number() }).optional(),
@@ -33,10 +33,10 @@ export function assertQuorum(): void {
     );
 }
 
-/** Whether a host is a node that a quorate cluster calls offline. */
+/** Whether the host is a node that a quorate cluster reports as offline. */
 export function isOffline(host: string): boolean {
   const { cluster, nodelist = {} } = readMembers();
-  // A host's name may have a domain, but that of a node never has.
+  // A host name may include a domain; a node name never does.
   const name = host.split('.')[0] ?? '';
   return cluster?.quorate === 1 && Object.hasOwn(nodelist, name) && nodelist[name]?.online === 0;
 }

@@ -1,9 +1,8 @@
-/** Finds the file system of a folder, in the kernel's own list of mounts. */
+/** Finds the file system of a directory in the kernel's mount table. */
 import { readFileSync } from 'node:fs';
 import { errnoOf } from '../durable.ts';
 
 export interface Mount {
-  /** Where it is mounted. */
   readonly point: string;
   /** The kernel's name for it: `ext4`, `nfs4`, `fuse`, `fuse.sshfs`. */
   readonly type: string;
@@ -11,18 +10,18 @@ export interface Mount {
   readonly options: readonly string[];
 }
 
-/** The mounts of this process as text, one a line; empty where there is no /proc. */
+/** The mount table of this process, one mount per line; empty if there is no /proc. */
 export function readMounts(): string {
   try {
     return readFileSync('/proc/self/mountinfo', 'utf8');
   } catch (error) {
     if (errnoOf(error) === undefined) throw error;
-    // Then nothing is known, and no folder is refused for that.
+    // The file system is then unknown, which is no reason to refuse a directory.
     return '';
   }
 }
 
-/** The mount that has an absolute path without symbolic links; null: the list does not say. Pure. */
+/** The mount that contains `path` (absolute, without symbolic links); null if none is listed. Pure. */
 export function mountOf(path: string, mounts: string): Mount | null {
   let found: Mount | null = null;
   for (const line of mounts.split('\n')) {
@@ -32,7 +31,7 @@ export function mountOf(path: string, mounts: string): Mount | null {
     const [type = '', , options = ''] = after.split(' ');
     if (point === '' || type === '') continue;
     const holds = path === point || path.startsWith(point.endsWith('/') ? point : `${point}/`);
-    // If there are two mounts at one place, the later one is visible.
+    // Of two mounts at the same mount point, the later one is visible.
     if (holds && point.length >= (found?.point.length ?? 0))
       found = { point, type, options: options.split(',') };
   }

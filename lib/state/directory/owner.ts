@@ -1,4 +1,7 @@
-/** Finds the state's owner, and works as that user: the user of the timer could not read files that root has written there. */
+/**
+ * Finds the owner of the state directory and switches to that user, because the timer's user could not read files that
+ * root wrote there.
+ */
 import { statSync, type Stats } from 'node:fs';
 import { dirname } from 'node:path';
 
@@ -11,26 +14,28 @@ declare global {
   }
 }
 
-/** The id of files whose owner is not known here: on NFS, in containers. */
+/** The id shown for files whose owner is not mapped on this host, as on NFS or in containers. */
 const NOBODY = 65_534;
 
 /**
- * The user and group that own a folder, or will: a missing folder is made for the owner of the one above. null: root, or an
- * unknown owner.
+ * The user and group that own a directory, or will own it: a missing directory is created for the owner of its parent.
+ * null: root, or an unknown owner.
  */
 export function directoryOwner(folder: string): { readonly uid: number; readonly gid: number } | null {
   let found: Stats | undefined;
   try {
     found = statSync(folder, { throwIfNoEntry: false });
   } catch {
-    // If the folder can't be examined, the code that opens it refuses it with an explanation.
+    // If the directory can't be examined, the code that opens it reports the error.
     return null;
   }
   if (found === undefined) return dirname(folder) === folder ? null : directoryOwner(dirname(folder));
   return found.uid === 0 || found.uid === NOBODY ? null : found;
 }
 
-/** Makes root the owner of the state folder from now on, as with `sudo -u`. Other users stay who they are. */
+/**
+ * If running as root, switches permanently to the state directory's owner, like `sudo -u`. No effect for other users.
+ */
 export function becomeOwner(folder: string): void {
   if (process.geteuid?.() !== 0) return;
   const owner = directoryOwner(folder);
@@ -38,18 +43,18 @@ export function becomeOwner(folder: string): void {
   try {
     process.initgroups?.(owner.uid, owner.gid);
   } catch {
-    // The owner has no entry in the system's list of users.
+    // The owner has no entry in the user database.
     process.setgroups?.([owner.gid]);
   }
   process.setgid?.(owner.gid);
   process.setuid?.(owner.uid);
-  // As sudo does: pauses and confirmations name the person who typed them (user-name.ts).
+  // Set as sudo would, so that pauses and confirmations name the operator who ran the command (user-name.ts).
   process.env['SUDO_USER'] ??= 'root';
 }
 
 /**
- * The same for this work alone: afterwards root is root again, and can install. Processes that the work starts belong to root,
- * since only the effective user changes.
+ * Like becomeOwner, but only during `work`: afterwards the process is root again and can install. Processes that `work`
+ * starts belong to root, since only the effective user changes.
  */
 export async function runAsOwner<T>(folder: string, work: () => Promise<T>): Promise<T> {
   const owner = process.geteuid?.() === 0 ? directoryOwner(folder) : null;

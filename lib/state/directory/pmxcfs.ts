@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { StateError } from '../../util/errors.ts';
 
-/** The place where Proxmox VE mounts pmxcfs, the file system that all nodes of a cluster share. */
+/** The mount point of pmxcfs, the file system that all nodes of a Proxmox VE cluster share. */
 export const CLUSTER_FS = '/etc/pve';
 
 /** `path`: absolute, without symbolic links. */
@@ -13,9 +13,9 @@ const READS = 10;
 const CHUNK_BYTES = 131_072;
 
 /**
- * Reads a file on pmxcfs. pmxcfs looks a file up anew for each part that is read, so a file that is replaced meanwhile would
- * give parts of both: it is read until two reads agree. It is also read up to its end, since the kernel remembers its size for
- * a second. Throws StateError when the reads never agree, and the errors of the file system.
+ * Reads a file on pmxcfs. pmxcfs resolves the path again for each chunk, so a file that is replaced during the read
+ * would yield parts of both versions. The file is therefore read until two reads agree, and always to EOF, since the
+ * kernel caches its size for a second. Throws StateError when the reads never agree, and file system errors.
  */
 export function readFromCluster(path: string): Buffer {
   let before = readToEnd(path);

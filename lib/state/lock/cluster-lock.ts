@@ -1,15 +1,15 @@
 /**
- * The lock of a state folder on pmxcfs: the cluster's own, as PVE::Cluster's cfs_lock takes it. It is a folder in `priv/lock`:
- * `mkdir` is a mutex of all nodes (measured), and fails without quorum. Nobody can tell whether its holder lives. Instead
- * pmxcfs removes such a folder 120 s after it was made, when somebody asks for that (`utime(0, 0)`), by its own measure of
- * time, so no node's clock matters. Therefore:
+ * The lock of a state directory on pmxcfs: a cluster lock, taken the same way as by PVE::Cluster's cfs_lock. It is a
+ * directory in `priv/lock`: `mkdir` is a cluster-wide mutex (measured), and fails without quorum. There is no way to
+ * know whether the holder is alive. Instead, pmxcfs removes such a directory on request (`utime(0, 0)`) once it is 120
+ * s old by pmxcfs's own timer, so no node's clock matters. Consequences:
  *
- * - The holder is killed, or its node dies: others get the lock two minutes later.
- * - The holder wakes up late, or its writes were held up: it has only half of that time. Its new file replaces the old
- *   one (a rename) only if the lock is younger than that, and still the folder that it has made.
- * - It doesn't release a lock that may be another's by now.
- * - Membership changes: pmxcfs holds up each write for some 8 s, `mkdir` too. So waits for others are longer than
- *   elsewhere.
+ * - If the holder is killed or its node fails, others get the lock two minutes later.
+ * - The holder may be suspended or its writes delayed, so it uses only half of that time. It replaces a file (by
+ *   rename) only if the lock is younger than that and is still the directory that it created.
+ * - The holder doesn't release a lock that another process may have taken since.
+ * - During a membership change pmxcfs delays every write, including `mkdir`, by about 8 s. The lock timeout is
+ *   therefore longer than on other file systems.
  */
 import { lstatSync, mkdirSync, rmdirSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -19,20 +19,24 @@ import { CLUSTER_FS } from '../directory/pmxcfs.ts';
 import { errnoOf, fileFailure } from '../durable.ts';
 import type { BusyLock, HeldLock, Lock } from './types.ts';
 
-/** After this time pmxcfs gives the lock to others. The holder changes nothing more after half of it. */
+/** After this time pmxcfs gives the lock to others. The holder stops writing after half of it. */
 const EXPIRY_MS = 120_000;
 const SAFE_HOLD_MS = EXPIRY_MS / 2;
-/** How often we ask whether the lock has expired, which sends a message to all nodes. Looking whether it exists sends none. */
+/**
+ * The interval between expiry requests. Each sends a message to all nodes; checking whether the lock exists sends none.
+ */
 const EXPIRY_REQUEST_MS = 1_000;
 const POLL_MS = 100;
 
-/** The lock of the state folder `dir` on pmxcfs. */
+/** The lock of the state directory `dir` on pmxcfs. */
 export function clusterLock(dir: string, clock: Pick<Clock, 'now'>): Lock {
   const name = dir.slice(CLUSTER_FS.length + 1).replaceAll('/', '-');
   return lockAt(`${CLUSTER_FS}/priv/lock/${name}`, clock);
 }
 
-/** The same for any path. `ask`: asks pmxcfs to remove an expired lock; an ordinary file system can't do that. */
+/**
+ * A cluster lock at any path. `requestExpiry` asks pmxcfs to remove an expired lock, which other file systems can't do.
+ */
 export function lockAt(
   path: string,
   clock: Pick<Clock, 'now'>,
@@ -60,16 +64,16 @@ export function lockAt(
   };
 }
 
-/** Makes the lock's folder. False: it exists. */
+/** Returns false if the directory already exists. */
 function createLockDirectory(path: string): boolean {
   const made = tryMkdir(path);
   if (made !== null) return made;
-  // Nothing has ever been locked in this cluster.
+  // The parent directory is missing: nothing has ever been locked in this cluster.
   tryMkdir(dirname(path));
   return tryMkdir(path) ?? false;
 }
 
-/** Makes the folder. False: it exists; null: its parent doesn't. */
+/** Creates the directory. False: it already exists; null: its parent is missing. */
 function tryMkdir(path: string): boolean | null {
   try {
     mkdirSync(path);
@@ -94,7 +98,7 @@ function heldLock(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Hel
   const made = createdAt(path);
   const assertHeld = (): void => {
     const age = clock.now() - takenAt;
-    // After the clock has gone back, it doesn't say how old the lock is.
+    // If the clock was set back, the lock's age is unknown.
     if (age >= 0 && age < SAFE_HOLD_MS && made !== undefined && createdAt(path) === made) return;
     throw new LockedError(
       `the lock ${path} has been held for too long (${Math.round(age / 1000)} s), and may be another's by now: nothing was changed`,
@@ -108,7 +112,7 @@ function heldLock(path: string, clock: Pick<Clock, 'now'>, takenAt: number): Hel
       try {
         assertHeld();
       } catch (error) {
-        // The lock expires by itself.
+        // The lock expires automatically.
         if (error instanceof LockedError) return;
         throw error;
       }

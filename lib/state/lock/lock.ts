@@ -1,6 +1,7 @@
 /**
- * The lock between processes that share a state folder. It is held for a read-modify-write, which takes milliseconds, and never
- * during a restore. Its form depends on the file system: ticket-lock.ts, cluster-lock.ts.
+ * The lock between processes that share a state directory. It is held for a read-modify-write, which takes
+ * milliseconds, and never during a restore. The implementation depends on the file system: ticket-lock.ts,
+ * cluster-lock.ts.
  */
 import type { Clock } from '../../util/clock.ts';
 import { messageOf, StateError } from '../../util/errors.ts';
@@ -19,14 +20,15 @@ export interface LockOptions {
 const WAIT_LABEL = 'another run to let go of the state folder';
 const MAX_RETRY_DELAY_MS = 100;
 
-/** Folders whose lock this process holds right now. */
+/** Directories whose lock this process currently holds. */
 const holding = new Set<string>();
 
 /**
- * Runs `work` while this process holds the lock of the state folder `dir` (absolute, without symbolic links). `work` must be
- * synchronous and must not ask for the lock itself; the function that it gets throws LockedError when the lock has been held
- * for too long. Throws LockedError when another process keeps the lock longer than the timeout, and StateError when the folder
- * can't be written, or when a process that can't be seen must have left the lock behind.
+ * Runs `work` while this process holds the lock of the state directory `dir` (absolute, without symbolic links). `work`
+ * must be synchronous and must not take the lock again; its `assertHeld` argument throws LockedError when the lock has
+ * been held for too long. Throws LockedError when another process holds the lock beyond the timeout, and StateError
+ * when the directory can't be written, or when a process that is not visible from here has evidently abandoned the
+ * lock.
  */
 export async function withLock<T>(
   dir: string,
@@ -75,9 +77,9 @@ export function withLockSync<T>(dir: string, options: LockOptions, work: (assert
 }
 
 /**
- * The waits between tries, in ms, until the timeout is used up. They grow: a hundred processes that ask fifty times a second
- * would take the processor from the one that holds the lock. The waits are added up, since the machine's clock may be set
- * meanwhile.
+ * The delays between attempts, in ms, until the timeout is used up. They increase, because 100 processes that retry 50
+ * times a second would starve the lock holder of CPU. Elapsed time is the sum of the delays, since the system clock may
+ * be set meanwhile.
  */
 function* retryDelays({ pollMs }: Lock, timeoutMs: number): Generator<number, undefined> {
   let next = pollMs;

@@ -1,38 +1,39 @@
-/** Identifies processes, and tells whether they still live: for the lock and for the leases of operations. */
+/** Identifies processes and determines whether they are still running, for the lock and for operation leases. */
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname, uptime } from 'node:os';
 import { errnoOf } from '../durable.ts';
 import type { Lease } from '../../model/operation.ts';
 
 /**
- * A process. A pid alone is not enough: it is used again, after a reboot even by the same program, and it has another meaning
- * in a container. So `started` is `ticks@pid-namespace@boot@machine` (start time in clock ticks since boot); null if there is
- * no /proc.
+ * A process identity. A pid alone is not enough: pids are reused, after a reboot even by the same program, and differ
+ * between pid namespaces. So `started` is `ticks@pid-namespace@boot@machine` (start time in clock ticks since boot);
+ * null if there is no /proc.
  */
 export type Owner = Omit<Lease, 'heartbeatAt'>;
 
 /**
- * unknown: the process is on another host (or in another container), and can't be seen from here. offline: it is on a node that
- * the cluster has lost, which decides about writes to this state: the process may live, but can renew no lease.
+ * unknown: the process is on another host (or in another container), and is not visible from here. offline: its node
+ * has dropped out of the cluster that controls writes to this state, so the process may be running but can't renew a
+ * lease.
  */
 export type Liveness = 'alive' | 'dead' | 'unknown' | 'offline';
 
 /**
- * The lease of an invisible owner is good for this long after its last heartbeat. Heartbeats come every half minute while an
- * operation runs, so after 15 minutes its machine is gone, or slept: then it re-reads its lease before each request and stops.
- * The lease of a living, visible owner is never taken over, however old its heartbeat.
+ * The lease of an owner that is not visible from here is valid for this long after its last heartbeat. A running
+ * operation sends a heartbeat every 30 s, so after 15 minutes its host has failed or was suspended. A suspended owner
+ * re-reads its lease before its next request and stops. The lease of a visible, running owner is never taken over,
+ * however old its heartbeat.
  */
 const REMOTE_LEASE_MS = 15 * 60_000;
 
 /**
- * An owner whose node is offline can neither renew its lease nor ask for anything, since on pmxcfs it renews the lease right
- * before each request. Its last request is on its way for no longer than this.
+ * An owner whose node is offline can neither renew its lease nor send requests, since on pmxcfs it renews the lease
+ * right before each request. Its last request is in flight for no longer than this.
  */
 const OFFLINE_LEASE_MS = 60_000;
 
 let self: Owner | undefined;
 
-/** This process. */
 export function thisProcess(): Owner {
   self ??= { host: hostname(), pid: process.pid, started: startedNow() };
   return self;
@@ -48,7 +49,10 @@ export function describeOwner(owner: Owner): string {
   return `process ${owner.pid} on ${owner.host}`;
 }
 
-/** Whether the process is running. Dead only when that is certain. `heartbeatAt`: when it last lived for certain, epoch ms. */
+/**
+ * Whether the process is running. Returns `dead` only when that is certain. `heartbeatAt`: when it was last known to be
+ * running, epoch ms.
+ */
 export function livenessOf(owner: Lease): Liveness {
   const here = thisProcess();
   if (owner.host !== here.host || owner.pid < 1) return 'unknown';
@@ -62,12 +66,14 @@ export function livenessOf(owner: Lease): Liveness {
   if (!pidExists(owner.pid)) return 'dead';
   const seen = statOf(String(owner.pid));
   if (seen === null) return 'alive';
-  // A zombie holds nothing any more; its parent only hasn't asked for its exit code.
+  // A zombie holds no resources; its parent just hasn't collected its exit code.
   if (seen.state === 'Z' || seen.state === 'X') return 'dead';
   return differs(ticks, seen.ticks) ? 'dead' : 'alive';
 }
 
-/** Whether a lease still counts. `now` in epoch ms; a heartbeat in the future (a clock was set back) counts as fresh. */
+/**
+ * Whether a lease is still valid. `now` in epoch ms; a heartbeat in the future (a clock was set back) counts as fresh.
+ */
 export function isLeaseValid(
   lease: Lease,
   now: number,
@@ -79,7 +85,7 @@ export function isLeaseValid(
   return state === 'alive';
 }
 
-/** When this machine has booted, in epoch ms, by its present clock. */
+/** This host's boot time according to its current clock, in epoch ms. */
 function bootedAt(): number {
   return Date.now() - uptime() * 1000;
 }
@@ -102,7 +108,7 @@ function pidExists(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // Any other answer (EPERM: it belongs to somebody else) means that the process exists.
+    // Any other error (EPERM: it belongs to another user) means that the process exists.
     return errnoOf(error) !== 'ESRCH';
   }
 }

@@ -1,20 +1,20 @@
 /**
- * The lock of a folder on an ordinary file system: numbered tickets (tickets.ts).
+ * The lock of a directory on an ordinary file system, based on numbered tickets (tickets.ts).
  *
- * Node has no flock, and neither a lock file with an age nor a folder can be taken from a dead owner safely: two contenders
- * that both find it stale can delete and make it in turn, and the second deletes the first one's fresh lock. Here a file that
- * can be somebody's lock is never deleted. In `<state>/lock/` are numbered tickets; the highest is the lock. When it is
- * released, or its owner is dead, the next number is free. Only one process can make that file, which takes the lock. A dead
- * owner's ticket stays where it is, below.
+ * Node has no flock, and neither a timestamped lock file nor a lock directory can be taken safely from a dead owner:
+ * two contenders that both find it stale can delete and recreate it in turn, so that the second deletes the first one's
+ * new lock. Here a file that may be a held lock is never deleted. `<state>/lock/` contains numbered tickets; the
+ * highest is the lock. When it is released, or its owner is dead, the next number is free. Only one process can create
+ * that file, and thereby takes the lock. A dead owner's ticket stays in place.
  *
- * - Two see ticket 7 released: one makes 8, the other gets EEXIST and looks again.
- * - The owner is killed: it is dead for everyone on its host, at once. Killed between any two calls, it leaves its
- *   ticket or not, but no half ticket (tickets.ts).
- * - The owner is suspended: it lives, so nobody takes the lock; the others give up after the timeout.
+ * - Two processes see ticket 7 released: one creates 8, the other gets EEXIST and retries.
+ * - The owner is killed: all processes on its host see that immediately. Wherever it is killed, it leaves a complete
+ *   ticket or none (tickets.ts).
+ * - The owner is suspended: it is still alive, so nobody takes the lock; the others give up after the timeout.
  * - A contender is suspended for so long that the number it wants is free again: see createTicket.
- * - The owner is on another host: nobody here can know whether it lives, so its lock is never taken.
- * - Two acquisitions in one process cannot meet: nothing is awaited between making the ticket and releasing it. So if
- *   we find a ticket of our own, we could not release it (a disk error), and may go on from it.
+ * - The owner is on another host: its liveness is unknown here, so its lock is never taken over.
+ * - Two acquisitions in one process cannot overlap: nothing is awaited between creating and releasing a ticket. So a
+ *   ticket of this process is one whose release failed (a disk error), and the next number may be taken.
  */
 import { join } from 'node:path';
 import { LockedError, StateError } from '../../util/errors.ts';
@@ -32,16 +32,19 @@ import {
   type Holder,
 } from './tickets.ts';
 
-/** How often a lost race is tried again at once, before any wait. */
+/** How many times a lost race is retried immediately, before any wait. */
 const MAX_RACE_RETRIES = 5;
-/** The lock is held for milliseconds. A process that has had it for this long has died with it, and only a person can confirm that. */
+/**
+ * The lock is held for milliseconds. After this long its holder has presumably crashed, which only an operator can
+ * confirm.
+ */
 const ABANDONED_MS = 15 * 60_000;
 
-/** The lock of the folder `dir`. Throws StateError when that can't be written. */
+/** The lock of the directory `dir`. Throws StateError when the directory can't be written. */
 export function ticketLock(dir: string): Lock {
   const folder = join(dir, 'lock');
   try {
-    // The folder is made without its parents: a state folder that has vanished must not come back empty.
+    // Parent directories are not created: a state directory that has vanished must not be recreated empty.
     createSubdirectory(folder, 0o700);
   } catch (error) {
     throw fileFailure(folder, `take the lock in ${folder}`, error);
@@ -117,7 +120,7 @@ function refusal(
   if (livenessOf(holder) === 'unknown') {
     const text = `the state folder is locked by ${describeOwner(holder)}, which cannot be seen from ${thisProcess().host}, so the lock is not taken from it (${waited})`;
     const hint = `when that process is gone for good, free it: ${free}`;
-    // The first case is normal under cron; the second is a failure of which somebody has to hear.
+    // The first case is normal under cron; the second is a failure that must be reported.
     return Date.now() - holder.heartbeatAt < ABANDONED_MS
       ? new LockedError(text, { hint })
       : new StateError(`${text}; it has been so for more than 15 minutes`, { hint });

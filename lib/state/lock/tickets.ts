@@ -1,10 +1,11 @@
 /**
- * The files of the lock: a folder of numbered tickets, of which the highest is the lock. See lock.ts for the protocol.
+ * The lock's files: a directory of numbered tickets, of which the highest is the lock. See ticket-lock.ts for the
+ * protocol.
  *
- * A ticket is a symbolic link whose target is its content (`{"host":…,"pid":…,"started":…}` or `released`). It is made in one
- * atomic call that fails when the name is taken, so it has its content from the first instant. It needs no fsync: a power loss
- * can't leave an empty ticket that nobody could judge (links are journalled with the folder). On the usual file systems it
- * needs no data block either, so a full disk does not keep a lock from being released.
+ * A ticket is a symbolic link whose target is its content (`{"host":…,"pid":…,"started":…}` or `released`). It is
+ * created by one atomic call that fails if the name exists, so it is never without content. It needs no fsync: a power
+ * loss can't leave an empty ticket of unknown ownership (links are journalled with the directory). On common file
+ * systems it needs no data block either, so a full disk does not prevent releasing the lock.
  */
 import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, readlinkSync, renameSync, rmSync, symlinkSync } from 'node:fs';
@@ -20,8 +21,8 @@ const TICKET = /^\d{9,15}$/;
 const RELEASE_TEMP = /^\.released-(\d+)-/;
 
 /**
- * The owner of a ticket, and when it was made. `gone`: deleted since it was listed. `unreadable`: not made by us; only a person
- * can judge it.
+ * The owner of a ticket, and its creation time. `gone`: deleted since it was listed. `unreadable`: not created by
+ * ProxWarden; an operator must examine it.
  */
 export type Holder = Lease | 'released' | 'gone' | 'unreadable';
 
@@ -58,12 +59,12 @@ export function readTicket(folder: string, number: number): Holder {
 }
 
 /**
- * Makes this ticket; false when another process has it, or has a higher one already.
+ * Creates this ticket; false if another process already has it or a higher one.
  *
- * The second look is for a contender that was suspended after it had seen `number - 1` released: meanwhile `number` may have
- * been made, released and, fifty tickets later, deleted, and so be free again. But the process that deleted it has made a
- * higher one, and the highest is never deleted. So the second look finds that one, and our ticket, which nobody has looked at,
- * is withdrawn.
+ * The second listing protects a contender that was suspended after it saw `number - 1` released: meanwhile `number` may
+ * have been created, released and, fifty tickets later, deleted, and so be free again. But the process that deleted it
+ * has created a higher one, and the highest is never deleted. The second listing finds that one, and our ticket, which
+ * no other process has read, is withdrawn.
  */
 export function createTicket(folder: string, number: number, owner: Owner): boolean {
   const path = ticketPath(folder, number);
@@ -78,14 +79,17 @@ export function createTicket(folder: string, number: number, owner: Owner): bool
   return false;
 }
 
-/** Marks a ticket as released, in one step: if the ticket vanished, a second one with its number could be made. */
+/** Marks a ticket as released, atomically: if the ticket vanished briefly, another with its number could be created. */
 export function releaseTicket(folder: string, number: number): void {
   const temp = join(folder, `.released-${number}-${process.pid}-${randomBytes(4).toString('hex')}`);
   symlinkSync(RELEASED, temp);
   renameSync(temp, ticketPath(folder, number));
 }
 
-/** Deletes tickets far below one's own, and files that killed processes left while they released tickets. Only for the holder. */
+/**
+ * Deletes tickets far below `own`, and temp files of processes that were killed during a release. Only the lock holder
+ * may call this.
+ */
 export function pruneTickets(folder: string, own: number): void {
   for (const name of readdirSync(folder)) {
     const number = TICKET.test(name) ? Number(name) : Number(RELEASE_TEMP.exec(name)?.[1] ?? Number.NaN);

@@ -2,25 +2,25 @@
 import type { StateError, LockedError } from '../../util/errors.ts';
 
 export interface Lock {
-  /** The time before the first repeated try, and the longest wait unless the caller says otherwise. */
+  /** The delay before the first retry, and the default timeout. */
   readonly pollMs: number;
   readonly timeoutMs: number;
-  /** Tries once. Throws StateError when the folder can't be written, StandbyError without quorum. */
+  /** Tries once. Throws StateError when the directory can't be written, StandbyError without quorum. */
   tryAcquire(): HeldLock | BusyLock;
 }
 
 export interface HeldLock {
   readonly mine: true;
-  /** Called once before the work, to tidy up. */
+  /** Called once before the work, to clean up. */
   begin?(): void;
   /** Throws LockedError when others may have the lock by now. Call it right before each change under the lock. */
   assertHeld(): void;
-  /** Throws StateError when the lock can't be released; the error says when others can go on. */
+  /** Throws StateError when the lock can't be released; the message states when other processes can continue. */
   release(): void;
 }
 
 export interface BusyLock {
   readonly mine: false;
-  /** The error that names the holder, and what a person can do. */
+  /** The error that names the holder and what the operator can do. */
   readonly refusal: (waitedMs: number) => LockedError | StateError;
 }
