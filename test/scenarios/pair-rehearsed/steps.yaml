@@ -2,6 +2,7 @@
 - expect audit web by-hand
 - rehearse pve1
 - expect exit 0
+- expect not said /split-brain/
 - expect 1 calls of /POST .nodes.pve2.lxc .*restore=1/
 - expect copies web 1
 - expect running web on pve1

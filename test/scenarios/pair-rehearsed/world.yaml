@@ -1,5 +1,5 @@
 cluster: null
-nodes: [pve1]
+nodes: [{ name: pve1, onbootDelay: 120 }]
 drills: true
 rights: [Sys.Audit, Sys.AccessNetwork]
 storages:
