@@ -1,4 +1,4 @@
-/** Which backup is used, and why not the others. Pure. Rule 7: the right backup. */
+/** Chooses the backup to restore, and explains why the others are rejected. Pure. Rule 7: the right backup. */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -9,21 +9,24 @@ import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts
 import { suspiciousSize } from './damaged.ts';
 import { isEpochOfCopy, postdatesCopy, NO_MACS, macMismatch, identifyBackup } from './identity.ts';
 
-/** Clocks of runner and cluster may differ by this much before a backup counts as made in the future. */
+/** The clocks of the host and the cluster may differ by this much before a backup counts as from the future. */
 export const CLOCK_SLACK_MS = 60_000;
-/** If a copy has been silent for less than this, the age of its backup is near enough to what would be lost. */
+/** If a copy has been unreachable for less than this, its backup's age is close enough to the data loss. */
 const MENTION_SILENCE_AFTER_MS = 3_600_000;
 const HOUR_MS = 3_600_000;
 
 export interface BackupRules {
   readonly guest: ProtectedGuest;
   readonly current: Copy;
-  /** MACs that identify the container's backups; empty: not known. */
+  /** MAC addresses that identify the guest's backups; empty: unknown. */
   readonly macs: readonly string[];
   readonly now: number;
   /** Until when the current copy may have written: everything that it wrote after the backup would be lost. Default: `now`. */
   readonly wroteUntil?: number;
-  /** A person named this backup: its identity may be unknown (but not wrong), and this much data may be lost with it. */
+  /**
+   * The backup that an operator named: its identity may be unknown (but not wrong), and this much data loss is
+   * accepted.
+   */
   readonly named?: { readonly volid: string; readonly acceptAgeMs: number } | undefined;
   /** Backups of earlier copies don't count. Callers set this before they delete something because a backup of it exists. */
   readonly ownOnly?: true;
@@ -32,13 +35,13 @@ export interface BackupRules {
 export interface BackupChoice {
   readonly chosen: BackupView | null;
   readonly rejected: readonly { readonly what: string; readonly why: string }[];
-  /** The newest backup that was rejected only because of the data that would be lost. A person could accept it. */
+  /** The newest backup that was rejected only because of the data loss. An operator could accept it. */
   readonly tooOld: BackupView | null;
-  /** Why the chosen backup may not be whole, though nothing proves it; null: nothing speaks against it. */
+  /** Why the chosen backup may be incomplete, although that is not proven; null: there is no doubt. */
   readonly doubt: string | null;
-  /** This machine's clock may be wrong, so nobody can say how old the newest backup is, and none is chosen. */
+  /** This host's clock may be wrong, so the newest backup's age is unknown and none is chosen. */
   readonly isClockWrong?: true;
-  /** The chosen backup was made of an earlier copy, since the current one has no usable backup of its own. */
+  /** The chosen backup is of an earlier copy, since the current copy has no usable backup. */
   readonly isEarlier?: true;
   /** The newest backup that was rejected because the guest's MACs are not known. An operator could accept it. */
   readonly unclaimed?: BackupView;
@@ -46,7 +49,7 @@ export interface BackupChoice {
 
 /**
  * Chooses the newest usable backup of the current copy, and gives a reason for every rejected one. If the copy has
- * none of its own, it takes the backup that the copy was restored from; older ones only a person can accept.
+ * none, falls back to the backup that it was restored from; older backups need an operator's acceptance.
  */
 export function chooseBackup(backups: readonly BackupView[], rules: BackupRules): BackupChoice {
   const own = chooseFrom(backupsOfCurrentCopy(backups, rules), rules, currentCopyProblem);
@@ -61,7 +64,7 @@ export function chooseBackup(backups: readonly BackupView[], rules: BackupRules)
   return { ...earlier, rejected, ...(own.unclaimed === undefined ? {} : { unclaimed: own.unclaimed }) };
 }
 
-/** Why a sound backup may not be used for the current copy; `loss`: only because of what would be lost with it. */
+/** Why an intact backup may not be used for the current copy; `loss`: only because of the data loss. */
 type BackupProblem = { readonly why: string; readonly loss: boolean; readonly isUnclaimed?: true } | null;
 
 function chooseFrom(
@@ -86,8 +89,7 @@ function chooseFrom(
       backup.at > rules.now + CLOCK_SLACK_MS &&
       isClockInDoubt(backup, rules.now)
     ) {
-      // An older backup would lose the data that this one has, only because of a clock that a time server sets right
-      // in a moment.
+      // Don't fall back to an older backup: that would lose data only because of a clock that NTP will soon correct.
       rejected.push({ what: backup.volid, why: clockSkewText(backup, rules.now) });
       return { chosen: null, rejected, tooOld: null, doubt: null, isClockWrong: true };
     } else chosen = backup;
@@ -97,8 +99,8 @@ function chooseFrom(
 }
 
 /**
- * Backups with the current copy's vmid. A backup that several clusters list counts once, as its own cluster lists it
- * if that can be asked.
+ * Backups with the current copy's vmid. A backup that several clusters list counts once, preferably as the copy's own
+ * cluster lists it.
  */
 function backupsOfCurrentCopy(backups: readonly BackupView[], { guest, current }: BackupRules): BackupView[] {
   const found: BackupView[] = [];
@@ -113,7 +115,7 @@ function backupsOfCurrentCopy(backups: readonly BackupView[], { guest, current }
   return found;
 }
 
-/** Backups of the container's earlier copies, and the one that a person has named. */
+/** Backups of the guest's earlier copies, and the backup that an operator has named. */
 function backupsOfEarlierCopies(backups: readonly BackupView[], rules: BackupRules): BackupView[] {
   const { current, named } = rules;
   return backups.filter(
@@ -132,7 +134,7 @@ function integrityProblem(backup: BackupView, { guest, now, named }: BackupRules
   const { storage } = guestForCluster(guest, backup.cluster).backup;
   if (backup.storage !== storage) return never(`not on ${storage}`);
   if (backup.unfinished !== null) return never(`not finished: ${backup.unfinished}`);
-  // A person who names a damaged backup may know better.
+  // An operator may deliberately name a damaged backup.
   if (backup.damaged !== null && named === undefined)
     return never(`damaged: restores break off in it (${backup.damaged})`);
   const made = createdAtByHostClock(backup);
@@ -158,8 +160,8 @@ function currentCopyProblem(backup: BackupView, rules: BackupRules): BackupProbl
 }
 
 /**
- * Why a backup may not be used as one of an earlier copy. The backup that the current copy was restored from holds
- * all that this copy began with. Older ones lack data that later copies wrote, so only a person may go back to them.
+ * Why a backup of an earlier copy may not be used. The backup that the current copy was restored from contains all of
+ * that copy's initial data. Older backups lack data that later copies wrote, so only an operator may choose them.
  */
 function earlierCopyProblem(backup: BackupView, rules: BackupRules): BackupProblem {
   const { current, named } = rules;
@@ -199,10 +201,7 @@ function ageProblem(backup: BackupView, rules: BackupRules): BackupProblem {
   return { why, loss: true };
 }
 
-/**
- * The time (ms) since the backup in which the copy may have written. Everything from that time is lost when the
- * backup takes its place.
- */
+/** The time (ms) after the backup during which the copy may have written. Restoring the backup loses those writes. */
 export function dataLossMs(
   backup: Pick<BackupView, 'at' | 'clock'>,
   { now, wroteUntil = now }: Pick<BackupRules, 'now' | 'wroteUntil'>,
@@ -210,7 +209,7 @@ export function dataLossMs(
   return Math.max(wroteUntil - createdAtByHostClock(backup), 0);
 }
 
-/** The backup's age, `9 h old`, with the age that it had when the copy fell silent, if that was long ago. */
+/** The backup's age, `9 h old`, plus its age when the copy became unreachable, if that was long ago. */
 export function backupAgeText(
   backup: Pick<BackupView, 'at' | 'clock'>,
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
@@ -222,12 +221,12 @@ export function backupAgeText(
   return long ? `${age} old (${then} when its node fell silent)` : `${age} old`;
 }
 
-/** The request with which an operator accepts this backup, whatever would be lost. */
+/** The request with which an operator accepts this backup and its data loss. */
 export function acceptedBackup(
   backup: BackupView,
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
 ): NonNullable<BackupRules['named']> {
-  // Adds a minute, since `doctor` names the command before the node has died.
+  // Adds a minute, since `doctor` prints the command before the node has failed.
   const hours = Math.ceil((dataLossMs(backup, rules) + 60_000) / HOUR_MS);
   return { volid: backup.volid, acceptAgeMs: hours * HOUR_MS };
 }

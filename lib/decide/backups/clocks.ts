@@ -1,27 +1,26 @@
 /**
- * Decides by whose clock a backup's age is counted. A small runner without a clock of its own goes on with the time
- * of its last shutdown until a time server answers, and backups that were made meanwhile seem to be from the future.
- * Pure.
+ * Decides which clock determines a backup's age. A small host without a real-time clock resumes from the time of its
+ * last shutdown until a time server responds, so newer backups appear to be from the future. Pure.
  */
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { formatDuration } from '../../util/units.ts';
 
-/** A smaller difference is only a slow answer, and too little to matter for an age. */
+/** A smaller offset may be just a slow response, and is irrelevant for a backup's age. */
 const SIGNIFICANT_OFFSET_MS = 300_000;
 /** Two clocks agree when they differ by less than this. */
 const AGREE_MS = 60_000;
 
-/** The difference between this machine's clock and those of the living nodes. */
+/** The offset between this host's clock and the clocks of the online nodes. */
 export interface ClusterClock {
-  /** How far the nodes' clocks are ahead of this machine's, ms. */
+  /** How far the nodes' clocks are ahead of this host's, ms. */
   readonly aheadMs: number;
-  /** At least two nodes agree, and no backup is younger than their time, so ages are counted by it. */
+  /** At least two nodes agree and no backup is newer than their time, so ages are computed from their time. */
   readonly isSure: boolean;
 }
 
 /**
- * Compares the clocks. `aheads`: how far each node's clock is ahead of this machine's; `made`: when all backups of
- * the storage were made. Null: the difference is small.
+ * Compares the clocks. `aheads`: how far each node's clock is ahead of this host's; `made`: the creation times of all
+ * backups on the storage. Null: the offset is small.
  */
 export function clusterClock(
   aheads: readonly number[],
@@ -36,14 +35,14 @@ export function clusterClock(
   return { aheadMs, isSure: agreeing.length >= 2 && agreeing.length * 2 > sorted.length && !isYounger };
 }
 
-/** When the backup was made, by this machine's clock. */
+/** When the backup was created, by this host's clock. */
 export function createdAtByHostClock({ at, clock }: Pick<BackupView, 'at' | 'clock'>): number {
   return clock?.isSure === true ? at - clock.aheadMs : at;
 }
 
 /**
- * Whether the backup may be from the future only by this machine's clock: the nodes, or the only one that is left,
- * have another time, and nobody can say how old the backup is.
+ * Whether the backup may appear to be from the future only because of this host's clock: the nodes, or the only
+ * remaining node, have a different time, so the backup's age is unknown.
  */
 export function isClockInDoubt({ at, clock }: Pick<BackupView, 'at' | 'clock'>, now: number): boolean {
   return clock !== undefined && !clock.isSure && at <= now + clock.aheadMs + AGREE_MS;

@@ -1,12 +1,12 @@
-/** When a backup was made, where the nodes are in several time zones. Pure. */
+/** Determines a backup's creation time when the nodes are in different time zones. Pure. */
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';
 
 /**
- * When the backup was made, epoch ms. Proxmox VE reads the time of a file from its name, which has the local time of
- * the node that made it, and takes that for the local time of the node that lists it (`lister`). If a zone is not
- * known, the time stays as listed. A snapshot on a backup server is named in UTC.
+ * When the backup was created, epoch ms. Proxmox VE parses the time from the file name, which is in the local time of
+ * the creating node, but interprets it in the time zone of the listing node (`lister`). If either zone is unknown, the
+ * listed time is kept. Snapshots on a backup server are named in UTC.
  */
 export function backupCreatedAt(
   { volid, vmid, at }: Pick<BackupView, 'volid' | 'vmid' | 'at'>,

@@ -1,17 +1,16 @@
 /**
- * Recognises backups that can't be read to their end. A list of backups doesn't show that; only a restore that breaks
- * off inside the archive does. The finding is kept in the state and in the backup's notes, where other runners see
- * it. Pure.
+ * Recognises backups that cannot be read to the end. Backup lists don't show this; only a restore that fails inside the
+ * archive does. The finding is stored in the state and in the backup's notes, where other ProxWarden hosts see it.
+ * Pure.
  */
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { formatSize } from '../../util/units.ts';
 
 export interface ArchiveReadError {
-  /** The place where the restore broke off. */
+  /** The error at which the restore failed. */
   readonly why: string;
   /**
-   * The backup server itself lacks a part of the backup, so every node breaks off there. Else the node may have read
-   * it wrongly.
+   * The backup server itself lacks part of the backup, so every node will fail. Otherwise the node may have misread it.
    */
   readonly gone: boolean;
 }
@@ -26,7 +25,7 @@ const CHUNK_ERRORS: readonly (readonly [pattern: RegExp, error: ArchiveReadError
   [/Failed to parse chunk|Data blob has wrong CRC/, { why: 'a chunk has a wrong checksum', gone: false }],
 ];
 
-/** Messages of the unpacking programs about an archive that is cut short or changed. */
+/** Messages of the decompression and extraction tools about a truncated or corrupt archive. */
 const CORRUPT_ARCHIVE_ERRORS = [
   /premature end|short vma extent/i,
   /unexpected (end of file|EOF)/i,
@@ -36,11 +35,11 @@ const CORRUPT_ARCHIVE_ERRORS = [
   /does not look like a tar archive/i,
   /unable to read chunk|missing chunk|wrong (crc|digest|chunk)/i,
 ];
-/** Messages about trouble of the storage, the network or the target. The archive may be whole then. */
+/** Messages about problems with the storage, the network or the target. The archive may then be intact. */
 const ENVIRONMENT_ERRORS =
   /input\/output error|stale file handle|timed? ?out|transport endpoint|connection|broken pipe|no route to host|host is down|no space left|quota exceeded|cannot allocate memory|no such device|permission denied|interrupted by signal|received interrupt|read-only file system/i;
 
-/** Finds the error in a failed restore's log that speaks against the archive itself; null: the archive may be whole. */
+/** Finds the error in a failed restore's log that indicates a damaged archive; null: the archive may be intact. */
 export function readErrorIn(log: readonly string[]): ArchiveReadError | null {
   if (log.some((line) => ENVIRONMENT_ERRORS.test(line))) return null;
   const chunk = CHUNK_ERRORS.find(([pattern]) => log.some((line) => pattern.test(line)));
@@ -64,7 +63,7 @@ export function withDamageMark(notes: string, why: string): string {
   return notes === '' ? mark : `${mark}${MARK_SEPARATOR}${notes}`;
 }
 
-/** The damage that a runner has noted there; null: none. Earlier versions gave it a line of its own. */
+/** The damage that a ProxWarden host has recorded in the notes; null: none. Earlier versions used a separate line. */
 export function parseDamageMark(notes: string): string | null {
   const line = notes.split(/\r?\n/).find((each) => each.startsWith(DAMAGE_MARK));
   return line?.slice(DAMAGE_MARK.length).split(MARK_SEPARATOR, 1)[0]?.trim() ?? null;
@@ -78,13 +77,13 @@ export function firstLineWithoutMark(notes: string): string {
     : line;
 }
 
-/** A container may shrink, but hardly to less than a quarter of its size within a few backups. */
+/** A guest may shrink, but hardly to less than a quarter of its size within a few backups. */
 const MIN_SIZE_RATIO = 0.25;
 const NEIGHBOURS = 4;
 
 /**
- * Why a backup's size raises a doubt that it is whole: it is far below that of its neighbours in time. Null: it
- * isn't, or there are fewer than two neighbours.
+ * Why a backup's size suggests that it is incomplete: it is far smaller than the backups closest in time. Null: it is
+ * not, or there are fewer than two such backups.
  */
 export function suspiciousSize(backup: BackupView, all: readonly BackupView[]): string | null {
   const distance = (other: BackupView): number => Math.abs(other.at - backup.at);

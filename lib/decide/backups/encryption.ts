@@ -1,8 +1,10 @@
-/** Tells before a restore whether an encrypted backup can be read. Pure. Proxmox Backup Server only: unmeasured. */
+/**
+ * Determines before a restore whether an encrypted backup can be read. Pure. Proxmox Backup Server only; unmeasured.
+ */
 
 /**
- * Why a storage of this cluster can't read an encrypted backup, or null when nothing speaks against it. A storage's key
- * lies in /etc/pve, so all nodes of a cluster have it or none.
+ * Why a storage of this cluster cannot read an encrypted backup; null: no obstacle is known. A storage's key is in
+ * /etc/pve, so either all nodes of a cluster have it or none.
  */
 export function encryptionKeyProblem(
   encrypted: string | null,
@@ -13,7 +15,7 @@ export function encryptionKeyProblem(
   if (encryptionKey === null)
     return `it is encrypted, and storage ${storage} has no encryption key in this cluster`;
   const [made, held] = [normalizeFingerprint(encrypted), normalizeFingerprint(encryptionKey)];
-  // `1` stands for a key whose fingerprint is not known; a short form is the beginning of the long one.
+  // `1` stands for a key with an unknown fingerprint; a short fingerprint is a prefix of the long one.
   const length = Math.min(made.length, held.length);
   return length < 8 || made.slice(0, length) === held.slice(0, length)
     ? null

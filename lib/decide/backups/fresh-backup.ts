@@ -1,4 +1,4 @@
-/** Whether a fresh backup of a living source can be made. This is checked before the source is stopped for it. Pure. */
+/** Checks that a fresh backup of an online source can be created, before the source is stopped for it. Pure. */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatSize } from '../../util/units.ts';
 import { fail, pass } from '../gate.ts';
@@ -9,24 +9,26 @@ import type { Gate, Copy } from '../../model/decision.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
 
-/** A container may grow by this factor between two backups. */
+/** A guest may grow by this factor between two backups. */
 const GROWTH_FACTOR = 1.2;
 
-/** Folders for temporary files and caches: programs create their content anew. */
+/** Directories for temporary files and caches, whose content programs recreate. */
 const TRANSIENT_PATHS = /^\/?(tmp|var\/tmp|var\/cache|run|var\/run|var\/lock|proc|sys|dev|lost\+found)(\/|$)/;
 
-/** Whether programs create the content of that path anew. */
+/** Whether programs recreate the content of that path. */
 export function isTransientPath(path: string): boolean {
   return TRANSIENT_PATHS.test(path);
 }
 
-/** Paths that a node leaves out of every backup and a container may miss; none when the node's setting has not been read. */
+/** Paths that a node excludes from every backup and that may contain data; empty if the node's setting was not read. */
 export function excludedDataPaths(view: Pick<ClusterView, 'nodes'>, node: string): string[] {
   const { leftOut = [] } = view.nodes.find((n) => n.name === node) ?? {};
   return leftOut.filter((path) => !isTransientPath(path));
 }
 
-/** The gate `backup` of a failover whose source lives. Without it the source could be stopped for nothing. */
+/**
+ * The `backup` gate of a failover from an online source. It prevents stopping the source for a backup that must fail.
+ */
 export function freshBackupGate(
   view: ClusterView,
   { name, backup: { storage: id, keep }, failover }: ProtectedGuest,
@@ -78,7 +80,7 @@ export function freshBackupGate(
       );
 }
 
-/** Why nobody knows which backups the container has; null: they are known. */
+/** Why the guest's backups could not be listed; null: they were. */
 export function backupListProblem(
   { unlisted = [] }: Pick<Observation, 'unlisted'>,
   guest: ProtectedGuest,
@@ -88,7 +90,7 @@ export function backupListProblem(
   return unlisted.find((entry) => entry.cluster === cluster && entry.storage === storage)?.why ?? null;
 }
 
-/** Why the next backup of that copy does not fit onto the storage (`0 B free, and …`); null: it fits, or nobody knows. */
+/** Why the copy's next backup does not fit on the storage (`0 B free, and …`); null: it fits, or that is unknown. */
 export function backupSpaceProblem(
   view: ClusterView,
   id: string,

@@ -1,4 +1,4 @@
-/** Finds out which copy of a container a backup was made of, by the config inside it. Pure. */
+/** Identifies which copy of a guest a backup belongs to, from the config in the backup. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -14,17 +14,20 @@ import { clustersOf } from '../copies/clusters-and-vmids.ts';
 export type BackupOwner =
   | { readonly kind: 'current'; readonly epoch: number }
   | { readonly kind: 'retired'; readonly epoch: number }
-  /** `isUnclaimed`: nothing speaks against the backup, but the guest's MACs are not known. */
+  /** `isUnclaimed`: nothing contradicts the backup, but the guest's MAC addresses are unknown. */
   | { readonly kind: 'foreign' | 'unknown'; readonly why: string; readonly isUnclaimed?: true };
 
 export interface BackupOwnerRules {
   readonly guest: ProtectedGuest;
   readonly current: Copy;
-  /** MACs that identify the container's backups; empty: not known. */
+  /** MAC addresses that identify the guest's backups; empty: unknown. */
   readonly macs: readonly string[];
 }
 
-/** The MACs inside are the proof: vmid, hostname and notes may be those of another cluster on the same datastore. */
+/**
+ * The archived MAC addresses are the proof: another cluster on the same datastore may use the same vmid, hostname and
+ * notes.
+ */
 export function identifyBackup(backup: BackupView, { guest, current, macs }: BackupOwnerRules): BackupOwner {
   const { archived } = backup;
   if ((backup.type ?? 'lxc') !== (current.type ?? 'lxc'))
@@ -40,7 +43,7 @@ export function identifyBackup(backup: BackupView, { guest, current, macs }: Bac
       kind: 'foreign',
       why: `it is of ${lineage.container}, epoch ${lineage.epoch} (${guestLabel({ ...lineage, type: backup.type })})`,
     };
-  // Copies of the container can't be in that cluster, so the backup is of another container with the same name.
+  // The guest's copies cannot be in that cluster, so the backup is of another guest with the same name.
   if (lineage !== null && ![backup.cluster, ...clustersOf(guest, undefined)].includes(lineage.cluster))
     return { kind: 'foreign', why: `it is of a ${guest.name} in cluster ${lineage.cluster}` };
   if (macs.length === 0) return { kind: 'unknown', why: NO_MACS, isUnclaimed: true };
@@ -62,8 +65,8 @@ export function identifyBackup(backup: BackupView, { guest, current, macs }: Bac
 }
 
 /**
- * Whether the backup was made after the copy came into being. A backup with the copy's very own line inside was,
- * whatever the clocks say: this machine's may have been ahead then, and autumn has an hour twice.
+ * Whether the backup was created after the copy. A backup that contains the copy's own lineage line was, regardless of
+ * timestamps: this host's clock may have been ahead, and an hour repeats when daylight saving time ends.
  */
 export function postdatesCopy(
   { at, archived }: Pick<BackupView, 'at' | 'archived'>,
@@ -82,8 +85,7 @@ export function isEpochOfCopy({ epoch, was }: Pick<Copy, 'epoch' | 'was'>, of: n
 }
 
 /**
- * MACs that identify a container's backups: those of the inventory, else those that its config has now, or had when
- * it was last read.
+ * The MAC addresses that identify a guest's backups: from the inventory, or else from its current or last known config.
  */
 export function knownMacs(
   guest: ProtectedGuest,
@@ -107,8 +109,8 @@ export const NO_MACS =
   "ProxWarden can't tell whose it is: no MAC address is known (name them with `macs:` in the inventory)";
 
 /**
- * Why archived interfaces aren't those of a container with `known` MACs, or null when they are. One common MAC is
- * enough, since a container gets further network cards, and loses some.
+ * Why the archived interfaces don't belong to a guest with the `known` MAC addresses; null: they do. One common address
+ * is enough, since network interfaces get added and removed.
  */
 export function macMismatch(archived: readonly string[], known: readonly string[]): string | null {
   const wanted = new Set(known.map((mac) => mac.toUpperCase()));

@@ -1,4 +1,4 @@
-/** Tells whether a scheduled job of Proxmox VE backs up the new copy after a failover. Pure. */
+/** Determines whether a scheduled Proxmox VE job backs up the new copy after a failover. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupJob, JobChange } from '../../model/cluster/storage.ts';
@@ -8,11 +8,11 @@ import { lowestEpochOf } from '../copies/next-copy.ts';
 export interface UncoveredCopy {
   /** The gap, in a sentence. */
   readonly what: string;
-  /** The command that lets the job cover the copy. */
+  /** The command that makes the job cover the copy. */
   readonly command: string;
 }
 
-/** A container's current copy. */
+/** A guest and its current copy. */
 export interface GuestWithCopy {
   readonly guest: ProtectedGuest;
   readonly copy: Pick<Copy, 'vmid' | 'type' | 'node'>;
@@ -20,14 +20,14 @@ export interface GuestWithCopy {
 
 interface CoverageGap extends GuestWithCopy {
   readonly job: BackupJob;
-  /** The vmid of this container that the job covers. */
+  /** The guest's vmid that the job covers. */
   readonly known: number;
 }
 
 /**
- * Finds the copies that no enabled job covers, by the container's name. A container that no job has ever covered is left out: then
- * the failover has changed nothing, and `doctor` reports it. A job's command names all copies that it lacks, since a second
- * command would take away what the first one has added.
+ * Finds the copies that no enabled job covers, by guest name. A guest that no job has ever covered is omitted: the
+ * failover changed nothing there, and `doctor` reports it. A job's command lists all of its missing copies, since a
+ * second command would overwrite what the first one added.
  */
 export function findUncoveredCopies(
   copies: readonly GuestWithCopy[],

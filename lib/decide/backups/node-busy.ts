@@ -1,13 +1,12 @@
 /**
- * A node makes one backup at a time, so a container that is to be stopped for its own backup runs on until its turn
- * comes. Pure.
+ * A node runs one backup at a time, so a guest that must be stopped for its backup keeps running until its turn. Pure.
  */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Gate, Copy, FailoverRequest } from '../../model/decision.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { waitGate, pass } from '../gate.ts';
 
-/** The gate of a move from a living node; null: no other backup comes first. A person's command waits for its turn. */
+/** The gate for a move from an online node; null: no other backup is running. A manual command waits for its turn. */
 export function backupBusyGate(
   { dumps = [] }: Pick<ClusterView, 'dumps'>,
   { node, vmid, type }: Copy,

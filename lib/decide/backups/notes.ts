@@ -1,4 +1,6 @@
-/** The notes of the backups that ProxWarden makes. They say what a backup is for, and prune recognises it by them. Pure. */
+/**
+ * The notes of the backups that ProxWarden creates. They state a backup's purpose, and identify it for pruning. Pure.
+ */
 
 import { firstLineWithoutMark } from './damaged.ts';
 
@@ -13,14 +15,14 @@ export interface BackupNotes {
 }
 
 /**
- * Writes the notes as one line of some hundred characters (PVE takes 1024), since PVE's lists show no more than the
- * first line.
+ * Formats the notes as one line of about a hundred characters (PVE allows 1024), since PVE's lists show only the first
+ * line.
  */
 export function formatBackupNotes({ container, epoch, purpose, operation }: BackupNotes): string {
   return `ProxWarden: ${container} epoch ${epoch}, ${purpose}, ${operation}`;
 }
 
-/** The container and epoch by our notes, or null when we have not written them. Further lines belong to people. */
+/** The guest and epoch from our notes; null: we did not write them. Further lines belong to operators. */
 export function parseBackupNotes(notes: string): Pick<BackupNotes, 'container' | 'epoch'> | null {
   const [, container, epoch] =
     /^ProxWarden: ([a-z0-9][a-z0-9-]*) epoch (\d{1,6}), (?:by hand|before a failover|of a new copy), op-[0-9T]+-[0-9a-f]+$/.exec(

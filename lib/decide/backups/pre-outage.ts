@@ -1,6 +1,6 @@
 /**
- * Keeps the last backup from before an outage from being pruned: later ones may contain the trouble, and a small
- * storage keeps only one backup. Pure.
+ * Protects the last backup from before an outage against pruning: later backups may contain the fault, and a small
+ * storage keeps only one. Pure.
  */
 import type { GuestState, PreOutageBackup } from '../../model/state/state.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -10,7 +10,7 @@ import { createdAtByHostClock } from './clocks.ts';
 
 const DAY_MS = 86_400_000;
 
-/** The newest sound backup that was made before `since`, however old it is; null: there is none. */
+/** The newest intact backup created before `since`, regardless of its age; null: there is none. */
 export function lastBackupBefore(
   since: number,
   backups: readonly BackupView[],
@@ -21,7 +21,10 @@ export function lastBackupBefore(
   return chooseBackup(before, { guest: anyAge, current, macs, now: since }).chosen;
 }
 
-/** Whether the service has answered for a day, and `next`, the backup that a failover would use, was made in that time. */
+/**
+ * Whether the service has been healthy for a day, and `next`, the backup that a failover would use, dates from that
+ * time.
+ */
 export function isRecoveredAndBackedUp(
   { mendedAt }: Pick<PreOutageBackup, 'mendedAt'>,
   next: Pick<BackupView, 'at' | 'clock'>,
@@ -30,7 +33,7 @@ export function isRecoveredAndBackedUp(
   return mendedAt !== undefined && now - mendedAt >= DAY_MS && createdAtByHostClock(next) > mendedAt;
 }
 
-/** The kept backup that the next one would push out, since it can't be protected; null: there is none. */
+/** The kept backup that the next backup would displace, since it cannot be protected; null: there is none. */
 export function backupAtRiskOfPruning(
   { kept = [] }: Pick<GuestState, 'kept'>,
   backups: readonly BackupView[],

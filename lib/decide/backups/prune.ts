@@ -13,7 +13,7 @@ export interface PruneRules extends BackupOwnerRules {
   readonly keep: RetentionPolicy;
   /** Also removes backups that other jobs made. */
   readonly all: boolean;
-  /** Volids that operations under way use, as any cluster calls them. */
+  /** Volids used by operations in progress, under any cluster's name for them. */
   readonly inUse: ReadonlySet<string>;
   readonly now: number;
   /** The lineage line of the current copy; null or undefined: it is the original, or its line can't be read. */
@@ -29,10 +29,10 @@ export interface PruneEntry {
 }
 
 /**
- * Says what happens to each of the container's backups, newest first. A backup is removed only if it is proven to be
- * of the current copy, was made by us (or `all`), is not protected, not in use, and not kept by the policy; the one
- * that a failover would use always stays. Backups of a retired copy count as older ones of the same data if the
- * current copy descends from that copy. Otherwise they stay, since their data may be nowhere else.
+ * Decides what happens to each of the guest's backups, newest first. A backup is removed only if it is proven to be of
+ * the current copy, was created by us (or `all` is set), and is not protected, in use, or retained by the policy. The
+ * backup that a failover would use always stays. Backups of a retired copy count as older backups of the same data if
+ * the current copy descends from that copy. Otherwise they stay, since their data may exist nowhere else.
  */
 export function prunePlan(backups: readonly BackupView[], rules: PruneRules): PruneEntry[] {
   const newestFirst = backups.toSorted((a, b) => b.at - a.at);
@@ -78,8 +78,8 @@ function successorsByEpoch(backups: readonly BackupView[], rules: PruneRules): R
 }
 
 /**
- * Whether the copy that took over holds all data of the backup: it got everything from the old copy, or was restored
- * from this backup or a later one.
+ * Whether the successor contains all data of the backup: it received everything from the old copy, or was restored from
+ * this backup or a later one.
  */
 function isCoveredBySuccessor({ at, volid }: BackupView, heir: Lineage | undefined): boolean {
   if (heir === undefined) return false;
@@ -114,21 +114,21 @@ function exemptionReason(
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/** The periods of PVE's `prune-backups`, in the order in which it goes through them. Times are UTC, as in all we print. */
+/** The periods of PVE's `prune-backups`, in the order in which it applies them. Times are UTC, as in all our output. */
 const PERIODS: readonly (readonly [keyof RetentionPolicy, (at: number) => number | string])[] = [
   ['last', (at) => at],
   ['hourly', (at) => Math.floor(at / HOUR_MS)],
   ['daily', (at) => Math.floor(at / DAY_MS)],
-  // The epoch was a Thursday: three days later a week begins on Monday, as in the ISO week date system.
+  // The Unix epoch was a Thursday, so adding three days makes weeks start on Monday, as ISO weeks do.
   ['weekly', (at) => Math.floor((at + 3 * DAY_MS) / (7 * DAY_MS))],
   ['monthly', (at) => new Date(at).toISOString().slice(0, 7)],
   ['yearly', (at) => new Date(at).getUTCFullYear()],
 ];
 
 /**
- * The rule by which each of `times` (epoch ms, newest first) is kept; null: by none. As in PVE, each rule in turn
- * keeps the newest backup of each of its newest periods until it has its number. Periods without backups, or with one
- * that is kept already, don't count.
+ * The rule that retains each of `times` (epoch ms, newest first); null: none. As in PVE, each rule in turn keeps the
+ * newest backup of each of its newest periods until it reaches its count. Periods without backups, or with a backup
+ * that is already kept, don't count.
  */
 export function retainingRules(times: readonly number[], keep: RetentionPolicy): (string | null)[] {
   const retainedBy: (string | null)[] = times.map(() => null);

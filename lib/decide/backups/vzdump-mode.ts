@@ -1,4 +1,4 @@
-/** Chooses the mode in which a container is backed up. Pure. */
+/** Chooses the vzdump mode for a container's backup. Pure. */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 
 export type BackupMode = 'snapshot' | 'suspend' | 'stop';
@@ -16,16 +16,13 @@ export interface BackupModeInput {
 
 export interface BackupModeChoice {
   readonly mode: BackupMode;
-  /** A sentence for people about the choice; null: there is nothing to say. */
+  /** A message that explains the choice; null: none is needed. */
   readonly message: string | null;
   /** The backup may lose something. */
   readonly warn: boolean;
 }
 
-/**
- * On these storages no volume of a container has snapshots. Types that PVE doesn't ship are missing: there PVE itself
- * decides.
- */
+/** Storage types without snapshots of container volumes. Third-party types are not listed: there PVE itself decides. */
 const WITHOUT_SNAPSHOTS: ReadonlySet<string> = new Set([
   'dir',
   'nfs',
@@ -38,10 +35,10 @@ const WITHOUT_SNAPSHOTS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Chooses the mode. An explicit one stands. Else snapshot if all volumes can, and suspend if one can't: both freeze
- * the container only for a moment and save it as a power loss would leave it; `stop` would take the service down for
- * the whole backup. (When a snapshot is impossible, PVE falls back to suspend by itself: recording 04.) A stopped
- * container has no choice.
+ * Chooses the mode. An explicit mode is kept. Otherwise it is `snapshot` if all volumes support that, else `suspend`.
+ * Both freeze the container only briefly and give a crash-consistent backup; `stop` would take the service down for the
+ * whole backup. (If a snapshot is impossible, PVE falls back to `suspend` automatically: recording 04.) For a stopped
+ * container the mode makes no difference.
  */
 export function backupMode({
   requested,
@@ -58,7 +55,7 @@ export function backupMode({
   const where = without.map((v) => `${v.key} on ${v.storage} (${types.get(v.storage) ?? '?'})`).join(', ');
   const why = without.length > 0 ? `${where} has no snapshots` : 'the inventory says so';
   const how = `mode suspend, since ${why}: it is copied while it runs, and frozen for the last part of the copy`;
-  // PVE's source (unmeasured): rsync to a temporary folder on NFS runs without -X and -A.
+  // According to PVE's source (unmeasured), rsync to a temporary directory on NFS runs without -X and -A.
   return types.get(target) === 'nfs'
     ? {
         mode,

@@ -1,7 +1,7 @@
 /**
- * Copies that were restored whole and given up before their start, mostly because the original was back. They wait,
- * stopped, until the container answers. If its node dies again before that, the next failover starts such a copy
- * instead of restoring the same backup. Pure.
+ * Handles copies that were fully restored but abandoned before their start, usually because the original recovered.
+ * They are kept stopped until the guest is healthy. If its node fails again before that, the next failover starts such
+ * a copy instead of restoring the same backup again. Pure.
  */
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
@@ -12,7 +12,10 @@ import { archiveOf } from '../../model/cluster/volid.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { isAttempt, type Copies } from './find-copies.ts';
 
-/** Kept copies that the next failover may take over, or delete to make room: this state knows them, and their nodes answer. */
+/**
+ * Kept copies that the next failover may reuse, or delete to free space: this state records them, and their nodes
+ * respond.
+ */
 export function reusableCopies({
   copies,
   observation,
@@ -27,10 +30,7 @@ export function reusableCopies({
   );
 }
 
-/**
- * Returns the observation as it would be without the kept copies: their vmids are free, and so is the room that their
- * disks may take.
- */
+/** Returns the observation without the kept copies: their vmids are free, and so is their disks' space. */
 export function withoutReusableCopies(observation: Observation, kept: readonly Copy[]): Observation {
   if (kept.length === 0) return observation;
   const clusters: Record<string, ClusterView> = {};
@@ -53,7 +53,7 @@ function viewWithoutCopy(view: ClusterView, { node, vmid }: Copy): ClusterView {
   };
 }
 
-/** Why nobody will start the kept copy any more; null: it may still be needed. */
+/** Why the kept copy will never be started; null: it may still be needed. */
 export function whyNoLongerReusable(
   kept: Copy,
   {

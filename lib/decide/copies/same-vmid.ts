@@ -12,12 +12,12 @@ import type { Gate, Copy } from '../../model/decision.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { fail, pass } from '../gate.ts';
 
-/** The folder that configs are moved to, below /etc/pve. */
+/** The directory below /etc/pve to which configs are moved. */
 export const RETIRED_CONFIG_DIRECTORY = 'proxwarden/retired';
 
 /**
- * The copy that has taken over the vmid of this incarnation, by the copy's own line. The incarnation's config is not
- * there any more.
+ * The copy that has taken over this copy's vmid, according to its lineage line. The old copy's config has then been
+ * moved aside.
  */
 export function copyThatTookVmid(
   view: ClusterView,
@@ -44,7 +44,7 @@ export interface ConfigMoveInput {
   readonly cluster: Pick<Cluster, 'shell'> | undefined;
   /** The config of the original, or of its backup; null: not known. */
   readonly config: ArchivedConfig | null;
-  /** The container has a storage replication job; undefined: not known. */
+  /** The guest has a storage replication job; undefined: unknown. */
   readonly isReplicated?: boolean | undefined;
 }
 
@@ -118,7 +118,7 @@ function sharedVolumes(
     .map(({ key, source }) => `${key} (${source})`);
 }
 
-/** The gate that keeps the original down: without its config nothing can start it. */
+/** The gate that keeps the original stopped: without its config nothing can start it. */
 export function configMoveGate(movable: ConfigMoveInput): Gate {
   const { current } = movable;
   const what = `the config of ${guestLabel(current)} on ${current.node}`;

@@ -1,7 +1,7 @@
 /**
- * Decides which lines are believed. A line is text in a guest's notes, so anybody who may edit the notes of some
- * other guest can write one there. A line counts only where it is at home, and only if its guest can be a copy at
- * all: a copy keeps the MAC addresses of its original, and takes a vmid of the container's list. Pure.
+ * Decides which lineage lines are trusted. A line is text in a guest's notes, so anyone who may edit the notes of any
+ * guest can forge one. A line counts only on the guest that it describes, and only if that guest can be a copy: a copy
+ * keeps its original's MAC addresses, and takes a vmid from the entry's list. Pure.
  */
 import { guestLabel, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, detailsAt, lineagesAt } from '../../model/cluster/guest-lookup.ts';
@@ -22,8 +22,8 @@ export interface LineageClaim {
 type Cached = Pick<GuestState, 'current' | 'attempt' | 'identity'>;
 
 /**
- * Returns the believed lines, and a sentence for each line that is at home but not believed. `cached`: the copies
- * that the state knows. `all`: believes every line that is at home.
+ * Returns the trusted lines, and a sentence for each line that matches its location but is not trusted. `cached`: the
+ * copies recorded in the state. `all`: trusts every line that matches its location.
  */
 export function lineageClaims(
   guest: ProtectedGuest,
@@ -47,7 +47,7 @@ export function lineageClaims(
   return { believed, doubts };
 }
 
-/** Why a guest can't be the copy that its notes name, with the way out; null: it can. */
+/** Why a guest cannot be the copy that its notes claim, with the fix; null: it can. */
 function whyUntrusted(
   claim: LineageClaim,
   guest: ProtectedGuest,
@@ -55,7 +55,7 @@ function whyUntrusted(
   cached: Cached | undefined,
 ): string | null {
   const { cluster, vmid, line } = claim;
-  // ProxWarden made this copy, or it has taken over; a person may have changed its interfaces since.
+  // ProxWarden created this copy, or it has taken over; an operator may have changed its interfaces since.
   const isRecorded = [cached?.current, cached?.attempt].some(
     (known) =>
       known != null && known.epoch === line.epoch && known.cluster === cluster && known.vmid === vmid,
@@ -73,8 +73,8 @@ function whyUntrusted(
 }
 
 /**
- * The MAC addresses that a container's copies can have: those of the inventory, the state, and the guest on its own
- * vmid. Empty: not known. (For its backups: `knownMacs`.)
+ * The MAC addresses that a guest's copies can have, from the inventory, the state, and the occupant of its own vmid.
+ * Empty: unknown. (For its backups, see `knownMacs`.)
  */
 export function macsOfCopies(
   { macs, cluster: home, vmid, name }: ProtectedGuest,

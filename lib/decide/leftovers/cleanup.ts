@@ -1,6 +1,6 @@
 /**
- * Decides which superseded copies a person may delete, and says why the others stay (rule 2). Pure. Nothing is
- * deleted unless the current copy has lived for seven days, answers, and has a usable backup of its own.
+ * Decides which superseded copies an operator may delete, and explains why the others stay (rule 2). Pure. Nothing is
+ * deleted unless the current copy has been in service for seven days, is healthy, and has its own usable backup.
  */
 import { storageOf } from '../../model/cluster/volid.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
@@ -23,13 +23,13 @@ import { proofOf } from '../proof/proof.ts';
 import { macMismatch } from '../backups/identity.ts';
 import { allCopies } from '../copies/find-copies.ts';
 
-/** How long the current copy must have lived. */
+/** How long the current copy must have been in service. */
 export const CLEANUP_AFTER_MS = 7 * 24 * 3_600_000;
 
 export interface LeftoverInput extends Situation {
   readonly guest: ProtectedGuest;
   readonly copies: Copies;
-  /** MACs of the container; empty: not known. */
+  /** The guest's MAC addresses; empty: unknown. */
   readonly macs: readonly string[];
 }
 
@@ -37,9 +37,9 @@ export interface CleanupInput extends LeftoverInput {
   readonly verdict: Verdict;
   /** The backups of the current copy, read now. */
   readonly backup: BackupChoice;
-  /** The replication jobs, by cluster with an old copy. */
+  /** The replication jobs of each cluster that has an old copy. */
   readonly replicationJobs?: ReadonlyMap<string, readonly ReplicationJob[]> | undefined;
-  /** How long the current copy must have lived; undefined: seven days. */
+  /** How long the current copy must have been in service; undefined: seven days. */
   readonly afterMs?: number | undefined;
 }
 
@@ -134,7 +134,9 @@ export function haEntryObstacle(
     : `there is an HA entry ${entry.sid} (${entry.state}): \`proxwarden reconcile\` removes ours, \`ha-manager remove ${entry.sid}\` another's`;
 }
 
-/** Why a superseded copy may be neither deleted nor replaced; null: as its node says now, nobody needs it. */
+/**
+ * Why a superseded copy may be neither deleted nor replaced; null: its node's current report shows that it is unused.
+ */
 export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null {
   const { copies, observation, inventory, state, now } = input;
   const detail = detailOfCopy(observation, old);
@@ -155,8 +157,8 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
 }
 
 /**
- * Why the guest is not proven to be an old copy of this container. Copies have their own line. An original is named
- * in a copy's line or, when that copy has been deleted, is marked as taken over from and has the container's MACs.
+ * Why `old` is not proven to be an old copy of this guest. Copies have their own lineage line. An original is named in
+ * a copy's line or, if that copy was deleted, is marked as retired; it must also have the guest's MAC addresses.
  */
 function whyOwnershipUnproven(
   { guest, macs, observation }: LeftoverInput,
@@ -186,8 +188,8 @@ function whyOwnershipUnproven(
 const VOLUME_OWNER = /(?:^|[:/])(?:vm|subvol|basevol|base)-(\d+)-/;
 
 /**
- * Why a delete would hit another copy: it removes all volumes with the old copy's vmid in their names, and a person
- * may have given one of them to that copy.
+ * Why a deletion would damage another copy: it removes all volumes with the old copy's vmid in their names, and an
+ * operator may have attached one of them to the other copy.
  */
 function sharedDiskProblem({ copies, observation }: LeftoverInput, old: Copy): string | null {
   for (const other of allCopies(copies)) {

@@ -12,11 +12,11 @@ export interface OldDisk {
   readonly volume: Volume;
   /** The owner: `of the retired CT 101 on pve1`, or `which no config names`. */
   readonly whose: string;
-  /** The command with which a person looks into the disk, on its node, without writing. */
+  /** The command with which an operator inspects the disk on its node, without writing to it. */
   readonly look: string;
 }
 
-/** The container's volumes that belong neither to the current copy nor to one that is being made. */
+/** The guest's volumes that belong neither to the current copy nor to one that is being created. */
 export function oldDisks(
   guest: ProtectedGuest,
   view: ClusterView,
@@ -42,7 +42,7 @@ export function oldDisks(
     const { mounts = [], unused = [] } = detail?.config ?? {};
     const named = [...mounts, ...unused].some(({ source }) => source === volume.volid);
     const owner = all.find((i) => i.vmid === ref?.vmid && i.node === ref.node);
-    // The volume belongs to somebody else, or to a copy that is or will be in service.
+    // The volume belongs to another guest, or to a copy that is or will be in service.
     if (named && (owner === undefined || !copies.superseded.includes(owner))) return [];
     return [
       {

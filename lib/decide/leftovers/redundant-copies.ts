@@ -1,8 +1,7 @@
 /**
- * Decides which superseded copies hold nothing that is missing elsewhere, so that `cleanup: 7d` may remove them
- * without a person: ProxWarden stopped them, backed all of them up, and restored the next copy from that very backup,
- * and nobody has used them since. The next copy's line says so. Copies that a dead node left behind are never among
- * them. Pure.
+ * Decides which superseded copies contain no unique data, so that `cleanup: 7d` may remove them automatically.
+ * ProxWarden stopped such a copy, backed it up completely, and restored the next copy from that backup, as the next
+ * copy's lineage line records; and it has not been used since. Copies left on a failed node never qualify. Pure.
  */
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
@@ -16,7 +15,9 @@ import { isSameLocation } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
 import { mountEntryDataSource, isDiskDevice } from '../target/host-data.ts';
 
-/** Names the data of a container that no backup holds; none: a backup holds everything. `leftOut`: the node's `exclude-path`. */
+/**
+ * Names the guest's data that no backup contains; empty: backups are complete. `leftOut`: the node's `exclude-path`.
+ */
 export function dataNotInBackup(
   { mounts, unused = [], raw, devices }: Pick<ArchivedConfig, 'mounts' | 'unused' | 'raw' | 'devices'>,
   leftOut: readonly string[],
@@ -44,12 +45,12 @@ export interface RedundancyInput {
   readonly snapshots: readonly string[];
 }
 
-/** Why a copy may hold data that is nowhere else; null: it holds none. */
+/** Why a copy may contain data that exists nowhere else; null: it contains none. */
 export function whyNotRedundant(input: RedundancyInput): string | null {
   const { old, detail, tasks } = input;
   // An interrupted backup leaves its temporary snapshot behind.
   const snapshots = input.snapshots.filter((name) => name !== BACKUP_SNAPSHOT || old.type === 'qemu');
-  // The copy was restored for a way home that failed, and never started, so it holds no more than its archive.
+  // The copy was restored for a failback that failed, and was never started, so it contains only its archive's data.
   const unused = old.phase === 'restored';
   const next = unused ? null : fullSuccessorOf(input, old);
   if (next === null && !unused) return 'it may hold what was written after its last backup';
@@ -70,8 +71,8 @@ export function whyNotRedundant(input: RedundancyInput): string | null {
 }
 
 /**
- * The line of the copy that took over all data, if the current copy descends from it; else null. Each later copy was
- * restored from a backup, which by then held the data of the one before.
+ * The lineage line of the copy that took over all data, if the current copy descends from it; otherwise null. Each
+ * later copy was restored from a backup that contained its predecessor's data.
  */
 function fullSuccessorOf(input: RedundancyInput, old: Copy): Lineage | null {
   const next = successorOf(input, old);
@@ -95,7 +96,7 @@ function successorOf(
       lineageMatchesGuest(line, { cluster, node, vmid }) && isNext(line) ? [line] : [],
     ),
   );
-  // A copy that made room for one that came home is known only from its backups.
+  // A copy that was deleted for a failback is known only from its backups.
   const gone = backups.flatMap(({ archived }) => archived?.lineage ?? []).find(isNext);
   const line = next ?? gone;
   return line?.phase === 'live' && second === undefined ? line : null;

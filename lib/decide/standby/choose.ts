@@ -1,4 +1,7 @@
-/** Finds the standbys that a failover can start instead of restoring a backup, and says why not the others. Pure. */
+/**
+ * Finds the standbys that a failover can start instead of restoring a backup, and explains why others are unusable.
+ * Pure.
+ */
 import { isSmbiosUuid } from '../../model/cluster/nets.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
@@ -18,7 +21,7 @@ export interface StandbyChoice {
   readonly unused: readonly { readonly what: string; readonly why: string }[];
 }
 
-/** `macs`: the container's MACs. */
+/** `macs`: the guest's MAC addresses. */
 export function usableStandbys(
   { name, cluster, standby: settings }: ProtectedGuest,
   { clusters }: Pick<Observation, 'clusters'>,
@@ -53,14 +56,18 @@ function whyNoStandby(view: ClusterView | undefined, { node }: Target): string {
   return apiResponds(view, node) ? `there is none on ${node} yet` : `${node} does not answer`;
 }
 
-/** Why the standby can't be started in place of a restore of its backup; null: it can. `macs`: the container's MACs. */
+/**
+ * Why the standby cannot be started instead of restoring its backup; null: it can. `macs`: the guest's MAC addresses.
+ */
 export function whyStandbyUnusable(standby: ObservedStandby, macs: readonly string[]): string | null {
   const { lock, nets } = standby;
   const locked = lock === null ? null : `it is locked (${lock})`;
   return standbyModification({ standby, protection: false }) ?? locked ?? netsMismatch(nets, macs);
 }
 
-/** Why network cards aren't those of the container with these MACs; null: they are, or the MACs are not known. */
+/**
+ * Why the interfaces don't belong to the guest with these MAC addresses; null: they do, or the addresses are unknown.
+ */
 export function netsMismatch(nets: ObservedStandby['nets'], macs: readonly string[]): string | null {
   // A VM without a virtual NIC is identified by a UUID, and its standby has no cards either.
   const hasNoCards = Object.keys(nets).length === 0 && macs.some(isSmbiosUuid);
@@ -75,7 +82,7 @@ function macsIn(nets: ObservedStandby['nets']): string[] {
 
 /**
  * The backup that a standby was restored from, if no storage lists it any more: it was pruned, or its storage is
- * silent. Null: it is listed. The standby is as good as that backup, and may be the newest data that there is.
+ * unreachable. Null: it is listed. The standby is equivalent to that backup, and may have the newest available data.
  */
 export function unlistedBackup(
   standby: ObservedStandby,
@@ -103,7 +110,7 @@ export function unlistedBackup(
       macs: macsIn(nets),
       hostname: made.hostname,
       onboot: false,
-      // Each copy has a vmid of its own, which is in the backup's name.
+      // Each copy has a distinct vmid, which is part of the backup's name.
       lineage:
         current.epoch === 0
           ? null

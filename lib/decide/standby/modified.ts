@@ -1,4 +1,4 @@
-/** Tells whether a standby is still as it was made. Only then may ProxWarden delete it by itself. Pure. */
+/** Determines whether a standby is unmodified. Only then may ProxWarden delete it automatically. Pure. */
 import { guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { ObservedStandby } from '../../model/copies/standby.ts';
@@ -8,8 +8,8 @@ const STARTED_REASON = 'somebody has started it';
 const PROTECTED_REASON = 'somebody has protected it';
 
 /**
- * The command with which a person deletes the standby on its node. `kept`: why only a person may; `status`: as its
- * cluster says now, if known.
+ * The command with which an operator deletes the standby on its node. `kept`: why it is not deleted automatically;
+ * `status`: its current status in the cluster, if known.
  */
 export function destroyStandbyCommand(
   { vmid, type, kept }: GuestRef & { readonly kept: string | null },
@@ -22,7 +22,7 @@ export function destroyStandbyCommand(
   ].join('; ');
 }
 
-/** Why only a person may delete the standby; null: it is exactly as it was made. */
+/** Why only an operator may delete the standby; null: it is unmodified. */
 export function standbyModification({
   standby,
   protection,

@@ -1,4 +1,4 @@
-/** Sums up the standbys of each container. Pure. */
+/** Summarises each guest's standbys. Pure. */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
@@ -12,16 +12,16 @@ export interface StandbyOverview {
   readonly container: string;
   /** The freshest standby that a failover could start; null: there is none. */
   readonly ready: KnownStandby | null;
-  /** The other standbys, above all those that only a person may delete. */
+  /** The other standbys, mainly those that only an operator may delete. */
   readonly others: readonly KnownStandby[];
-  /** Why the container has no standby, or none of its newest backup, and other notes for people. */
+  /** Why the guest has no standby, or none from its newest backup, and other notes for operators. */
   readonly notes: readonly string[];
 }
 
-/** Why no failover could start a waiting standby now, as a sentence; null: nothing is known against it. */
+/** Why no failover could start a waiting standby now, as a sentence; null: no obstacle is known. */
 type StandbyBlocker = (standby: KnownStandby) => string | null;
 
-/** By what their own nodes have just said. */
+/** Based on the locks that the standbys' nodes have just reported. */
 export function blockerFromLocks(
   locked: readonly Pick<ObservedStandby, 'cluster' | 'vmid' | 'lock'>[],
 ): StandbyBlocker {
@@ -32,7 +32,7 @@ export function blockerFromLocks(
     );
 }
 
-/** By the clusters' own lists. `saved`: also while a backup is being made of it, which is soon over. */
+/** Based on the clusters' lists. `saved`: also report the short-lived lock of a running backup. */
 export function blockerFromObservation(
   clusters: Readonly<Record<string, ClusterView>> = {},
   { saved = true }: { readonly saved?: boolean } = {},
@@ -57,8 +57,8 @@ function lockText(standby: KnownStandby, lock: string | null | undefined): strin
 }
 
 /**
- * The overview of all containers that should have a standby, or have one all the same. `states`: by container, which
- * copy is in service. A standby that has taken over no longer waits, even if the record still names it.
+ * The overview of all guests that should have a standby, or have one anyway. `states`: each guest's current copy. A
+ * standby that has taken over is excluded, even if the record still lists it.
  */
 export function standbyOverview(
   guests: Readonly<Record<string, Pick<ProtectedGuest, 'name' | 'standby'>>>,
@@ -100,7 +100,7 @@ export function standbyOverview(
   });
 }
 
-/** Describes the standby, `standby on pve2 of the backup of 3 h ago`, with notes for people. */
+/** Describes the standby, `standby on pve2 of the backup of 3 h ago`, with its notes. */
 export function standbyText({ ready, notes }: StandbyOverview, now: number): string {
   const has =
     ready === null

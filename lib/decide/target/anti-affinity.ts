@@ -1,32 +1,32 @@
-/** Keeps containers apart: finds where the others of a container's groups are, or are going. Pure. */
+/** Anti-affinity: finds the current and planned nodes of the other members of a guest's `keepApart` groups. Pure. */
 import type { ProtectedGuest, Inventory, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { copiesOf } from '../copies/find-copies.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 
-/** A node that another container of its group uses. */
+/** A node that another member of the guest's group uses. */
 export interface OccupiedNode {
   readonly target: Target;
   readonly by: string;
   readonly group: string;
-  /** The other container is still on its way there. */
+  /** The other guest is still being moved there. */
   readonly coming: boolean;
 }
 
 export interface AntiAffinityInput {
   readonly guest: ProtectedGuest;
   readonly keepApart: Inventory['keepApart'];
-  /** All containers of the inventory, including those that get no decision. */
+  /** All guests of the inventory, including those that get no decision. */
   readonly guests: Inventory['guests'];
   readonly observation: Observation;
   readonly state: Pick<State, 'containers'>;
   readonly pendingCopies: readonly PendingCopy[];
-  /** By container: targets that this run has chosen already. */
+  /** The targets that this run has already chosen, by guest. */
   readonly chosen: ReadonlyMap<string, Target>;
 }
 
-/** The nodes that the others of its groups are on, or are going to. */
+/** The nodes that the other members of the guest's groups are on, or are being moved to. */
 export function nodesOccupiedByGroup(input: AntiAffinityInput): OccupiedNode[] {
   const { guest, keepApart, guests, observation, state, pendingCopies, chosen } = input;
   return Object.entries(keepApart).flatMap(([group, names]) =>
@@ -39,7 +39,7 @@ export function nodesOccupiedByGroup(input: AntiAffinityInput): OccupiedNode[] {
             const current =
               other === undefined ? null : copiesOf(other, observation, state.containers[by]).current;
             const going = [
-              // A restore that a person wants to look into has no vmid here, and serves nobody.
+              // A restore for inspection has no vmid here, and provides no service.
               ...pendingCopies
                 .filter((copy) => copy.container === by && copy.vmid !== null)
                 .map((copy) => copy.target),
@@ -53,7 +53,7 @@ export function nodesOccupiedByGroup(input: AntiAffinityInput): OccupiedNode[] {
   );
 }
 
-/** Why a container can't be there; null: no other container of its groups is. */
+/** Why the guest cannot be placed there; null: no other member of its groups is there. */
 export function antiAffinityConflict(
   taken: readonly OccupiedNode[],
   { cluster, node }: Target,

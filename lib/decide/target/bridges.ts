@@ -1,6 +1,6 @@
 /**
- * Translates the bridges of a backup into those of the node that gets the copy. The inventory names each network on each
- * node (`nodes.NODE.bridges`), so the way back follows from the same entries. Pure.
+ * Translates the bridges of a backup into those of the target node. The inventory names each network on each node
+ * (`nodes.NODE.bridges`), so the same entries also serve a failback. Pure.
  */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
@@ -38,7 +38,10 @@ export interface BridgePlan {
   readonly issues: readonly RestoreIssue[];
 }
 
-/** A bridge that only one of both nodes names blocks: the copy could end up in another network, now or at its failback. */
+/**
+ * A bridge that only one of the two nodes names blocks the restore: the copy could end up in another network, now or at
+ * its failback.
+ */
 export function planBridges(
   guest: Pick<ProtectedGuest, 'bridges'>,
   config: ArchivedConfig,
@@ -83,7 +86,7 @@ export function planBridges(
   return { config: { ...config, nets }, changes, issues };
 }
 
-/** The plan's issues, and that of a token which may not carry it out in the target's cluster. */
+/** The plan's issues, plus one if the token lacks the privilege to apply the plan in the target's cluster. */
 export function bridgeIssues(
   { failover }: ProtectedGuest,
   { changes, issues }: BridgePlan,

@@ -1,6 +1,6 @@
 /**
- * Finds problems of a restore on a node before anything is stopped for it. Pure. Where Proxmox's answer is not in the
- * recordings it is taken from its source (pve-container: API2/LXC.pm, LXC/Create.pm), unmeasured.
+ * Finds a guest's restore problems before anything is stopped for the restore. Pure. Proxmox behaviour that is not in
+ * the recordings is taken from its source (pve-container: API2/LXC.pm, LXC/Create.pm), unmeasured.
  */
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
@@ -20,7 +20,7 @@ import { explicitMounts } from './mounts.ts';
 import { mountEntryDataSource, isDiskDevice } from './host-data.ts';
 import { vmIssues } from './vm-issues.ts';
 
-/** The facts about one node of a view. `reserved`: bytes that are promised to others there. */
+/** The facts about one node of a view. `reserved`: bytes reserved there for other copies. */
 export function restoreTarget(
   view: ClusterView,
   node: string,
@@ -60,8 +60,8 @@ export function restoreTarget(
 const SYSTEM_BYTES = 1024 ** 3;
 
 /**
- * Memory that stays taken. Most of what a node shows as used may be a cache (ZFS takes half of it all), so only its guests
- * count. A test copy makes way as soon as a failover begins, so it must not prevent one.
+ * Memory that cannot be reclaimed. Most of a node's used memory may be cache (ZFS takes half of the total), so only its
+ * guests count. A test copy is stopped as soon as a failover starts, so it must not prevent one.
  */
 function committedMemory(view: ClusterView, name: string): number {
   const { nodes, guests } = view;
@@ -72,12 +72,12 @@ function committedMemory(view: ClusterView, name: string): number {
   return Math.min(guestsUse, nodes.find((n) => n.name === name)?.memUsed ?? guestsUse);
 }
 
-/** The token's rights have not been read, so nothing is refused because of them. */
+/** The token's privileges have not been read, so they block nothing. */
 export const UNKNOWN_PRIVILEGES: RestorePrivileges = { maySysModify: null, mayNameDisks: null };
 
 /**
- * The parts of an inventory entry that the container's own issues depend on. `vmid`: that of today's copy, which people have to
- * correct.
+ * The parts of an inventory entry that the guest's own issues depend on. `vmid`: that of the current copy, which is the
+ * one that an operator must fix.
  */
 type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   readonly failover: Pick<
@@ -86,7 +86,7 @@ type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   >;
 };
 
-/** The issues of the container itself, on any node. */
+/** The guest's own issues, which apply on every node. */
 export function guestIssues(
   guest: RestoredGuest,
   archived: ArchivedConfig,
@@ -121,7 +121,7 @@ export function guestIssues(
   ];
 }
 
-/** Whether the restore call names mount points. A bind mount has an issue of its own. */
+/** Whether the restore call names mount points. A bind mount is reported as a separate issue. */
 function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): boolean {
   const barred = archived.mounts.some(
     ({ key, kind }) => kind !== 'volume' && !failover.acceptLoss.includes(key),
@@ -129,7 +129,7 @@ function namesDisks({ failover }: RestoredGuest, archived: ArchivedConfig): bool
   return !barred && explicitMounts(failover, archived) !== null;
 }
 
-/** The issue for data that no backup holds: a loss if the inventory accepts it by name, else it blocks. */
+/** The issue for data that no backup contains: a loss if the inventory accepts it by name, otherwise a blocker. */
 function notBackedUpIssue(guest: RestoredGuest, name: string, what: string, fix: string): RestoreIssue {
   return guest.failover.acceptLoss.includes(name)
     ? lossIssue(what, null)
@@ -160,7 +160,7 @@ function mountIssues(guest: RestoredGuest, mount: Mount, token: boolean): Restor
       );
     return found;
   }
-  // The mount's owner says that every node has it, and a root shell binds it there.
+  // `shared=1` declares that every node has the directory, and a restore by root shell keeps the bind mount.
   if (!token && kind === 'bind' && key !== 'rootfs' && mount.options['shared'] === '1') return [];
   const bound = kind === 'device' ? `the node's device ${source}` : `a bind mount of the node's ${source}`;
   if (key === 'rootfs')
@@ -243,8 +243,9 @@ function diskIssues(guest: RestoredGuest, { devices }: ArchivedConfig): RestoreI
 }
 
 /**
- * Issues of settings that only root may change, but that every restore takes over from an archive, by Proxmox's source (it only
- * checks the call's own parameters). Unmeasured, and documented otherwise, so people are only told.
+ * Issues of settings that only root may change, but that every restore copies from the archive, according to Proxmox's
+ * source (it checks only the call's own parameters). This is unmeasured and contradicts the documentation, so it is
+ * only a warning.
  */
 function rootOnlySettingIssues({ features, devices, hookscript }: ArchivedConfig): RestoreIssue[] {
   const rare = [

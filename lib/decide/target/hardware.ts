@@ -1,6 +1,6 @@
 /**
- * Finds the parts of QEMU and of the processor that a virtual machine's config needs and a node lacks: the copy would be
- * restored there and not start. `cpu: host`, and a machine type without a version, work on every node. Pure.
+ * Finds QEMU and CPU features that a VM's config needs and a node lacks: the copy would be restored there but would not
+ * start. `cpu: host` and unversioned machine types work on every node. Pure.
  */
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';

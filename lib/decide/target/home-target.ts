@@ -1,4 +1,4 @@
-/** Decides whether a container goes home by itself, to a node that it may have left because that had died. Pure. */
+/** Decides whether a guest may be moved automatically to its home node, which may have failed earlier. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
@@ -7,12 +7,12 @@ import type { Blocker } from './issue.ts';
 
 /** A node that has just booted may go down again, or may still be starting its other guests. */
 const MIN_ONLINE_MS = 300_000;
-/** A service on a living node may run on there, or be repaired, so it isn't sent to a node that comes and goes. */
+/** A service on an online node can keep running or be fixed there, so it is not moved to a flapping node. */
 const MIN_STABLE_MS = 86_400_000;
 
 export interface HomeTarget {
   readonly target: Target;
-  /** Why nothing goes there by itself now; null: it may. */
+  /** Why no automatic move may go there now; null: it may. */
   readonly bar: Blocker | null;
 }
 
@@ -21,9 +21,9 @@ interface HomeTargetInput {
   readonly record: GuestState;
   readonly state: Pick<State, 'returned'>;
   readonly now: number;
-  /** The container's present node lives. */
+  /** The guest's current node is online. */
   readonly sourceAlive: boolean;
-  /** A person has asked for it, and knows better than these times. */
+  /** An operator requested the move, which overrides these waiting times. */
   readonly asked: boolean;
 }
 
@@ -36,7 +36,7 @@ function tooEarly(
   { guest, record, state, now, sourceAlive }: HomeTargetInput,
 ): Blocker | null {
   const { at = null, outageAt = null } = state.returned?.[`${cluster}/${node}`] ?? {};
-  // A future time was noted before the clock was set back, and nobody knows how long ago that was.
+  // A future time was recorded before the clock was set back, so its age is unknown.
   const within = (then: number | null, ms: number): then is number =>
     then !== null && then <= now && now - then < ms;
   const manual = `\`proxwarden failover ${guest.name} --planned --to ${node}\` moves it there all the same`;

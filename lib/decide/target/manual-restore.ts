@@ -1,11 +1,11 @@
-/** Decides where a restore by hand goes, what prevents it and what it would lose. Pure. */
+/** Decides the target of a manual restore, what blocks it and what it would lose. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { choosePlacement, type PlacementInput } from './placement.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { RestoreIssue } from './issue.ts';
 
 export interface ManualPlacement {
-  /** The container's entry for this restore: without `start`, volumes that no backup holds may be empty. */
+  /** The guest's entry for this restore: without `start`, volumes that are in no backup may be empty. */
   readonly guest: ProtectedGuest;
   readonly to: Target | null;
   /** Why the restore is impossible; empty: it is possible. */
@@ -13,7 +13,9 @@ export interface ManualPlacement {
   readonly losses: readonly RestoreIssue[];
 }
 
-/** `start`: the copy will take over the service. A stopped copy to look into takes nobody's place, and needs no memory. */
+/**
+ * `start`: the copy will take over the service. A stopped copy for inspection replaces nothing, and needs no memory.
+ */
 export function placeManualRestore(input: PlacementInput, start: boolean): ManualPlacement {
   const { config, observation } = input;
   const guest = start ? input.guest : acceptingEmptyVolumes(input);

@@ -15,16 +15,16 @@ export function storageForDisk(
 }
 
 /**
- * The mount points that the call has to name (`rootfs`, `mp0`, …, with their values), or null when Proxmox VE makes all disks
- * as in the archive on one storage. As soon as the call names one, PVE ignores all those of the archive, so the call names all:
- * volumes are made anew with their size, and a node's own paths stay as they are (only for root). A token has to leave those
- * paths out; another check decides whether that loss is accepted.
+ * The mount points that the call must name (`rootfs`, `mp0`, …, with their values), or null if Proxmox VE can create
+ * all disks as in the archive on one storage. If the call names any, PVE ignores all of the archive's, so the call
+ * names them all: volumes are recreated with their size, and host paths are kept (only for root). A token must omit
+ * those paths; another check decides whether that loss is accepted.
  */
 export function explicitMounts(
   failover: Pick<Failover, 'restoreStorage' | 'mountStorage' | 'restoreVia'>,
   { mounts, vm }: Pick<ArchivedConfig, 'mounts' | 'vm'>,
 ): Readonly<Record<string, string>> | null {
-  // A virtual machine's disks are made as in the archive, all on one storage, since the call can't name them.
+  // A VM's disks are created as in the archive, all on one storage, since the call cannot name them.
   if (vm !== undefined) return null;
   const spread = mounts.some(
     ({ key, kind }) => kind === 'volume' && storageForDisk(failover, key) !== failover.restoreStorage,

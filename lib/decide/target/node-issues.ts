@@ -1,4 +1,4 @@
-/** Finds problems of a restore on one node: storages with their room, bridges, memory, processor. Pure. */
+/** Finds the restore problems of one node: storages and free space, bridges, memory, CPU. Pure. */
 import { diskContent, guestCommand, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { formatSize } from '../../util/units.ts';
@@ -19,7 +19,6 @@ import { netIssues, uplinkIssues } from './net-issues.ts';
 import { storageForDisk } from './mounts.ts';
 import { addTo } from '../../util/lists.ts';
 
-/** The issues of the node: storages with their room, bridges, memory, processor. */
 export function targetIssues(
   /** `sourceNode`: the current copy's node, if it is in the target's cluster. */
   guest: ProtectedGuest & Pick<GuestRef, 'type'> & { readonly sourceNode?: string | undefined },
@@ -50,7 +49,7 @@ export function targetIssues(
   ];
 }
 
-/** Issues of the node's own paths in a config that is kept, which the API can't show. */
+/** Issues of host paths that the restored config keeps. The API cannot show whether they exist. */
 function hostPathIssues(
   { failover }: ProtectedGuest,
   archived: ArchivedConfig | null,
@@ -126,12 +125,12 @@ function spaceIssues(storage: RestoreTarget['storages'][number], own: ReservedSp
     : [capacityWarning(`${has(left)}, and its disks may grow to ${formatSize(own.size)}`, fix)];
 }
 
-/** Storages whose disks are block devices, with their full size from the beginning (Proxmox's source, unmeasured). */
+/** Storages whose disks are block devices, which need a size at creation (Proxmox's source, unmeasured). */
 const BLOCK_STORAGES: readonly string[] = ['lvm', 'lvmthin', 'rbd'];
 
 /**
- * Issues of memory. A limit is no reservation: containers use only a part of it, and a node's caches can be freed. It only
- * fails if the containers together use more than there is.
+ * Memory issues. A limit is not a reservation: guests use only part of it, and a node's caches can be reclaimed. So
+ * only the guests' combined actual use can block a restore.
  */
 function memoryIssues(
   { memory: may, memoryUsed }: ResourceNeeds,

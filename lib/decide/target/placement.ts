@@ -1,4 +1,4 @@
-/** Chooses the node for a copy, and says why not the others. Pure. */
+/** Chooses the target node for a copy, and explains why the others are rejected. Pure. */
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { nodeInMaintenance } from '../suspensions.ts';
@@ -24,9 +24,9 @@ export interface PlacementInput {
   readonly current: Copy;
   readonly observation: Observation;
   readonly backup: BackupView | null;
-  /** The container's memory limit, bytes; null: unknown. */
+  /** The guest's memory limit, bytes; null: unknown. */
   readonly memory: number | null;
-  /** Memory that the container used when it was last seen to run, in case the cluster's list no longer says. */
+  /** The guest's memory use when it was last seen running, in case the cluster's list no longer shows it. */
   readonly memoryUsed?: number | null;
   /** The same for its root disk. */
   readonly diskUsed?: number | null | undefined;
@@ -39,17 +39,20 @@ export interface PlacementInput {
   /** The retired copy with that vmid that is replaced; null or undefined: there is none. */
   readonly over?: Copy | null;
   readonly reserved: Reservations;
-  /** Nodes that other containers of its groups use. */
+  /** Nodes that other members of the guest's `keepApart` groups use. */
   readonly apart: readonly OccupiedNode[];
-  /** The state with people's maintenance of nodes; undefined: only Proxmox VE's own maintenance counts. */
+  /** The state with the nodes' maintenance; undefined: only Proxmox VE's own maintenance mode counts. */
   readonly state?: Pick<State, 'maintenance'> | undefined;
-  /** The copy exists already, as a standby: it needs neither the backup nor room for its disks, nor another vmid. */
+  /** The copy already exists as a standby: it needs no backup, disk space or new vmid. */
   readonly isMade?: boolean;
-  /** The container's home: used when no node of its list can take the copy, or as one of them. Undefined: home doesn't matter here. */
+  /**
+   * The guest's home node: a fallback if no listed node can take the copy, unless it is listed itself. Undefined: home
+   * is irrelevant here.
+   */
   readonly home?: HomeTarget | undefined;
   /** Nodes that have failed to read the backup, by `cluster/node`. */
   readonly unreadable?: ReadonlyMap<string, Blocker>;
-  /** Allows only this node: a person's choice, or an earlier one. */
+  /** Allows only this node: an operator's choice, or an earlier decision. */
   readonly only?: Target | undefined;
 }
 
@@ -65,20 +68,21 @@ export interface Placement {
   }[];
   /** The losses of a copy on the first target. */
   readonly losses: readonly RestoreIssue[];
-  /** Room that is less than the copy may take, or that could not be compared, since it isn't known. */
+  /** Resources that are below what the copy may use, or that are unknown and could not be compared. */
   readonly unsure: readonly string[];
 }
 
 interface Candidate {
   readonly target: Target;
   readonly issues: readonly RestoreIssue[];
-  /** Bytes of memory that nobody uses or has reserved; null: not known. */
+  /** Bytes of memory that are neither used nor reserved; null: unknown. */
   readonly free: number | null;
 }
 
 /**
- * The nodes that can take the copy, with a reason for every one that can't. Those with room for all that the copy may take come
- * first, in the inventory's order, or with `placement: spread` by free memory (ties in that order, unknown ones last).
+ * The nodes that can take the copy, and a reason for each that cannot. Nodes with capacity for the copy's full limits
+ * come first, in inventory order or, with `placement: spread`, by free memory (ties in inventory order, unknown values
+ * last).
  */
 export function choosePlacement(input: PlacementInput): Placement {
   const rejected: Placement['rejected'][number][] = [];
@@ -142,7 +146,7 @@ function memoryFree(target: Target, { observation, reserved }: PlacementInput): 
     : memTotal - memUsed - (reserved.get(memoryKey(target)) ?? 0);
 }
 
-/** Facts that could not be compared. Proxmox VE decides in the end, but a person should know until then. */
+/** Facts that could not be compared. Proxmox VE has the final say, but the operator should know in advance. */
 function unverifiedFacts({ target, free, issues }: Candidate, input: PlacementInput): string[] {
   const { memory, observation } = input;
   const storages = (observation.clusters[target.cluster]?.storages ?? []).filter(
@@ -207,7 +211,7 @@ function blocker(what: string, cause?: Blocker['cause']): Blocker {
   return { what, fix: null, ...(cause === undefined ? {} : { cause }) };
 }
 
-/** Why a node can't be used at all: it doesn't exist, or can't be asked. */
+/** Why a node cannot be used at all, for example because it does not exist or is unreachable. */
 function nodeBlocker(
   target: Target,
   { guest, current, observation, state = { maintenance: {} } }: PlacementInput,
@@ -225,7 +229,7 @@ function nodeBlocker(
   if (target.cluster === current.cluster && target.node === current.node)
     return blocker('it is there already', 'current-node');
   const view = observation.clusters[target.cluster];
-  // The last of two nodes gets quorum before the copy is made.
+  // The surviving node of two regains quorum before the copy is created.
   const quorate = view?.quorate === true || view?.leftAlone?.other === current.node;
   if (view === undefined || view.via === null || !quorate)
     return blocker(`no node with quorum answers in cluster ${target.cluster}`);
@@ -237,7 +241,7 @@ function nodeBlocker(
   return resting === null ? null : { what: resting.why, fix: resting.flip };
 }
 
-/** Why other containers of its groups keep the node from it; null: they don't. */
+/** Why the guest's `keepApart` groups exclude the node; null: they don't. */
 function antiAffinityBlocker(target: Target, { apart }: PlacementInput): Blocker | null {
   const why = antiAffinityConflict(apart, target);
   return why === null
@@ -271,8 +275,7 @@ function backupOrVmidBlocker(
       fix: `\`proxwarden cleanup ${guest.name}\` deletes older copies; or name vmids that are free in cluster ${cluster} under failover.vmids`,
     };
   const there = view.guests.find((g) => g.vmid === vmid);
-  // With `same-vmid` the guest that has the vmid makes room, and so does a retired copy on that very node when the container
-  // comes home.
+  // With `same-vmid` the current copy frees the vmid, and in a failback so does a retired copy on the target node.
   const freesVmid =
     there !== undefined &&
     (isSameLocation({ ...there, cluster }, current) ||

@@ -1,6 +1,6 @@
 /**
- * Counts room on nodes and storages that is reserved for copies, beyond the visible use: for decisions of this run, for
- * operations under way, and for copies that have run for so short a time that they don't use all of it yet. Pure.
+ * Counts capacity on nodes and storages that is reserved for copies, beyond the visible use: for this run's decisions,
+ * for operations in progress, and for recently started copies that have not reached their normal use. Pure.
  */
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
@@ -34,7 +34,7 @@ export function usedMemoryKey(target: Target): string {
   return `${memoryKey(target)} used`;
 }
 
-/** Reserves the room that a copy will take on its target, for the decisions after it. */
+/** Reserves the capacity that a copy will use on its target, so that later decisions account for it. */
 export function reserve(
   reserved: Reservations,
   view: ClusterView | undefined,
@@ -51,7 +51,7 @@ export function reserve(
   }
 }
 
-/** The room that is reserved before this run decides anything. */
+/** The capacity that is reserved before this run decides anything. */
 export function existingReservations(
   observation: Observation,
   pendingCopies: readonly PendingCopy[],
@@ -102,7 +102,7 @@ function usedBy(guest: GuestView | undefined): number {
   return guest?.status === 'running' ? (guest.memUsed ?? 0) : 0;
 }
 
-/** Whether we made the copy within the last hour. (After a jump of the clock it may seem to be from the future.) */
+/** Whether we created the copy within the last hour. (After a clock jump it may appear to be from the future.) */
 function isRecentCopy(view: ClusterView, { node, vmid, status }: GuestView): boolean {
   const line = view.lineages.find((l) => l.node === node && l.vmid === vmid)?.line;
   return (

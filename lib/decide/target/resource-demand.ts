@@ -9,7 +9,10 @@ import { storageForDisk } from './mounts.ts';
 import type { PlacementInput } from './placement.ts';
 import { diskNeedKey } from './reservations.ts';
 
-/** The room that a copy will take on its target: memory up to its limit, and disks up to their size, not the archive's. */
+/**
+ * The capacity that a copy will use on its target: memory up to its limit, and disks up to their size, not the
+ * archive's.
+ */
 export function resourceDemandOf(input: PlacementInput, { cluster, node }: Target): ResourceDemand {
   const { guest, current, memory, config, observation, reserved } = input;
   const { failover } = guestForTarget(guest, { cluster, node });

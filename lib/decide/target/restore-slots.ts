@@ -1,4 +1,4 @@
-/** Counts what operations under way, here or in other processes, use of nodes and storages. Pure. */
+/** Counts how operations in progress, in this or other processes, use nodes and storages. Pure. */
 import type { Limits, Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -12,7 +12,7 @@ type JournalPart = Pick<Operation, 'id' | 'container' | 'kind' | 'status' | 'act
   >;
 };
 
-/** The copy that an operation makes; null: it makes none, or has ended. */
+/** The copy that an operation is creating; null: it creates none, or has ended. */
 export function pendingCopyOf({
   id,
   container,
@@ -30,7 +30,7 @@ export function pendingCopyOf({
     operation: id,
     container,
     target,
-    // For a second attempt this is its own vmid, whatever the first one had.
+    // A second attempt reports its own vmid, not that of the first.
     vmid: data.vmid ?? data.live?.vmid ?? action?.vmid ?? null,
     restoring: !data.restored && data.undoing === null && !startsStandby,
     turn: data.turn,
@@ -39,7 +39,7 @@ export function pendingCopyOf({
   };
 }
 
-/** A decided failover that has not begun, for the decisions after it. */
+/** A failover that is decided but not started, so that later decisions account for it. */
 export function plannedCopyOf({ container, from, target, vmid, takes }: FailoverAction): PendingCopy {
   return {
     operation: 'decided',
@@ -54,8 +54,8 @@ export function plannedCopyOf({ container, from, target, vmid, takes }: Failover
 }
 
 /**
- * Whether a failover can do all steps before its restore while it waits for its turn, so that nothing is missing meanwhile. A
- * living source would be missing, and so would a config that is moved away.
+ * Whether a failover can run all steps before its restore while it is queued, without taking anything away in the
+ * meantime. That excludes stopping an online source, and moving a config aside.
  */
 export function preparesAhead({
   sourceAlive,
@@ -67,8 +67,8 @@ export function preparesAhead({
 type RestoreLimits = Pick<Limits, 'restoresPerNode' | 'restoresPerStorage'>;
 
 /**
- * Why a failover to `target`, from a backup on `backups` (`cluster/storage`), may not restore yet; null: its turn has come.
- * `others`: all that are under way; of the waiting ones only those before it, in the order in which they began.
+ * Why a failover to `target`, from a backup on `backups` (`cluster/storage`), may not restore yet; null: it may.
+ * `others`: all operations in progress; of the queued ones only those ahead of it, in the order in which they started.
  */
 export function whyRestoreWaits(
   limits: RestoreLimits,
@@ -89,8 +89,8 @@ export function whyRestoreWaits(
 }
 
 /**
- * Why a failover that prepares ahead may not begin yet; null: it may. For each place, one failover restores and one is ready to
- * follow, so that no place stays empty while the next one is prepared.
+ * Why a failover that prepares ahead may not start yet; null: it may. Per slot, one failover restores and one is ready
+ * to follow, so that no slot is idle while the next is prepared.
  */
 export function whyPreparationWaits(
   limits: RestoreLimits,

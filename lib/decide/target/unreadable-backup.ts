@@ -1,4 +1,6 @@
-/** Keeps a failover from nodes that have failed to read its backup, so that another node tries, or an operator decides. Pure. */
+/**
+ * Excludes nodes that have failed to read a failover's backup, so that another node tries or an operator decides. Pure.
+ */
 import type { Copy } from '../../model/decision.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';

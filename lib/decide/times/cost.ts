@@ -1,11 +1,11 @@
-/** Calculates what a failover has cost: time without the service, and data. Pure. */
+/** Calculates the cost of a failover: downtime and data loss. Pure. */
 import type { Operation } from '../../model/operation.ts';
 import { stepsAt } from '../../model/phase.ts';
 
 export interface FailoverCost {
-  /** From the first failure, or the stop of a planned move, to the copy's answer. null: there was none. */
+  /** From the first failure, or the stop in a planned move, until the copy passed its checks. Null: no outage. */
   readonly outageMs: number | null;
-  /** How old the backup was when the service failed, which is the lost work. null: none, or not known. */
+  /** The backup's age when the service failed, which is the data loss. Null: none, or unknown. */
   readonly lostMs: number | null;
 }
 

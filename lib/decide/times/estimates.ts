@@ -1,17 +1,17 @@
-/** Estimates how long something will take, from journals of earlier operations of its kind: failovers, and tests of them. Pure. */
+/** Estimates durations from the journals of earlier operations of the same kind: failovers and their tests. Pure. */
 import { isTask, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { verifiedOnlyRunning } from '../../model/step-note.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { formatDuration } from '../../util/units.ts';
 
-/** Bytes of archive per millisecond, measured on a genuine cluster (PROXMOX.md, “Speed”): zstd, a directory storage. */
+/** Archive bytes per millisecond, measured on a real cluster (PROXMOX.md, “Speed”): zstd, directory storage. */
 const RATES = { restore: 89_000, dump: 105_000 } as const;
-/** The time that a task takes beside its bytes. */
+/** A task's fixed overhead, independent of its size. */
 const OVERHEAD_MS = 1_000;
-/** If a service answered at once, that doesn't show how long a slower one takes. */
+/** A service that responded instantly is no basis for estimating a slower one. */
 const INSTANT_RESPONSE_MS = 1_000;
-/** How many of the newest operations of a kind are averaged: they say more than older ones, and a single one is no average. */
+/** How many of the newest operations of a kind are averaged: they are the most relevant, but one alone is too noisy. */
 const SAMPLES = 3;
 /** Below this size, a task's time is mostly overhead. It predicts only archives up to `MAX_SCALE` times as large. */
 const MIN_RATE_BYTES = 100_000_000;
@@ -30,30 +30,31 @@ export interface ArchiveTask {
   readonly bytes: number | null;
 }
 
-/** The time until a container is back, from the beginning of its failover. */
+/** The time from the start of a failover until the guest has recovered. */
 export interface RecoveryEstimate {
-  /** Includes the backup of a living source. 0: a standby is started. */
+  /** Includes the backup of an online source. 0: a standby is started. */
   readonly restoreMs: number;
-  /** The time until it answers; if nobody has ever seen that of any container, until it runs. */
+  /** The time until the guest passes its checks or, if that has never been observed for any guest, until it runs. */
   readonly answerMs: number;
   readonly answers: boolean;
 }
 
 export interface DurationEstimator {
   /**
-   * Milliseconds that a vzdump or a restore will take: its bytes at the rate of this container's last ones, else of those on
-   * the same storage and node, else of the storage, else of any, else the measured one. Guests of the same kind come first. A vzdump has the bytes of the
-   * container's last archive; null: there is none.
+   * The expected duration (ms) of a vzdump or a restore: its bytes divided by a rate. The rate comes from this guest's
+   * last tasks, else from those on the same storage and node, else on the same storage, else from any task, else from
+   * `RATES`. Guests of the same kind are preferred. A vzdump is assumed to be as large as the guest's last archive;
+   * null: there is none.
    */
   task(work: ArchiveTask): number | null;
   /**
-   * Milliseconds from a start to passing checks: the container's last time, else that of any guest of its kind, since a virtual machine has
-   * to boot; null: never seen.
+   * Milliseconds from a start to passing checks: the guest's last time, else that of any guest of its kind, since a VM
+   * has to boot; null: never observed.
    */
   verify(guest: string, type?: GuestKind): number | null;
   /**
-   * Null: no restore here was large enough to predict this one. `bytes`: those of the backup; null: as many as in the container's last one.
-   * `onlyRuns`: nobody waits for an answer of it, so those of others say nothing.
+   * Null: no restore here was large enough to predict this one. `bytes`: the backup's size; null: that of the guest's
+   * last backup. `onlyRuns`: only the guest's status is checked, so other guests' response times don't apply.
    */
   wayBack(action: FailoverAction, bytes: number | null, onlyRuns?: boolean): RecoveryEstimate | null;
 }
@@ -142,7 +143,7 @@ function predicts(sample: Sample, bytes: number): boolean {
   return sample.bytes >= MIN_RATE_BYTES || bytes <= sample.bytes * MAX_SCALE;
 }
 
-/** The container's last time, else that of any guest of its kind. */
+/** The guest's last time, else that of any guest of its kind. */
 function lastDuration(all: readonly Timing[], guest: string, type: GuestKind = 'lxc'): number | null {
   const own = all.findLast((timing) => timing.container === guest);
   return (own ?? all.findLast((timing) => timing.type === type))?.ms ?? null;
@@ -166,14 +167,14 @@ function samplesOf(operations: readonly Operation[], verb: ArchiveTask['verb']):
   );
 }
 
-/** The times from a start to passing checks, in failovers and in tests that asked the checks. */
+/** The times from a start to passing checks, in failovers and in tests that ran the checks. */
 function responseTimings(op: Operation): Timing[] {
   const { container, steps, data } = op;
   const type = kindOf(op);
   const tested = data.drill?.answerMs ?? null;
   return [
     ...steps
-      // Where only that it runs is checked, nobody has waited for an answer.
+      // A step that only checked the guest's status did not wait for a response.
       .filter((s) => isDone(s) && s.name.startsWith('verify') && !verifiedOnlyRunning(s))
       .map((s) => ({ container, type, ms: stepDurationMs(s) })),
     ...(tested === null ? [] : [{ container, type, ms: tested }]),
@@ -214,7 +215,7 @@ export function startedText({ reason, data: { expected } }: Operation): string {
   return expected === undefined ? reason : `${reason}; ${recoveryEstimateText(expected.ms, expected)}`;
 }
 
-/** The rest of that time, after the name of a step; empty: nobody knows, or it takes longer than expected. */
+/** The remaining time, to follow a step's name; empty: unknown, or the operation is overdue. */
 export function remainingText({ createdAt, data: { expected } }: Operation, now: number): string {
   const leftMs = expected === undefined ? 0 : createdAt + expected.ms - now;
   return expected === undefined || leftMs <= 0 ? '' : `, ${recoveryEstimateText(leftMs, expected)}`;
