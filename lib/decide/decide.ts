@@ -79,9 +79,9 @@ export function assess(inventory: Inventory, observation: Observation, state: St
 }
 
 /**
- * An `assess` for the stages of one run, which returns its last result while all three arguments are the same objects. The
- * store's states are frozen, so a changed state is another object. `observe` changes its observation in place, and must not use
- * this.
+ * An `assess` for the stages of one run, which returns its last result while all three arguments are the same objects.
+ * The store's states are frozen, so a changed state is another object. `observe` changes its observation in place, and
+ * must not use this.
  */
 export function sharedAssess(): typeof assess {
   let last: { readonly inputs: Parameters<typeof assess>; readonly result: Assessment[] } | undefined;

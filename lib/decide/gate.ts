@@ -15,7 +15,9 @@ export function waitGate(gate: GateName, evidence: string, flip: string): Gate {
   return { ...fail(gate, evidence, flip), waits: true };
 }
 
-/** The failed gate to report: one that needs an operator, before one that passes with time. Undefined: all gates pass. */
+/**
+ * The failed gate to report: one that needs an operator, before one that passes with time. Undefined: all gates pass.
+ */
 export function blockingGate(gates: readonly Gate[]): Gate | undefined {
   const failed = gates.filter(({ ok }) => !ok);
   const blocking = failed.filter(({ waits }) => waits !== true);

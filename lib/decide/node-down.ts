@@ -11,7 +11,10 @@ import { decideBatch } from './batch-request.ts';
 import { ruleOf } from '../model/gate-rules.ts';
 
 export interface NodeDown extends Target {
-  /** For each waiting guest, the decision on an operator's request, after a confirmation where one is needed and accepted. */
+  /**
+   * For each waiting guest, the decision on an operator's request, after a confirmation where one is needed and
+   * accepted.
+   */
   readonly requested: readonly Decision[];
 }
 

@@ -21,14 +21,19 @@ export interface BackupRules {
   /** MAC addresses that identify the guest's backups; empty: unknown. */
   readonly macs: readonly string[];
   readonly now: number;
-  /** Until when the current copy may have written: everything that it wrote after the backup would be lost. Default: `now`. */
+  /**
+   * Until when the current copy may have written: everything that it wrote after the backup would be lost. Default:
+   * `now`.
+   */
   readonly wroteUntil?: number;
   /**
    * The backup that an operator named: its identity may be unknown (but not wrong), and this much data loss is
    * accepted.
    */
   readonly named?: { readonly volid: string; readonly acceptAgeMs: number } | undefined;
-  /** Backups of earlier copies don't count. Callers set this before they delete something because a backup of it exists. */
+  /**
+   * Backups of earlier copies don't count. Callers set this before they delete something because a backup of it exists.
+   */
   readonly ownOnly?: true;
 }
 

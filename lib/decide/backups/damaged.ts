@@ -15,7 +15,10 @@ export interface ArchiveReadError {
   readonly gone: boolean;
 }
 
-/** Messages of the Proxmox Backup Server's client about bad chunks (recordings/pbs). A verification renames corrupt ones. */
+/**
+ * Messages of the Proxmox Backup Server's client about bad chunks (recordings/pbs). A verification renames corrupt
+ * ones.
+ */
 const CHUNK_ERRORS: readonly (readonly [pattern: RegExp, error: ArchiveReadError])[] = [
   [
     /reading file ".*\/\.chunks\/.*" failed: No such file/,

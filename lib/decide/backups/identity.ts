@@ -79,7 +79,9 @@ export function postdatesCopy(
   return at >= Math.floor((was?.since ?? since) / 1000) * 1000;
 }
 
-/** Whether backups of that epoch are of the current copy, either as it is now or as it was before it took over again. */
+/**
+ * Whether backups of that epoch are of the current copy, either as it is now or as it was before it took over again.
+ */
 export function isEpochOfCopy({ epoch, was }: Pick<Copy, 'epoch' | 'was'>, of: number): boolean {
   return of === epoch || of === was?.epoch;
 }

@@ -99,8 +99,8 @@ function companionJob(
 }
 
 /**
- * Changes a job so that it backs up these guests, too; null: changing its lists can't do that. A list can only be replaced as a
- * whole, so the change repeats all guests that the job names.
+ * Changes a job so that it backs up these guests, too; null: changing its lists can't do that. A list can only be
+ * replaced as a whole, so the change repeats all guests that the job names.
  */
 export function extendJob(
   { id, vmids, excluded = [] }: BackupJob,

@@ -29,8 +29,8 @@ export function newerReplicaText(
 }
 
 /**
- * Reports a current copy without a replication job, if an earlier copy has one: a job follows only its vmid. `isOnZfs`: the
- * copy's disks can be replicated.
+ * Reports a current copy without a replication job, if an earlier copy has one: a job follows only its vmid. `isOnZfs`:
+ * the copy's disks can be replicated.
  */
 export function missingReplication(
   { guest, copy }: GuestWithCopy,
@@ -50,8 +50,8 @@ export function missingReplication(
 }
 
 /**
- * The jobs for which Proxmox VE refuses to delete a guest, or null. Deleting it with `purge` would leave the replica behind, and
- * take its vmid out of backup jobs.
+ * The jobs for which Proxmox VE refuses to delete a guest, or null. Deleting it with `purge` would leave the replica
+ * behind, and take its vmid out of backup jobs.
  */
 export function replicationObstacle(jobs: readonly ReplicationJob[], vmid: number): string | null {
   const own = jobs.filter((job) => job.vmid === vmid);

@@ -1,6 +1,6 @@
 /**
- * Finds the settings that tie a guest to its node, such as a USB device. A copy on another node does without them, so they are
- * missing when the guest returns, and only root may set them again. Pure.
+ * Finds the settings that tie a guest to its node, such as a USB device. A copy on another node does without them, so
+ * they are missing when the guest returns, and only root may set them again. Pure.
  */
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
@@ -16,7 +16,10 @@ interface Setting {
   readonly value: string;
 }
 
-/** Adds to a planned move which settings of the last copy on its target the new copy will lack, with the commands that set them. */
+/**
+ * Adds to a planned move which settings of the last copy on its target the new copy will lack, with the commands that
+ * set them.
+ */
 export function withDroppedSettings(
   decision: Decision,
   guest: ProtectedGuest,

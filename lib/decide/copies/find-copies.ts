@@ -202,7 +202,9 @@ export function isAttempt(copy: Copy, record: Attempts | undefined): boolean {
   return attemptOf(copy, record) !== undefined;
 }
 
-/** Whether a copy's start was never requested. It has no autostart either, so it does not keep the current copy stopped. */
+/**
+ * Whether a copy's start was never requested. It has no autostart either, so it does not keep the current copy stopped.
+ */
 export function isUnstarted(copy: Copy, record: Attempts | undefined): boolean {
   return attemptOf(copy, record)?.unstarted === true;
 }

@@ -25,7 +25,10 @@ export function destroyPartialCopyCommand(guest: GuestRef): string {
   return guestCommand(guest, 'destroy', '--destroy-unreferenced-disks 1');
 }
 
-/** How an operator deletes such a copy. `isOwnVmid`: other disks with that vmid may contain data that exists nowhere else. */
+/**
+ * How an operator deletes such a copy. `isOwnVmid`: other disks with that vmid may contain data that exists nowhere
+ * else.
+ */
 export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): string {
   const unlock = detail.lock === null ? '' : `\`${guestCommand(detail, 'unlock')}\`, `;
   const destroy = isOwnVmid

@@ -27,7 +27,8 @@ export function homeOf(
       return before === null ? [] : [{ ...before, cluster: before.cluster ?? cluster }];
     }),
   ].filter((i) => i.cluster === guest.cluster);
-  // With `same-vmid` every copy has the original's vmid. Otherwise the guest that has it is at home, also after a migration.
+  // With `same-vmid` every copy has the original's vmid. Otherwise the guest that has it is at home, also after a
+  // migration.
   const there =
     (guest.failover.identity === 'same-vmid' ? undefined : known.find((i) => i.vmid === guest.vmid)) ??
     known.find((i) => i.epoch === 0);

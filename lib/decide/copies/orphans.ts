@@ -1,4 +1,7 @@
-/** Copies that run without a config: no list shows them, and no ordinary call can stop them (PROXMOX.md, “Copies that no list shows”). Pure. */
+/**
+ * Copies that run without a config: no list shows them, and no ordinary call can stop them (PROXMOX.md, “Copies that no
+ * list shows”). Pure.
+ */
 import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
 import type { Copies } from './find-copies.ts';

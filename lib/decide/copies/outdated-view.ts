@@ -17,8 +17,8 @@ import { listed } from '../../util/text.ts';
 import { fail } from '../gate.ts';
 
 /**
- * The nodes that have missed the failover to a guest's current copy. Before a poll has recorded them, they are the nodes that
- * have not responded since before that failover.
+ * The nodes that have missed the failover to a guest's current copy. Before a poll has recorded them, they are the
+ * nodes that have not responded since before that failover.
  */
 export function nodesThatMissedFailover(
   { current, missedBy: recorded }: Pick<GuestState, 'current' | 'missedBy'>,
@@ -80,7 +80,9 @@ function hasConfig(view: ClusterView, copy: Copy, original: number): boolean {
   return guest.node === copy.node && !isStandby && lineagesAt(view, copy.vmid).length === 0;
 }
 
-/** Whether this is a recorded copy of which an outdated view has no config at all, so that nothing there can start it. */
+/**
+ * Whether this is a recorded copy of which an outdated view has no config at all, so that nothing there can start it.
+ */
 export function hasNoConfig(view: ClusterView, copy: Pick<Copy, 'node' | 'vmid'>): boolean {
   return (
     outdatedAt(view, copy) !== undefined && guestsAt(view, copy.vmid).every(({ node }) => node !== copy.node)
@@ -109,7 +111,10 @@ export function onlineNodesText({ nodes }: ClusterView): string {
   return listed(nodes.filter(({ online }) => online).map(({ name }) => name));
 }
 
-/** The gate against any change to a guest whose current copy, or whose whole cluster, is seen through an outdated database. */
+/**
+ * The gate against any change to a guest whose current copy, or whose whole cluster, is seen through an outdated
+ * database.
+ */
 export function outdatedGate(observation: Observation, current: Copy | null): Gate | null {
   const view = observation.clusters[current?.cluster ?? ''];
   const entry = outdatedCopy(observation, current) ?? missedFailoversIn(view)[0];

@@ -123,7 +123,9 @@ function storedGuests(inventory: Pick<Inventory, 'guests'>, state: TrackingState
   });
 }
 
-/** Lineage lines of copies that have been live, if they are where they were written. Those of rehearsals are left out. */
+/**
+ * Lineage lines of copies that have been live, if they are where they were written. Those of rehearsals are left out.
+ */
 function lineagesByGuest(observation: Observation): Map<string, Lineage[]> {
   const found = new Map<string, Lineage[]>();
   for (const view of Object.values(observation.clusters))

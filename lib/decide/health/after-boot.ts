@@ -1,4 +1,6 @@
-/** The start that PVE's autostart would make, where the inventory leaves it to ProxWarden (autostart: proxwarden). Pure. */
+/**
+ * The start that PVE's autostart would make, where the inventory leaves it to ProxWarden (autostart: proxwarden). Pure.
+ */
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';

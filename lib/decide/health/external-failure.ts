@@ -10,9 +10,9 @@ type InventoryPart = Pick<Inventory, 'clusters' | 'guests'>;
 
 /**
  * The failing check, if the guest itself responds and every failing check depends on something else. While its own page
- * responds, that is a program, another machine, or another page of the same server (which may need a database). A DNS query
- * for an internet name depends on the upstream servers. Null: the failure is the guest's own, as when another of its
- * services is down.
+ * responds, that is a program, another machine, or another page of the same server (which may need a database). A DNS
+ * query for an internet name depends on the upstream servers. Null: the failure is the guest's own, as when another of
+ * its services is down.
  */
 export function externalFailure(
   { name, checks }: Pick<ProtectedGuest, 'name' | 'checks'>,

@@ -1,6 +1,6 @@
 /**
- * Recognises failures that would follow a guest to any node. Such a guest is restarted once at most and not moved, and an
- * operator is alerted. Pure.
+ * Recognises failures that would follow a guest to any node. Such a guest is restarted once at most and not moved, and
+ * an operator is alerted. Pure.
  */
 import { isIP } from 'node:net';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -34,8 +34,9 @@ export function whyMoveIsFutile(
 }
 
 /**
- * The checks go to addresses that the guest doesn't have, and it has another one in the same subnet. A copy keeps the MAC
- * address, and so gets the same lease. An address in another subnet proves nothing, since it may be forwarded to the guest.
+ * The checks go to addresses that the guest doesn't have, and it has another one in the same subnet. A copy keeps the
+ * MAC address, and so gets the same lease. An address in another subnet proves nothing, since it may be forwarded to
+ * the guest.
  */
 export function changedAddress(
   guest: Checked,

@@ -1,6 +1,6 @@
 /**
- * Advises in which order to power on a cluster that has no quorum. A node that missed a failover must boot last: if it is
- * waiting when the others return, it gets quorum before their configs (model/cluster/boot-hold.ts). Pure.
+ * Advises in which order to power on a cluster that has no quorum. A node that missed a failover must boot last: if it
+ * is waiting when the others return, it gets quorum before their configs (model/cluster/boot-hold.ts). Pure.
  */
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
@@ -14,7 +14,10 @@ export interface BootOrder {
   readonly waiting: readonly string[];
 }
 
-/** Null: the order does not matter, since there is quorum, no node missed a failover, or only nodes with current configs are up. */
+/**
+ * Null: the order does not matter, since there is quorum, no node missed a failover, or only nodes with current configs
+ * are up.
+ */
 export function bootOrder(
   state: Pick<State, 'clusters' | 'containers' | 'lastSeenOnline' | 'silent'>,
   view: ClusterView,

@@ -16,7 +16,9 @@ import type { GuestCase } from '../decision-input.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { powerOffAdvice } from './power-off-advice.ts';
 
-/** A node may be configured to wait this long before it starts its containers (`startall-onboot-delay`). No task shows that. */
+/**
+ * A node may be configured to wait this long before it starts its guests (`startall-onboot-delay`). No task shows that.
+ */
 const ONBOOT_DELAY_MAX_MS = 300_000;
 
 type BootInput = Pick<

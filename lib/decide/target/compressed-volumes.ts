@@ -1,6 +1,6 @@
 /**
- * Finds containers whose data may not fit into their own disks elsewhere. A ZFS subvolume's size counts compressed bytes, and a
- * restore creates disks of the same size. Pure.
+ * Finds containers whose data may not fit into their own disks elsewhere. A ZFS subvolume's size counts compressed
+ * bytes, and a restore creates disks of the same size. Pure.
  */
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
 import { guestCommand } from '../../model/cluster/guest-kind.ts';
@@ -19,8 +19,8 @@ const USABLE_SHARE = 0.85;
 type Guest = Pick<ProtectedGuest, 'vmid' | 'failover'>;
 
 /**
- * The ZFS subvolumes that one node would restore without compression, and the size of all backed-up volumes together. Null: there
- * are none, or a volume without a size may hold any share of the backup.
+ * The ZFS subvolumes that one node would restore without compression, and the size of all backed-up volumes together.
+ * Null: there are none, or a volume without a size may hold any share of the backup.
  */
 export function decompressedVolumes(
   { failover }: Guest,

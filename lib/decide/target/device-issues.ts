@@ -110,7 +110,10 @@ export function snippetIssues(
   });
 }
 
-/** A start fails without its hookscript. The target's list proves that it is missing only if the token sees it on another node. */
+/**
+ * A start fails without its hookscript. The target's list proves that it is missing only if the token sees it on
+ * another node.
+ */
 export function hookscriptIssues(
   { hookscript }: ArchivedConfig,
   { node, snippets, peers = [] }: RestoreTarget,

@@ -1,4 +1,6 @@
-/** How much space a copy's disks are known to need. A disk's nominal size counts only where a storage reserves it. Pure. */
+/**
+ * How much space a copy's disks are known to need. A disk's nominal size counts only where a storage reserves it. Pure.
+ */
 import { volumeBytes, type ArchivedConfig, type Mount } from '../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { BackupView, StorageView } from '../../model/cluster/storage.ts';
@@ -9,7 +11,9 @@ const GIB = 1024 ** 3;
 
 /** What is known about the data that will be restored. */
 export interface RestoreContent {
-  /** Bytes in use on a container's root disk when it last ran; null: unknown. Proxmox VE reports no other disk's use. */
+  /**
+   * Bytes in use on a container's root disk when it last ran; null: unknown. Proxmox VE reports no other disk's use.
+   */
   readonly rootUsed: number | null;
   /** Null: the backup is yet to be created. */
   readonly backup: Pick<BackupView, 'volid' | 'size' | 'unpackedBytes'> | null;
@@ -58,7 +62,8 @@ export function requiredDiskBytes(
   if (backup === null || !saved.every(isHere)) return used ?? passedBytes;
   const unpacked = saved.some(isOnZfs) && !isCompressing(storage) ? (backup.unpackedBytes ?? 0) : 0;
   if (!isPbsSnapshot(backup.volid)) return Math.max(backup.size, used ?? 0, unpacked);
-  // A backup server lists a VM's nominal size, and a container's uncompressed data, including the holes of sparse files.
+  // A backup server lists a VM's nominal size, and a container's uncompressed data, including the holes of sparse
+  // files.
   if (isVm) return passedBytes;
   const isMeasured = used !== null && saved.length === 1 && !saved.some(isOnZfs);
   const mayShrink = isCompressing(storage) || backup.size > maxContentBytes(saved);

@@ -228,7 +228,10 @@ function hostPathText(path: string): string {
   return path.startsWith('/') ? 'the copy gets what is there on its own node' : 'its own node mounts it anew';
 }
 
-/** Issues of disks that are passed through as devices (`dev0`): every restore keeps them, and on another node they name another disk. */
+/**
+ * Issues of disks that are passed through as devices (`dev0`): every restore keeps them, and on another node they name
+ * another disk.
+ */
 function diskIssues(guest: RestoredGuest, { devices }: ArchivedConfig): RestoreIssue[] {
   return devices
     .filter(({ path }) => isDiskDevice(path))

@@ -11,8 +11,8 @@ import { blockingIssue, type RestoreIssue, type RestoreTarget } from './issue.ts
 type Vm = ArchivedConfig['vm'];
 
 /**
- * `pc-q35-9.2+pve1` as nodes list it; null: the type has no version. `+pve0` is the type itself, and `.pxe` stands for another
- * firmware.
+ * `pc-q35-9.2+pve1` as nodes list it; null: the type has no version. `+pve0` is the type itself, and `.pxe` stands for
+ * another firmware.
  */
 export function versionedMachineType(vm: Vm): string | null {
   const [machine = null] = /^pc-(?:i440fx|q35)-\d[\d.]*\d(?:\+pve[1-9]\d*)?/.exec(vm?.machine ?? '') ?? [];
@@ -36,8 +36,9 @@ const X86_64_V3_FLAGS = [
 const AVX512_FLAGS = ['avx512f', 'avx512bw', 'avx512cd', 'avx512dq', 'avx512vl'];
 
 /**
- * Flags, as Linux names them, without which QEMU refuses a model (Proxmox's and QEMU's source, unmeasured). Only those that
- * distinguish the generations are listed, so a node that has them may still lack another one. The first matching name counts.
+ * Flags, as Linux names them, without which QEMU refuses a model (Proxmox's and QEMU's source, unmeasured). Only those
+ * that distinguish the generations are listed, so a node that has them may still lack another one. The first matching
+ * name counts.
  */
 const CPU_MODEL_FLAGS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^x86-64-v2$/, X86_64_V2_FLAGS],
@@ -102,8 +103,9 @@ export function hardwareIssues(vm: Vm, { node, machines, flags, cpus }: RestoreT
 }
 
 /**
- * Unlike a container's limit, a VM's memory is allocated at its start. Linux refuses more than RAM and swap together, even with
- * ballooning. Memory that ballooning cannot reclaim must fit into RAM, and with a PCI device all of it must be free.
+ * Unlike a container's limit, a VM's memory is allocated at its start. Linux refuses more than RAM and swap together,
+ * even with ballooning. Memory that ballooning cannot reclaim must fit into RAM, and with a PCI device all of it must
+ * be free.
  */
 export function vmMemoryIssues(
   { vm, memory, devices }: ArchivedConfig,

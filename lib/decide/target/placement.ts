@@ -183,8 +183,8 @@ function issuesOnTarget({ cluster, node }: Target, input: PlacementInput): Resto
     memoryUsed: usedMemory(input),
     disk: (storage: StorageView) => requiredBytesOn(cluster, storage, input),
   };
-  // The guest's own issues have been reported. What remains are the privileges that the token lacks in another cluster, or
-  // for this node's storages.
+  // The guest's own issues have been reported. What remains are the privileges that the token lacks in another cluster,
+  // or for this node's storages.
   const barred = (entry: ProtectedGuest, rights: RestorePrivileges): RestoreIssue[] =>
     config === null ? [] : guestIssues(entry, config, rights).filter((i) => i.severity === 'blocks');
   const reported =

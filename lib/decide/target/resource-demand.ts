@@ -46,7 +46,10 @@ export function restoreContentOf({ backup, current, observation, diskUsed }: Pla
   return { backup, rootUsed: diskUsedBy(observation.clusters[current.cluster], current) ?? diskUsed ?? null };
 }
 
-/** The space that the copy is known to need on a storage. An old copy that it replaces frees up to the size of its disks. */
+/**
+ * The space that the copy is known to need on a storage. An old copy that it replaces frees up to the size of its
+ * disks.
+ */
 export function requiredBytesOn(cluster: string, storage: StorageView, input: PlacementInput): number {
   const { guest, config, observation, over = null } = input;
   const need = requiredDiskBytes(

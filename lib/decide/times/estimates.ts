@@ -205,7 +205,10 @@ function stepDurationMs(step: StepRecord): number {
   return Math.max((step.endedAt ?? step.startedAt) - step.startedAt, 0);
 }
 
-/** The estimate: `back in about 1 min 30 s`; if only starts have been seen, `up again in about 40 s`. `ms`: the whole time. */
+/**
+ * The estimate: `back in about 1 min 30 s`; if only starts have been seen, `up again in about 40 s`. `ms`: the whole
+ * time.
+ */
 export function recoveryEstimateText(ms: number, { answers }: Pick<RecoveryEstimate, 'answers'>): string {
   return `${answers ? 'back' : 'up again'} in about ${formatRoughDuration(ms)}`;
 }
