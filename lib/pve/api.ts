@@ -35,7 +35,7 @@ export interface TaskListEntry {
   readonly endedAt: number | null;
   /** null while running. */
   readonly exitstatus: string | null;
-  /** The very token (or user) that reads the list asked for the task. */
+  /** The task was requested by the token (or user) that reads the list. */
   readonly ours: boolean;
 }
 
@@ -61,11 +61,11 @@ export interface RestoreRequest {
   readonly mounts: Readonly<Record<string, string>> | null;
   /** Replaces the stopped container that has the vmid, and destroys it first (PROXMOX.md, “A restore over a container”). Default: no. */
   readonly force?: boolean;
-  /** All network cards, `net0` and so on, to replace the archive's. */
+  /** All NICs, `net0` and so on, to replace the archive's. */
   readonly nets?: Readonly<Record<string, string>>;
-  /** Devices that replace those of a virtual machine: `usb0: spice`, a port for a viewer, in place of a stick. */
+  /** Devices that replace those of a VM, such as `usb0: spice` (a SPICE port) in place of a host USB device. */
   readonly devices?: Readonly<Record<string, string>>;
-  /** The pool of which the copy is a member from the beginning. */
+  /** The pool that the copy is created in. */
   readonly pool?: string;
 }
 
@@ -78,7 +78,7 @@ export interface NewVm extends Required<
 }
 
 /**
- * An HA entry. A disabled one always has a group: without it its container would be moved to a living node (PROXMOX.md, “Keep a
+ * An HA entry. A disabled one always has a group, or its guest would be moved to an online node (PROXMOX.md, “Keep a
  * dead node’s container from starting”).
  */
 type NewHaResource = { readonly comment: string } & (
@@ -87,13 +87,13 @@ type NewHaResource = { readonly comment: string } & (
 );
 
 /**
- * While a container starts, which takes 20 s on a busy node, its node does not say whether it runs; but it shows the config at
- * once (PROXMOX.md, “Power”).
+ * While a container starts, which takes 20 s on a busy node, its node does not report its status, but returns the
+ * config at once (PROXMOX.md, “Power”).
  */
 export interface DetailOptions extends CallOptions {
   /**
-   * How long (ms) the node may take to say whether the guest runs; after that `status` is null. Default: as any call. 0: this
-   * is not asked.
+   * How long (ms) to wait for the guest's status; after that `status` is null. Default: the usual timeout. 0: the
+   * status is not read.
    */
   readonly statusMs?: number;
 }
@@ -102,9 +102,9 @@ export interface DetailOptions extends CallOptions {
 export interface PveReads {
   readonly cluster: string;
   readonly endpoints: readonly string[];
-  /** Chooses the endpoint that reads use first, and writes only. observe sets it to one whose view is quorate. */
+  /** Selects the endpoint that reads try first and that writes use exclusively. observe selects a quorate one. */
   useEndpoint(endpoint: string): void;
-  /** The unreadable rows that this client's lists so far have left out, one sentence each. */
+  /** The unreadable rows that this client has skipped so far, one sentence each. */
   skipped(): string[];
   /** The reads of `doctor`, about the cluster's configuration. */
   readonly inspect: Inspection;
@@ -126,12 +126,12 @@ export interface PveReads {
   resources(
     options?: CallOptions,
   ): Promise<{ nodes: NodeResource[]; guests: GuestView[]; storages: StorageView[] }>;
-  /** True when the node's API answers through the present endpoint. False on 595/596, a refused or timed-out call. */
+  /** True if the node's API responds through the current endpoint. False on 595/596, or a refused or timed-out call. */
   nodeAnswers(node: string, options?: CallOptions): Promise<boolean>;
   /** Has `node` connect to the API at `url`. Needs Sys.AccessNetwork. Rejects only when the signal aborts. */
   reachFrom(node: string, url: string, options?: CallOptions): Promise<WitnessReport>;
   netstat(node: string, options?: CallOptions): Promise<number[]>;
-  /** Facts about a node that may take a copy: its bridges (those that the token may use), and its processor. */
+  /** Facts about a possible target node: its bridges (those that the token may use), and its processor. */
   nodeFacts(
     node: string,
     options?: CallOptions,
@@ -146,11 +146,14 @@ export interface PveReads {
   haGroups(options?: CallOptions): Promise<HaGroup[]>;
   /** The last status that the LRMs wrote about themselves. `masterAt`: when the manager wrote its own state, epoch ms; null: never. */
   haLrms(options?: CallOptions): Promise<{ masterAt: number | null; words: LrmStatus[] }>;
-  /** Nodes that Proxmox VE has in maintenance mode, or that were asked to enter it. */
+  /** Nodes that are in HA maintenance mode, or for which it was requested. */
   haMaintenance(options?: CallOptions): Promise<string[]>;
-  /** Whether HA is disarmed, or being disarmed, with `resource-mode=ignore`: then its entries keep nothing down. 9.1 and later. */
+  /**
+   * Whether HA is disarmed, or being disarmed, with `resource-mode=ignore`. Its entries then keep no guest stopped. 9.1
+   * and later.
+   */
   haIgnoresEntries(options?: CallOptions): Promise<boolean>;
-  /** Only for 9.x: older versions answer 501. */
+  /** Only for 9.x: older versions return 501. */
   haRules(options?: CallOptions): Promise<HaRule[]>;
 
   /** Measured at the call, unlike the cluster's list; null: the storage is not active. */
@@ -178,22 +181,22 @@ export interface PveReads {
     filter: { vmid?: number; since: number; type?: string },
     options?: CallOptions,
   ): Promise<TaskListEntry[]>;
-  /** The newest tasks of every node that start or stop containers, even if the node has died since (recording 09). */
+  /** The newest tasks of every node that start or stop guests, even if the node has failed since (recording 09). */
   powerTasks(options?: CallOptions): Promise<PowerTask[]>;
   /** The newest `stopall`s and `startall`s in a node's own log, which show its shutdowns and boots. */
   nodePowerTasks(node: string, options?: CallOptions): Promise<PowerTask[]>;
-  /** Tasks of a type (null: of any) that run on a node now, for any guest (a job of several names none). */
+  /** Running tasks of a type (null: any type) on a node, for any guest. A job of several guests names none. */
   runningTasks(node: string, type: string | null, options?: CallOptions): Promise<TaskListEntry[]>;
   close(): Promise<void>;
 }
 
 /** All calls. Writes go to the endpoint that `useEndpoint` has chosen, and throw PveError. */
 export interface PveApi extends PveReads {
-  /** Users and their rights. Only root may change them. */
+  /** Users and their privileges. Only root may change them. */
   readonly accounts: Accounts;
   readonly agent: GuestAgent;
   createHaGroup(group: string, nodes: string[], options?: CallOptions): Promise<void>;
-  /** Makes a strict rule: the resources run on these nodes or not at all. 9.x only. */
+  /** Creates a strict rule: the resources run on these nodes or not at all. 9.x only. */
   createHaRule(
     rule: string,
     settings: { nodes: string[]; resources: string[]; comment: string },
@@ -208,10 +211,12 @@ export interface PveApi extends PveReads {
   protectBackup(node: string, volid: string, on: boolean, options?: CallOptions): Promise<void>;
   /** Replaces the notes of a backup. */
   noteBackup(node: string, volid: string, notes: string, options?: CallOptions): Promise<void>;
-  /** Deletes a backup. Returns the UPID of the task, or null when it is over already. A missing backup counts as deleted. */
+  /**
+   * Deletes a backup. Returns the task's UPID, or null if it has already finished. A missing backup counts as deleted.
+   */
   deleteBackup(node: string, volid: string, options?: CallOptions): Promise<string | null>;
 
-  /** Makes a backup. This and the following methods return the UPID. */
+  /** Creates a backup. This and the following methods return the UPID. */
   vzdump(
     node: string,
     request: {
@@ -221,7 +226,7 @@ export interface PveApi extends PveReads {
       notes: string;
       /** Lets PVE prune afterwards by the storage's own retention. Default false. */
       prune?: boolean;
-      /** Ends at once if the node is making another backup, instead of waiting for hours. Default false. */
+      /** Fails at once if another backup is running on the node, instead of waiting for hours. Default false. */
       now?: boolean;
     },
     options?: CallOptions,
@@ -230,9 +235,9 @@ export interface PveApi extends PveReads {
   createVm(node: string, request: NewVm, options?: CallOptions): Promise<string>;
   start(node: string, vmid: number, options?: CallOptions): Promise<string>;
   stop(node: string, vmid: number, options?: CallOptions): Promise<string>;
-  /** Resumes a virtual machine whose guest stands still. */
+  /** Resumes a paused or stalled VM. */
   resume(node: string, vmid: number, options?: CallOptions): Promise<string>;
-  /** `force`: stops a guest that does not go down in that time. */
+  /** `force`: stops a guest that does not shut down in that time. */
   shutdown(
     node: string,
     vmid: number,
@@ -249,7 +254,7 @@ export interface PveApi extends PveReads {
       protection?: boolean;
       tags?: string[];
       description?: string;
-      /** The network cards to write, `net0` and so on. */
+      /** The NICs to write, `net0` and so on. */
       nets?: Readonly<Record<string, string>>;
       /** Drives of a virtual machine, `ide2: none,media=cdrom`. Needs VM.Config.CDROM. */
       drives?: Readonly<Record<string, string>>;
@@ -260,7 +265,9 @@ export interface PveApi extends PveReads {
     options?: CallOptions,
   ): Promise<void>;
 
-  /** Asks a living node to restart or to shut down, guests first; it begins some seconds later. Needs Sys.PowerMgmt on the node. */
+  /**
+   * Reboots or shuts down an online node, guests first, starting some seconds later. Needs Sys.PowerMgmt on the node.
+   */
   powerNode(node: string, command: 'reboot' | 'shutdown', options?: CallOptions): Promise<void>;
   /** Sets how long the node waits at boot before it starts its guests; 0 removes the setting. Needs Sys.Modify on `/`. */
   setOnbootDelay(node: string, seconds: number, options?: CallOptions): Promise<void>;

@@ -6,8 +6,8 @@ import type { NewVm, PveApi, RestoreRequest } from './api.ts';
 import type { Call } from './http/transport.ts';
 
 /**
- * Joins encoded segments to a path. Throws PveError (not sent) for one that would lead elsewhere: in a URL, `..` means the
- * folder above, encoded or not.
+ * Joins encoded segments to a path. Throws PveError (not sent) for a segment that would lead elsewhere: in a URL, `..`
+ * means the parent, encoded or not.
  */
 export function path(...segments: readonly (string | number)[]): string {
   for (const segment of segments)
@@ -33,9 +33,8 @@ const NOTES_MAX = 1024;
 type Request<M extends 'vzdump'> = Parameters<PveApi[M]>[1];
 
 /**
- * The backup call. It doesn't let the retention prune (`remove=0`) unless asked to, since ProxWarden decides which backups may
- * be deleted. (If the storage has a retention and as many backups as it keeps, PVE refuses `remove=0`:
- * lib/act/backup/vzdump.ts.)
+ * The backup call. It disables pruning (`remove=0`) unless `prune` is set, since ProxWarden decides which backups may
+ * be deleted. If the storage has reached its retention limit, PVE refuses `remove=0`: see lib/act/backup/vzdump.ts.
  */
 export function vzdumpCall(node: string, request: Request<'vzdump'> & GuestRef): Call {
   return {
@@ -70,8 +69,8 @@ function notesTemplate(notes: string): string {
 }
 
 /**
- * The restore call. It has no `start`, since a copy is started by a call of its own. `force` is only for a retired copy that
- * holds nothing of its own.
+ * The restore call. It has no `start`, since a copy is started by a separate call. `force` is only for a retired copy
+ * without unique data.
  */
 export function restoreCall(node: string, request: RestoreRequest): Call {
   return {
@@ -97,7 +96,7 @@ export function restoreCall(node: string, request: RestoreRequest): Call {
   };
 }
 
-/** The call that makes a virtual machine. It names only what a token may choose that `init` has made. */
+/** The call that creates a VM. It sets only what a token created by `init` is allowed to set. */
 export function createVmCall(
   node: string,
   { vmid, name, description, pool, nets, storage, diskMiB }: NewVm,
@@ -121,7 +120,7 @@ export function powerCall(
   return {
     method: 'POST',
     path: guestPath(node, guest, 'status', action),
-    // A running shutdown would hold up the stop until its own time is over. Only our own one can be overruled.
+    // A running shutdown would block the stop until its own timeout. Only our own shutdown can be overruled.
     params: { timeout: seconds, 'overrule-shutdown': action === 'stop' ? true : undefined },
     what: `${action} of ${guestLabel(guest)} on ${node}`,
     node,

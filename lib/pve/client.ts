@@ -1,7 +1,4 @@
-/**
- * The client for the Proxmox VE API, as the rest of the program sees it: one object per cluster, which joins the calls of the
- * files beside this one.
- */
+/** The Proxmox VE API client: one object per cluster, which combines the calls in resources/. */
 import type { Tls } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { guestKindOfVolid } from '../model/cluster/volid.ts';
@@ -36,14 +33,14 @@ export interface PveClientOptions {
 }
 
 /**
- * Makes the client; nothing is sent yet.
- * @throws InputError when a token isn't of PVE's form (it is not repeated) or there is no endpoint
+ * Creates the client; nothing is sent yet.
+ * @throws InputError if a token is malformed (the message omits it) or there is no endpoint
  */
 export function createPveClient(options: PveClientOptions): PveApi {
   const { cluster, endpoints, credentials, timeoutMs, runtime } = options;
   const { clock } = runtime;
   const who = identityOf(cluster, credentials);
-  // A token belongs to ProxWarden alone; a user may be a person, too, whose stop has to count as a person's.
+  // A token belongs to ProxWarden alone. A user may be shared with an operator, whose stops must count as manual.
   const alone = credentials.kind === 'token';
   const transport = createTransport({ ...options, who });
   const login = createLogin(credentials, { cluster, transport, timeoutMs, clock });

@@ -3,7 +3,7 @@ import type { PveApi } from './api.ts';
 import { path } from './calls.ts';
 import type { Call } from './http/transport.ts';
 
-/** `restricted`: the inert guard needs it, since otherwise the entry's container is moved to another node. */
+/** The autostart block needs `restricted`, since otherwise HA moves the entry's guest to another node. */
 export function createHaGroupCall(group: string, nodes: readonly string[]): Call {
   return {
     method: 'POST',

@@ -15,8 +15,8 @@ export interface GuestKindCache {
   readonly of: (vmid: number) => GuestKind | undefined;
   readonly set: (vmid: number, type: GuestKind) => void;
   /**
-   * Makes a call for a guest of its kind. If no list has named the guest yet, it is first asked for as a container. Only if its
-   * node has none, which changes nothing, the list is read.
+   * Makes a call with the guest's kind. A guest that no list has named yet is first tried as a container. Only if its
+   * node has no such container, in which case nothing was changed, is the list read.
    */
   readonly withKind: <T>(
     vmid: number,

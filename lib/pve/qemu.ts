@@ -1,6 +1,6 @@
 /**
- * Finds out whether a guest runs in a virtual machine: Proxmox VE calls the machine running as long as there is a QEMU
- * (PROXMOX.md, “Virtual machines”).
+ * Determines whether a VM's guest system is running. Proxmox VE reports a VM as running whenever its QEMU process
+ * exists (PROXMOX.md, “Virtual machines”).
  */
 import type * as z from 'zod';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
@@ -17,11 +17,11 @@ const MAX_JOB_MS = 86_400_000;
 const BACKUP_ENDED = /^(?:INFO: Finished|ERROR:) Backup of VM /;
 
 type Reads = Pick<PveReads, 'runningTasks' | 'taskLog'> & {
-  /** Whether the QEMU still has no guest. */
+  /** Whether QEMU still runs no guest system. */
   readonly isEmpty: () => Promise<boolean>;
 };
 
-/** Why a guest stands still although its QEMU runs; undefined: it runs, as far as anybody can tell. */
+/** Why a guest is stalled although its QEMU runs; undefined: there is no sign of a stall. */
 export function standstillOf({
   status,
   qmpstatus,
@@ -29,11 +29,11 @@ export function standstillOf({
 }: z.infer<typeof GuestStatusReply>): GuestDetail['standstill'] {
   if (status !== 'running' || qmpstatus === undefined) return undefined;
   if (qmpstatus === 'io-error') return 'no-room';
-  // Proxmox VE calls a silent QEMU `running`, and says nothing more about it.
+  // Proxmox VE reports an unresponsive QEMU as `running`, without further details.
   return qmpstatus === 'running' && version === undefined ? 'silent' : undefined;
 }
 
-/** Undefined: its QEMU does not say. */
+/** Undefined: QEMU does not report it. */
 export function diskBytesOf({
   'running-qemu': version,
   diskread,
@@ -45,9 +45,9 @@ export function diskBytesOf({
 }
 
 /**
- * Whether a QEMU that a backup has started has no guest. To save a stopped machine, a backup starts such a QEMU (`prelaunch`);
- * a killed backup leaves it behind for good. There is no guest if the backup's log says that the machine was stopped, or if the
- * backup has ended, so that nobody starts the guest any more. False if this can't be read.
+ * Whether QEMU was started only for a backup and runs no guest system. To back up a stopped VM, vzdump starts such a
+ * process (`prelaunch`), and a killed backup leaves it behind permanently. True if the backup's log shows that the VM
+ * was stopped, or if the backup has ended, so that nothing will start the guest any more. False if this can't be read.
  */
 export async function isBackupOnlyQemu(
   {
@@ -60,7 +60,7 @@ export async function isBackupOnlyQemu(
   { runningTasks, taskLog, isEmpty }: Reads,
   callOptions?: CallOptions,
 ): Promise<boolean> {
-  // Somebody has removed the lock. The QEMU has no guest if no start of the machine has made it.
+  // The lock was removed. QEMU runs no guest system unless a start task of the VM created the process.
   if (lock === null)
     return (
       lastTask === null ||
@@ -83,9 +83,10 @@ export async function isBackupOnlyQemu(
 }
 
 /**
- * Whether a backup in mode `stop` has shut the machine down, and nobody has stopped it since. The backup does it by a task of
- * root's like a person's, and starts the guest again without one. If the backup is killed, or can't start the guest, it stays off.
- * False if this can't be read. `own`: the machine's tasks; `last`: the newest that has started or stopped it.
+ * Whether a backup in mode `stop` has shut the VM down, and nobody has stopped it since. The backup uses a root task
+ * that looks like an operator's, and restarts the guest without a task. If the backup is killed, or can't start the
+ * guest, it stays off. False if this can't be read. `own`: the VM's tasks; `last`: the newest that has started or
+ * stopped it.
  */
 export async function isStoppedForBackup(
   {
@@ -103,7 +104,7 @@ export async function isStoppedForBackup(
     for (const task of await tasks(node, { type: 'vzdump', since: at - MAX_JOB_MS }, callOptions)) {
       const { startedAt, endedAt, upid } = task;
       if (!mayCoverVmid(task, vmid) || at < startedAt || at > (endedAt ?? at)) continue;
-      // A second stop since the job began is a person's: the backup had started the guest again.
+      // A second stop since the job began is an operator's: the backup had started the guest again.
       const before = own
         .filter(
           (taskListEntry) =>
@@ -128,7 +129,7 @@ function mayCoverVmid({ id }: TaskListEntry, vmid: number): boolean {
   return id === '' || id === String(vmid);
 }
 
-/** The machine's own part of a backup's log; empty: there is none. */
+/** The VM's own part of a backup log; empty: there is none. */
 function logSectionOf(log: readonly string[], vmid: number): readonly string[] {
   const startIndex = log.findLastIndex((line) => line.includes(`Starting Backup of VM ${vmid} (qemu)`));
   const end = log.findIndex((line, at) => at > startIndex && line.includes('Starting Backup of VM '));

@@ -4,8 +4,8 @@ import type { PveApi } from './api.ts';
 type Endpoint = Awaited<ReturnType<PveApi['endpointView']>>;
 
 /**
- * The first of these views that arrives and is quorate, without waiting for silent endpoints; undefined: all have arrived, and
- * none is. Rejects as they do.
+ * The first quorate view that arrives, without waiting for unresponsive endpoints; undefined: all have arrived, and
+ * none is quorate. Rejects if a view rejects first.
  */
 export async function firstQuorate(views: readonly Promise<Endpoint>[]): Promise<Endpoint | undefined> {
   return new Promise((resolve, reject) => {

@@ -11,17 +11,17 @@ import { explainPveError } from './http/error-explanations.ts';
 import { waitingFor } from '../util/waits.ts';
 
 /**
- * The end of a task is noticed late by at most this share of its length: a two-second restore doesn't take ten, and a long one
- * isn't asked about all the time.
+ * The end of a task is noticed late by at most this share of its duration, so a two-second restore doesn't take ten,
+ * and a long one isn't polled constantly.
  */
 const POLL_SHARE = 0.03;
 const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 5000;
-/** How often the log is read during the task, which is only for people. */
+/** How often the log is read while the task runs, which is only for display. */
 const LOG_INTERVAL_MS = 1000;
 /**
- * If a node loses its API for a moment (membership changes block it for 8 s, a restart of its daemons takes a little more), it
- * hasn't lost its task. The wait ends only after this long without any answer about the task, and three questions.
+ * A task survives a brief API outage of its node (membership changes block the API for 8 s, a restart of its daemons a
+ * little longer). The wait ends only after this long without a response, and at least three failed polls.
  */
 const MAX_UNRESPONSIVE_MS = 60_000;
 const MIN_FAILED_POLLS = 3;
@@ -30,14 +30,14 @@ const LOG_TAIL = 100;
 
 export interface TaskWait {
   readonly clock: Clock;
-  /** The wait ends after this many milliseconds; the task itself goes on. */
+  /** The wait ends after this many milliseconds; the task itself continues. */
   readonly limitMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** Called while nothing is heard of the task: tells whether its node is known to be down. Then the wait ends. */
+  /** Called while polls of the task fail. If it returns true (the node is known to be down), the wait ends. */
   readonly isDown?: (() => Promise<boolean>) | undefined;
   /** New lines of its log, in order, each once. */
   readonly onLog?: ((lines: readonly string[]) => void) | undefined;
-  /** Called after each question. `line` is the newest of the log; `silent` says why there was no answer. */
+  /** Called after each poll. `line`: the newest log line. `silent`: why there was no response. */
   readonly onProgress?:
     | ((progress: { elapsedMs: number; line: string | null; silent: string | null }) => void)
     | undefined;
@@ -49,9 +49,9 @@ export interface TaskResult {
 }
 
 /**
- * Waits until a task has ended well.
- * @throws PveError `refused` when it ended badly, with the line of its log that says why; `unknown` when its end could
- * not be learnt (the worker died, the node fell silent, the limit was reached) or `signal` aborted
+ * Waits until a task has succeeded.
+ * @throws PveError `refused` if it failed, with the log line that explains why; `unknown` if its result could not be
+ * determined (the worker died, the node stopped responding, the limit was reached) or `signal` aborted
  */
 export function waitForTask(
   api: Pick<PveApi, 'taskStatus' | 'taskLog'>,
@@ -131,7 +131,7 @@ async function followTask(
   }
 }
 
-/** Whether nothing was learnt about the task this time, so that a later question may get an answer. */
+/** Whether this poll learnt nothing about the task, and a later one may succeed. */
 function isTransient(error: unknown): error is PveError {
   return error instanceof PveError && error.outcome !== 'refused';
 }
@@ -156,8 +156,8 @@ function lastOf(log: readonly string[]): string {
 }
 
 /**
- * Explains the decisive line in a person's words. For the most frequent reasons, a program names the cause in the middle of the
- * log, and not in the line that says that the task failed.
+ * Explains the decisive line. For the most frequent failures, the cause is in the middle of the log, not in the line
+ * that reports the failure.
  */
 function explainFailure(name: string, line: string, log: readonly string[], user: string): string {
   const lacking = missingPrivilegeText(line, user);
@@ -172,7 +172,7 @@ function explainFailure(name: string, line: string, log: readonly string[], user
   return explainPveError(rootCauseLine(line, log) ?? short, name);
 }
 
-/** PVE quotes whole pipelines, of which the beginning is enough for a person. */
+/** PVE quotes whole pipelines; the beginning is enough for a message. */
 function shortened(line: string): string {
   return line.replace(/command '(.{40})[^]{40,}?' failed:/, "command '$1…' failed:");
 }
@@ -198,7 +198,10 @@ function taskName(upid: string): string {
   return `${parsed.type}${/^\d+$/.test(parsed.id) ? ` of ${guestLabel({ vmid: Number(parsed.id), type: parsed.type.startsWith('qm') ? 'qemu' : 'lxc' })}` : ''} on ${parsed.node}`;
 }
 
-/** The error when the node refuses to say how the task ended: it has forgotten the task, or the token may not see it. */
+/**
+ * The error when the node refuses to report the task's result: it no longer knows the task, or the token may not see
+ * it.
+ */
 function unreadableStateError(name: string, error: unknown): unknown {
   return error instanceof PveError
     ? unknownEnd(`${name}: its state cannot be read — ${error.message}`, error)

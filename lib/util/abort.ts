@@ -3,8 +3,9 @@
 const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls `listener` when `signal` aborts, or now if it has. Returns a function that removes the listener. An event target goes
- * through all its listeners whenever one is added or removed; this one has a single listener, however many tasks wait.
+ * Calls `listener` when `signal` aborts, or now if it has. Returns a function that removes the listener. An event
+ * target scans all its listeners whenever one is added or removed, so only one is registered per signal, however many
+ * tasks wait.
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {
   if (signal.aborted) {

@@ -1,11 +1,11 @@
-/** Tells which addresses are on the internet, and which belong to this very machine. */
+/** Classifies addresses: public, loopback, or in the same subnet. */
 import { BlockList, isIP } from 'node:net';
 
 const privateRanges = new BlockList();
 for (const [net, prefix] of [
   ['0.0.0.0', 8],
   ['10.0.0.0', 8],
-  // For providers and overlay networks.
+  // Carrier-grade NAT and overlay networks.
   ['100.64.0.0', 10],
   ['127.0.0.0', 8],
   ['169.254.0.0', 16],
@@ -22,7 +22,7 @@ for (const [net, prefix] of [
 ] as const)
   privateRanges.addSubnet(net, prefix, 'ipv6');
 
-/** Whether an address lies beyond one's own router. False for names, since their addresses are not known here. */
+/** Whether an address is on the public internet. False for names, since they are not resolved here. */
 export function isPublic(address: string): boolean {
   const version = isIP(address);
   return version !== 0 && !privateRanges.check(address, version === 4 ? 'ipv4' : 'ipv6');
@@ -35,7 +35,7 @@ loopbackRanges.addAddress('::1', 'ipv6');
 loopbackRanges.addAddress('0.0.0.0', 'ipv4');
 loopbackRanges.addAddress('::', 'ipv6');
 
-/** Whether a host is this machine by its loopback interface: 127.0.0.0/8 (also in IPv6 dress), ::1, localhost. */
+/** Whether a host is a loopback address: 127.0.0.0/8 (also IPv4-mapped), ::1, localhost. */
 export function isLoopback(host: string): boolean {
   const address = host.replace(/^\[|\]$/g, '').toLowerCase();
   const version = isIP(address);

@@ -1,13 +1,13 @@
 /**
- * Files in which a command leaves what it has found out, so that the next one need not find it out again. Whoever can write
- * there can make a run believe anything, so a file counts only in a folder that is ours alone.
+ * Cache files that save the next command from repeating work. Anybody with write access could feed a run false data, so
+ * a file is used only in a directory that nobody else can write to.
  */
 import { createHash } from 'node:crypto';
 import { lstatSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { readRegularFile } from './read-file.ts';
 
-/** What the file remembers; null: nothing that can be used. The first line is the digest of the rest. */
+/** The cached value; null: nothing usable. The file's first line is the digest of the rest. */
 export function readCacheFile(file: string): unknown {
   try {
     if (!isTrustedDirectory(dirname(file))) return null;
@@ -23,21 +23,21 @@ export function readCacheFile(file: string): unknown {
   }
 }
 
-/** Whether only root or this user can write into the folder (store.ts refuses any other folder later on). */
+/** Whether only root or this user can write to the directory (store.ts refuses any other directory later on). */
 function isTrustedDirectory(folder: string): boolean {
   const { uid, mode } = lstatSync(folder);
   return (uid === 0 || uid === process.geteuid?.()) && (mode & 0o022) === 0;
 }
 
-/** Leaves the value in the file, if this user has a state folder. */
+/** Writes the value to the file, if this user owns the state directory. */
 export function writeCacheFile(file: string, value: object): void {
   const json = JSON.stringify(value);
   const temp = `${file}.${process.pid}.tmp`;
   try {
-    // When root looks at another user's state, it leaves nothing there.
+    // When root reads another user's state, it leaves no files there.
     if (lstatSync(dirname(file)).uid !== process.geteuid?.()) return;
     writeFileSync(temp, `${sha256Hex(json)}\n${json}`, { mode: 0o600, flag: 'wx' });
-    // Not synced: a file that a power loss has torn is not used.
+    // Not synced: a file that a power loss has torn fails its digest check.
     renameSync(temp, file);
   } catch {
     // The disk may be full. The state, which is written next, reports that where it matters.

@@ -36,12 +36,15 @@ export class DeadlineError extends Error {
   }
 }
 
-/** A timer is only this late when the whole process has stood still: during a write that was held up, or while the machine slept. */
+/**
+ * A timer is only this late if the whole process has stalled: during a blocked write, or while the machine was
+ * suspended.
+ */
 const STALL_THRESHOLD_MS = 500;
 
 /**
- * The reason with which a deadline's timer is cancelled: one object for all, since abort() without a reason makes an exception
- * each time.
+ * The reason for cancelling a deadline's timer. It is shared, since abort() without a reason creates an exception each
+ * time.
  */
 const TIMER_CANCELLED = new Error('it was in time');
 
@@ -52,9 +55,9 @@ export function abortReason(signal: AbortSignal | undefined): Error {
 }
 
 /**
- * Runs `work` with a signal that aborts after `ms` on `clock`, or when the outer `signal` does. While the process stands still
- * it can't read any answer, so `work` gets that time back afterwards, at most `ms` more. Rejects with DeadlineError when the
- * time is up, even if `work` ignores its signal.
+ * Runs `work` with a signal that aborts after `ms` on `clock`, or when the outer `signal` does. A stalled process can't
+ * read responses, so `work` gets that time back afterwards, at most `ms` more. Rejects with DeadlineError when the time
+ * is up, even if `work` ignores its signal.
  */
 export async function withDeadline<T>(
   clock: Clock,
@@ -67,7 +70,7 @@ export async function withDeadline<T>(
   let giveUp = (_reason: Error): void => undefined;
   const abortPromise = new Promise<never>((_, reject) => {
     giveUp = (reason) => {
-      // Rejects first, since the error that `work` makes of its signal says less.
+      // Rejects first, since the error that `work` throws on abort is less informative.
       reject(reason);
       controller.abort(reason);
     };

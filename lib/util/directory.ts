@@ -1,11 +1,11 @@
-/** Makes folders, and makes changes in them survive a power loss. */
+/** Creates directories, and makes changes in them survive a power loss. */
 import { closeSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
- * Makes a folder with its parents, like `mkdir -p`; new ones get `mode` and survive a power loss. Throws the system's error.
- * Node's own `recursive` is not used: below /proc, where mkdir says ENOENT although the parent is there, it never ends (Node 20
- * to 24).
+ * Creates a directory with its parents, like `mkdir -p`; new ones get `mode` and survive a power loss. Throws the
+ * system's error. Node's `recursive` is not used: it never returns below /proc, where mkdir reports ENOENT although the
+ * parent exists (Node 20 to 24).
  */
 export function createDirectory(folder: string, mode = 0o777): void {
   if (tryCreate(folder, mode)) return;
@@ -13,18 +13,18 @@ export function createDirectory(folder: string, mode = 0o777): void {
   if (!tryCreate(folder, mode)) throw cannotCreateError(folder);
 }
 
-/** Makes a folder in another one that must be there. The new folder survives a power loss. Throws the system's error. */
+/** Creates a directory in an existing one. The new directory survives a power loss. Throws the system's error. */
 export function createSubdirectory(folder: string, mode: number): void {
   if (!tryCreate(folder, mode)) throw cannotCreateError(folder);
 }
 
-/** Makes added, removed and changed names in a folder survive a power loss. Throws the system's error. */
+/** Makes added, removed and renamed entries of a directory survive a power loss. Throws the system's error. */
 export function syncDirectory(folder: string): void {
   const handle = openSync(folder, 'r');
   try {
     fsyncSync(handle);
   } catch (error) {
-    // Some network file systems cannot sync a folder. There the server takes care of it.
+    // Some network file systems cannot sync a directory. There the server takes care of it.
     if (codeOf(error) !== 'EINVAL' && codeOf(error) !== 'ENOTSUP') throw error;
   } finally {
     closeSync(handle);
@@ -41,7 +41,7 @@ function tryCreate(folder: string, mode: number): boolean {
     if (codeOf(error) !== 'ENOENT' || dirname(folder) === folder) throw error;
     return false;
   }
-  // Without this, a journal that is synced in the folder could be lost together with it.
+  // Without this, a synced journal could be lost together with its directory.
   syncDirectory(dirname(folder));
   return true;
 }

@@ -1,6 +1,6 @@
 /**
- * The errors that may cross a module border. Each message is one sentence that a person reads: what happened, to
- * which container/node/storage, why, and what to do next. Everything else that is thrown is a bug.
+ * The errors that may cross a module boundary. Each message is one sentence for the operator: what happened, to which
+ * guest, node or storage, why, and what to do next. Everything else that is thrown is a bug.
  */
 
 /** Exit codes, as documented in scripts/README.md. Unknown codes must be treated as failure. */
@@ -50,22 +50,22 @@ export class FailedError extends ProxwardenError {
 }
 
 /**
- * A file of the runner's own state can't be read, trusted or written. This says nothing about any container: the work under way
- * stops where it is, asks for nothing more, and the next run goes on with it. Exit 1.
+ * A state file of this host can't be read, trusted or written. This implies nothing about any guest: the current work
+ * stops without further requests, and the next run resumes it. Exit 1.
  */
 export class StateError extends FailedError {}
 
 /** An operator interrupted the command. The message says what was changed until then. Exit 1. */
 export class InterruptedError extends FailedError {}
 
-/** Wrong flags, an invalid inventory, an unknown container. Nothing was changed. Exit 2. */
+/** Wrong flags, an invalid inventory, an unknown guest. Nothing was changed. Exit 2. */
 export class InputError extends ProxwardenError {
   constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.usage, ...extra });
   }
 }
 
-/** Acting would be unsafe, or a plan is stale: a person is needed. Exit 4. */
+/** Acting would be unsafe, or a plan is stale: an operator has to act. Exit 4. */
 export class BlockedError extends ProxwardenError {
   constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.blocked, ...extra });
@@ -73,12 +73,12 @@ export class BlockedError extends ProxwardenError {
 }
 
 /**
- * Thrown when an operation can neither go on nor be undone now. It stays open, and each of the next runs tries again until the
+ * Thrown when an operation can neither continue nor be rolled back now. It stays open, and each run retries until the
  * operation is too old to be resumed.
  */
 export class DeferredError extends BlockedError {}
 
-/** ProxWarden could not see enough of the clusters to say anything. Exit 5. */
+/** ProxWarden could not observe enough of the clusters to reach a conclusion. Exit 5. */
 export class InconclusiveError extends ProxwardenError {
   constructor(message: string, extra: ErrorDetails = {}) {
     super(message, { exitCode: EXIT.inconclusive, ...extra });
@@ -93,8 +93,8 @@ export class LockedError extends ProxwardenError {
 }
 
 /**
- * This runner must not act now, because nothing could be journalled; others may. Its unfinished work is not ended by that: it
- * stays in the journal, for the runner that goes on with it. Exit 5.
+ * This ProxWarden host must not act now, because nothing could be journalled; other hosts may. Its unfinished work
+ * stays in the journal, for the host that resumes it. Exit 5.
  */
 export class StandbyError extends LockedError {
   constructor(message: string, extra: ErrorDetails = {}) {
@@ -103,15 +103,15 @@ export class StandbyError extends LockedError {
 }
 
 /**
- * The outcome of a request that failed. `not-sent`: the server has seen nothing of it. `refused`: the server answered that it
- * won't do it. `unknown`: it may have been carried out, so the real state must be read before the next step.
+ * The outcome of a failed request. `not-sent`: the server received nothing. `refused`: the server rejected it.
+ * `unknown`: it may have been carried out, so the actual state must be read before the next step.
  */
 export type Outcome = 'not-sent' | 'refused' | 'unknown';
 
 /** A request to a Proxmox VE API failed. Exit 1. */
 export class PveError extends ProxwardenError {
   readonly outcome: Outcome;
-  /** HTTP status, or undefined when there was no answer. */
+  /** HTTP status, or undefined if there was no response. */
   readonly status: number | undefined;
   constructor(
     message: string,
@@ -132,9 +132,9 @@ export function messageOf(error: unknown): string {
 }
 
 /**
- * Whether an error only ends this process's part of an operation and says nothing about the world: the process was interrupted,
- * another one has the lease or the lock, the journal can't be written, or the operation can't be undone yet. Then the operation
- * is neither failed nor undone: it stays in the journal as it is, and the next run goes on.
+ * Whether an error only ends this process's part of an operation and implies nothing about the cluster: the process was
+ * interrupted, another one has the lease or the lock, the journal can't be written, or the operation can't be rolled
+ * back yet. The operation then stays in the journal unchanged, and the next run resumes it.
  */
 export function isResumable(
   error: unknown,
@@ -155,8 +155,8 @@ export function isResumable(
  */
 
 /**
- * "A read may fail": returns only for a failed request to Proxmox VE, so that the caller can treat the answer as unknown. It also
- * suits a single write whose failure the caller handles. Rethrows everything else.
+ * "A read may fail": returns only for a failed request to Proxmox VE, so that the caller can treat the result as
+ * unknown. It also suits a single write whose failure the caller handles. Rethrows everything else.
  */
 export function rethrowUnlessRequestFailed(
   error: unknown,

@@ -1,11 +1,11 @@
 /** Helpers to look things up, and to group them by a key. */
 
-/** Looks up a name that anybody may have typed. Names that every object has (`constructor`) are not found. */
+/** Looks up an untrusted name. Inherited properties such as `constructor` are not found. */
 export function getOwn<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-/** Adds one to the list that belongs to the key. */
+/** Appends an element to the key's list. */
 export function addTo<K, T>(lists: Map<K, T[]>, key: K, nullable: T): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [nullable]);

@@ -1,6 +1,6 @@
 /**
- * Returns a function that calls `make` the first time and then always returns the same result. It loads a module late, and only
- * once for thousands of probes.
+ * Returns a function that calls `make` the first time and then always returns the same result. Used to load a module
+ * lazily, and only once for thousands of checks.
  */
 export function once<T>(make: () => T): () => T {
   let made: { readonly value: T } | undefined;

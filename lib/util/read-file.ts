@@ -1,9 +1,9 @@
-/** Reads files safely if somebody else may have put something else in their place. */
+/** Reads files safely, even if another user has replaced them with a different kind of file. */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 
 const CHUNK_BYTES = 65_536;
 
-/** The path is a pipe, a device or a folder. Reading it may wait for ever, or never end. */
+/** The path is a pipe, a device or a directory. Reading it may block forever, or never end. */
 export class NotAFileError extends Error {
   readonly code = 'ENOTAFILE';
   constructor() {

@@ -1,12 +1,13 @@
-/** Helpers for sentences: they make text from outside harmless, and ages readable. */
+/** Helpers for messages: sanitizing untrusted text, and formatting counts, lists and ages. */
 
 /** Escape sequences of terminals: CSI (colours, cursor), OSC (titles, links), and the two-character ones. */
 // oxlint-disable-next-line no-control-regex -- control characters are exactly what is looked for
 const ESCAPES = /\u001B(?:\[[0-?]*[ -/]*[@-~]|\][^\u0007\u001B]*(?:\u0007|\u001B\\)?|[ -/]*[0-~])?/g;
 
 /**
- * Makes text from outside (a server, a plugin, a certificate) one line that is fit for a terminal, a log and a report: no
- * escape sequences, no control, bidirectional or invisible characters, white space collapsed, at most `max` characters.
+ * Reduces untrusted text (from a server, a plugin, a certificate) to one line that is safe for a terminal, a log and a
+ * report: no escape sequences, no control, bidirectional or invisible characters, white space collapsed, at most `max`
+ * characters.
  */
 export function plainText(text: string, max = 120): string {
   // The slice limits the work of the expressions below. Nobody needs the end of a megabyte on one line.
@@ -21,14 +22,14 @@ export function plainText(text: string, max = 120): string {
 }
 
 /**
- * Characters that rewrite what a person sees: control characters, those that turn the direction of writing, and those that
- * cannot be seen (the joiners of some scripts and emoji excepted).
+ * Characters that can falsify displayed text: control, bidirectional and invisible characters (except the joiners of
+ * some scripts and emoji).
  */
 const UNPRINTABLE =
   // oxlint-disable-next-line no-control-regex -- control characters are what this is about
   /[\u0000-\u001f\u007f-\u009f\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]|\udb40[\udc00-\udc7f]/g;
 
-/** True when the text holds characters that could rewrite a terminal's or a reviewer's view of it. */
+/** True if the text contains characters that could falsify how a terminal or a reviewer sees it. */
 export function hasUnprintable(text: string, allowed = ''): boolean {
   return (text.match(UNPRINTABLE) ?? []).some((character) => !allowed.includes(character));
 }
@@ -45,7 +46,7 @@ export function printable(text: string, allowed = ''): string {
   );
 }
 
-/** Makes text printable and puts it on one line, so that it can't look like a line of ours. */
+/** Makes text printable and puts it on one line, so that it can't imitate a line of ProxWarden's output. */
 export function oneLine(text: string): string {
   return printable(
     text
@@ -56,7 +57,7 @@ export function oneLine(text: string): string {
   );
 }
 
-/** Whether every JavaScript object has a property of that name (`constructor`). As a key it would find that one. */
+/** Whether every JavaScript object inherits a property of that name (`constructor`), so that it is unsafe as a key. */
 export function isReserved(name: string): boolean {
   return name in {};
 }

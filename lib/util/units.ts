@@ -1,4 +1,4 @@
-/** Converts durations and sizes between people's notation and the program's milliseconds and bytes. */
+/** Converts durations and sizes between human-readable notation and milliseconds or bytes. */
 import { InputError } from './errors.ts';
 
 const MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
@@ -25,7 +25,7 @@ export function parseDuration(text: string): number {
   return ms;
 }
 
-/** Milliseconds for people, two units at most: `500 ms`, `1.5 s`, `1 min 30 s`, `4 h 2 min`, `2 d 3 h`. */
+/** A readable duration, two units at most: `500 ms`, `1.5 s`, `1 min 30 s`, `4 h 2 min`, `2 d 3 h`. */
 export function formatDuration(ms: number): string {
   if (!Number.isFinite(ms)) return 'unknown';
   if (ms < 0) return `-${formatDuration(-ms)}`;
@@ -79,12 +79,12 @@ export function formatAgo(at: number, now: number): string {
   return `${formatAge(at, now)}${now - at < MS.m ? '' : ` (${formatMoment(at, now)})`}`;
 }
 
-/** `12 min ago`, for tables that are short of room; `just now` within the last second. */
+/** `12 min ago`, for narrow tables; `just now` within the last second. */
 export function formatAge(at: number, now: number): string {
   return now - at < MS.s ? 'just now' : `${formatSpan(now - at)} ago`;
 }
 
-/** How long ago something was, in whole seconds, and from ten minutes on in whole minutes. The time of day stands beside it. */
+/** An age in whole seconds, and from ten minutes on in whole minutes. Callers show the time of day beside it. */
 export function formatSpan(ms: number): string {
   const unit = ms < 10 * MS.m ? MS.s : MS.m;
   return formatDuration(Math.round(Math.max(ms, 0) / unit) * unit);
@@ -102,7 +102,7 @@ export function formatUntil(at: number, now: number): string {
   return `${formatSpan(ms)}${ms < MS.m ? '' : `, until ${formatMoment(at, now)}`}`;
 }
 
-/** Bytes for people: `0 B`, `512 B`, `1.5 GiB`, `120 GiB`. */
+/** A readable size: `0 B`, `512 B`, `1.5 GiB`, `120 GiB`. */
 export function formatSize(bytes: number): string {
   if (!Number.isFinite(bytes)) return 'unknown';
   if (bytes < 0) return `-${formatSize(-bytes)}`;

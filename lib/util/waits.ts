@@ -9,12 +9,12 @@ interface Wait {
   readonly since: number;
 }
 
-/** The waits, by kind. The kinds are in the order in which they are worth telling. */
+/** The waits by kind, in order of display priority. */
 const waits = {
   /** Something that makes others wait: a lock, a name server. */
   cause: new Set<Wait>(),
   other: new Set<Wait>(),
-  /** A container's check, one of many. If its node is dead, that explains its silence. */
+  /** A guest's check, one of many. It ranks last, because a failed node would explain the wait. */
   check: new Set<Wait>(),
 };
 type Kind = keyof typeof waits;
@@ -56,10 +56,10 @@ export function waitText(): string | null {
 
 type Show = (text: string | null) => void;
 let show: Show | null = null;
-/** How many parts of the program draw on the terminal themselves: lists, questions. */
+/** How many parts of the program are drawing on the terminal themselves: lists, prompts. */
 let drawing = 0;
 
-/** Shows the longest wait again and again, until the returned function is called. Only one caller at a time. */
+/** Keeps showing the longest wait until the returned function is called. Only one caller at a time. */
 export function watchWaits(by: Show): () => void {
   show = by;
   const timer = setInterval(refreshWaitLine, REFRESH_MS).unref();

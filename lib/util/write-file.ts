@@ -1,4 +1,7 @@
-/** Writes files so that a reader, a full disk or a power loss never leaves a part of one. Throws the system's errors. */
+/**
+ * Writes files atomically: a reader, a full disk or a power loss never finds a partial file. Throws the system's
+ * errors.
+ */
 import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
@@ -17,18 +20,18 @@ import { NotAFileError } from './read-file.ts';
 import { syncDirectory } from './directory.ts';
 
 /**
- * Puts a new file in the place of an existing one, or of a link, which is not followed. `mode`: less the umask. `beforeReplace`
- * gets the path of the new file when that is whole and on the disk; if it throws, the old file stays. The new name survives a
- * power loss once the folder has been synced, too (syncDirectory). When this throws, nothing has changed.
+ * Replaces a file, or a link, which is not followed. `mode` is subject to the umask. `beforeReplace` gets the path of
+ * the new file once that is complete and synced; if it throws, the old file stays. The new name survives a power loss
+ * once the directory has been synced, too (syncDirectory). If this throws, nothing has changed.
  */
 export function replaceFile(
   path: string,
   text: string | Buffer,
   { mode, beforeReplace }: { mode: number; beforeReplace?: ((temp: string) => void) | undefined },
 ): void {
-  // The new file is in the same folder, since a rename does not cross file systems. Nobody can guess its name and put a link
-  // there; two writers, even on two hosts, never get the same one; and programs that read a folder (cron, node_exporter) ignore
-  // it.
+  // The new file is in the same directory, since a rename does not cross file systems. Nobody can guess its name and
+  // put a link there; two writers, even on two hosts, never get the same one; and programs that scan a directory (cron,
+  // node_exporter) ignore it.
   const temp = join(dirname(path), `.${basename(path)}.${process.pid}.${randomBytes(4).toString('hex')}.tmp`);
   try {
     writeNew(temp, text, mode);
@@ -41,9 +44,9 @@ export function replaceFile(
 }
 
 /**
- * Writes a file that people have named, as replaceFile does. It keeps its owner, group and mode, unless it was put there by
- * somebody who is neither us nor the folder's owner; a new file gets its mode by the umask. Throws NotAFileError for a device or a
- * pipe (`/dev/stdout`), and leaves that alone.
+ * Writes a file at a user-supplied path, as replaceFile does. The file keeps its owner, group and mode, unless it
+ * belongs to neither this user nor the directory's owner; a new file gets its mode from the umask. Throws NotAFileError
+ * for a device or a pipe (`/dev/stdout`), and leaves that untouched.
  */
 export function rewriteFile(path: string, text: string): void {
   // Follows links: /dev/stdout is one.
@@ -66,8 +69,8 @@ export function rewriteFile(path: string, text: string): void {
 }
 
 /**
- * Writes a file that must not exist yet (else EEXIST), whole and on the disk. `mode`: less the umask. If root writes it, it
- * belongs to the folder's owner, who could not read it otherwise.
+ * Writes and syncs a file that must not exist yet (else EEXIST). `mode` is subject to the umask. If root writes it, it
+ * belongs to the directory's owner, who could not read it otherwise.
  */
 export function createFile(path: string, text: string, mode: number): void {
   writeNew(path, text, mode);
@@ -92,13 +95,13 @@ function writeNew(path: string, text: string | Buffer, mode: number): void {
 }
 
 /**
- * Removes the temporary file after a failure. Its own errors don't matter, since people need the first one: on a disk that has
- * become read-only, not even this works.
+ * Removes the temporary file after a failure. Errors are ignored so that the original one is reported: on a disk that
+ * has become read-only, the removal fails too.
  */
 function removeQuietly(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // The code that owns the folder removes such leftovers later (removeStaleTempFiles).
+    // The code that owns the directory removes such leftovers later (removeStaleTempFiles).
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Chooses the endpoint for each request. Reads go to the present one and, when no complete answer comes, to the others in
- * order. They also do if an endpoint has no address for the node. Writes go only to the present one, and only once.
+ * Chooses the endpoint for each request. Reads go to the current endpoint, then to the others in order if the response
+ * is incomplete or the endpoint has no address for the node. Writes go only to the current endpoint, and only once.
  */
 import type * as z from 'zod';
 import type { Clock } from '../../util/clock.ts';
@@ -10,15 +10,15 @@ import { isNetworkFailure, isUnknownNode, RequestError } from './failure.ts';
 import type { Login } from './tickets.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 
-/** An endpoint without an answer is left out for this long, so that a dead one costs its deadline once, not per call. */
+/** An unresponsive endpoint is skipped for this long, so that it costs one timeout instead of one per call. */
 const SKIP_UNRESPONSIVE_MS = 60_000;
 
 export interface EndpointRotation {
   readonly use: (endpoint: string) => void;
   readonly current: () => string;
-  /** True for an endpoint that gave no answer lately, while another one did. */
+  /** True for an endpoint that recently failed to respond, while another one did respond. */
   readonly recentlyUnresponsive: (endpoint: string) => boolean;
-  /** Asks this endpoint and no other. The result counts for later calls, too. */
+  /** Sends to this endpoint only. Whether it responds also affects later calls. */
   readonly sendTo: <T>(
     endpoint: string,
     call: Call,
@@ -43,8 +43,8 @@ export function createRotation(options: {
   const unresponsiveSince = new Map<string, number>();
 
   /**
-   * The endpoints to try, the present one first. Those that were silent lately are left out, unless all were: then the present
-   * one is tried.
+   * The endpoints to try, the current one first. Recently unresponsive ones are skipped. If that leaves none, the
+   * current one is tried.
    */
   function candidates(): string[] {
     const order = [used, ...endpoints.filter((endpoint) => endpoint !== used)];
@@ -67,7 +67,7 @@ export function createRotation(options: {
       unresponsiveSince.delete(endpoint);
       return data;
     } catch (error) {
-      // If the node behind the endpoint may hang, this doesn't count against the endpoint.
+      // A timeout that the node behind the endpoint may have caused doesn't count against the endpoint.
       if (isNetworkFailure(error) && !nodeMayHang(call, error)) unresponsiveSince.set(endpoint, clock.now());
       throw error;
     }
@@ -87,7 +87,7 @@ export function createRotation(options: {
     };
     const left = candidates();
     while (left.length > 0) {
-      // A node that hangs would take the full time of each endpoint, so all others are asked at once.
+      // A hung node would cost the full timeout at each endpoint, so all others are tried concurrently.
       const next = left.splice(0, failures.some((error) => nodeMayHang(call, error)) ? left.length : 1);
       const answer = await Promise.any(next.map(tryEndpoint)).catch(() => null);
       if (answer === null) continue;
@@ -116,7 +116,7 @@ export function createRotation(options: {
   };
 }
 
-/** Whether the node behind the endpoint may be the silent one. That is possible if the request was sent. */
+/** Whether the node behind the endpoint may have caused the timeout. That is possible if the request was sent. */
 function nodeMayHang({ node }: Call, { failure, outcome }: RequestError): boolean {
   return node !== null && failure === 'timeout' && outcome === 'unknown';
 }

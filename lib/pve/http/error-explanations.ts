@@ -1,9 +1,9 @@
-/** Explains PVE's error messages, and says what helps: for answers and for the lines of task logs. */
+/** Explains PVE's error messages in responses and task logs, and suggests a fix. */
 
-/** The meaning; null: PVE's own words are clear. `$1` stands for the text that the pattern caught. */
+/** `meaning` null: PVE's own message is clear. `$1` stands for the pattern's first capture group. */
 type Entry = readonly [pattern: RegExp, meaning: string | null, advice?: string];
 
-/** The first entry that fits counts. Texts without a recording are marked. */
+/** The first matching entry applies. Messages without a recording are marked. */
 const KNOWN_ERRORS: readonly Entry[] = [
   [
     /no quorum|unable to open file '\/etc\/pve\/.*Permission denied/i,
@@ -180,7 +180,7 @@ const KNOWN_ERRORS: readonly Entry[] = [
     'another backup runs on that node',
     'wait until it has ended',
   ],
-  // Messages of programs in a task's log; unmeasured, from reports of people who have met them.
+  // Messages of programs in a task's log; unmeasured, taken from user reports.
   [
     /\/dump\/.*(?:Cannot open|Cannot mkdir|cannot create).*Permission denied|\.tmp.*Permission denied/,
     'the backup storage does not let the container’s root write its temporary files',
@@ -289,8 +289,8 @@ const KNOWN_ERRORS: readonly Entry[] = [
 ];
 
 /**
- * Explains a refusal or a log line: its meaning, with PVE's own words in parentheses, and what helps behind a dash. `about`:
- * the subject that failed, from which the vmid in a command comes.
+ * Explains a refusal or a log line: its meaning, PVE's own message in parentheses, and advice after a dash. `about`:
+ * the subject that failed, which supplies the vmid for suggested commands.
  */
 export function explainPveError(serverText: string, about: string): string {
   const [, kindLabel, vmid = 'VMID'] = /(CT|VM) (\d+)/.exec(about) ?? [];

@@ -1,17 +1,19 @@
-/** Sorts the failures of requests, and says what each means for the request. */
+/** Classifies failed requests, and determines whether they may have been carried out. */
 import { DeadlineError } from '../../util/clock.ts';
 import { PveError, messageOf, type Outcome, FingerprintError } from '../../util/errors.ts';
 
 /**
- * `network`, `tls`, `timeout`: no complete answer came, another endpoint may be asked. `auth`: 401 or 403. `answer`:
- * anything else that a server said. `aborted`: the caller's signal.
+ * `network`, `tls`, `timeout`: no complete response, so another endpoint may be tried. `auth`: 401 or 403. `answer`:
+ * any other error response. `aborted`: the caller's signal.
  */
 export type FailureKind = 'network' | 'tls' | 'timeout' | 'auth' | 'answer' | 'aborted';
 
 /** A failed request, with the details that the client needs beyond PveError. */
 export class RequestError extends PveError {
   readonly failure: FailureKind;
-  /** The server's own words, unchanged: reason phrase, or `message` and `errors` of the body. Empty without an answer. */
+  /**
+   * The server's message, unchanged: the reason phrase, or the body's `message` and `errors`. Empty without a response.
+   */
   readonly raw: string;
   /** The request itself was not sent, since there was no ticket, so nothing is known about its subject. */
   readonly login: boolean;
@@ -34,7 +36,7 @@ export class RequestError extends PveError {
   }
 }
 
-/** Whether there was no complete answer, so that another endpoint may help. */
+/** Whether there was no complete response, so that another endpoint may help. */
 export function isNetworkFailure(error: unknown): error is RequestError {
   return (
     error instanceof RequestError &&
@@ -43,8 +45,8 @@ export function isNetworkFailure(error: unknown): error is RequestError {
 }
 
 /**
- * Whether nothing at all was heard: no answer in time, or no way there. A refusal is a sign of life, and an unknown name says
- * nothing.
+ * Whether nothing at all was received: a timeout, or no route. A refusal is a sign of life, and a failed name lookup
+ * proves nothing.
  */
 export function isNoResponse(error: unknown): boolean {
   if (!(error instanceof RequestError)) return false;
@@ -55,7 +57,7 @@ export function isNoResponse(error: unknown): boolean {
   );
 }
 
-/** Whether the endpoint has no address for the node that the call is for, as after `pvecm delnode`. That node was not asked. */
+/** Whether the endpoint has no address for the call's node, as after `pvecm delnode`. That node was not contacted. */
 export function isUnknownNode(error: unknown): error is RequestError {
   return error instanceof RequestError && /^hostname lookup '[^']+' failed/.test(error.raw);
 }
@@ -65,7 +67,7 @@ export function isPeerFailure(error: unknown): error is RequestError {
   return error instanceof RequestError && (error.status === 595 || error.status === 596);
 }
 
-/** Whether PVE refused since the vmid (or HA entry) is taken: the mutex that all runners share. */
+/** Whether PVE refused because the vmid (or HA entry) is taken. This is the mutex that all ProxWarden hosts share. */
 export function isAlreadyExists(error: unknown): boolean {
   return error instanceof RequestError && /already (exists|defined)/.test(error.raw);
 }
@@ -101,15 +103,15 @@ export function isConfigMissing(error: unknown): boolean {
   return error instanceof RequestError && /Configuration file '[^']+' does not exist/.test(error.raw);
 }
 
-/** Whether the asked node has refused another node's certificate, and so sent nothing to it (unmeasured). */
+/** Whether the endpoint rejected another node's certificate, and so sent nothing to it (unmeasured). */
 export function isPeerCertificateError(status: number, raw: string): boolean {
   return status === 596 && /certificate|\bssl|\btls/i.test(raw);
 }
 
 /**
- * The outcome of a write, by the status of its answer (PROXMOX.md, “Errors”). 595: the peer could not be reached, so nothing
- * was carried out. 596: it was reached and then fell silent. 502 to 504 come from something in between that may have passed the
- * request on. PVE never answers with a successful status other than 200.
+ * The outcome of a write, by its response status (PROXMOX.md, “Errors”). 595: the peer could not be reached, so nothing
+ * was carried out. 596: it was reached and then stopped responding. 502 to 504 come from an intermediary that may have
+ * forwarded the request. PVE never returns a success status other than 200.
  */
 export function outcomeOfStatus(status: number, raw = ''): Outcome {
   if (status === 595 || isPeerCertificateError(status, raw)) return 'not-sent';
@@ -149,7 +151,7 @@ export function neverConnected(error: unknown): boolean {
   );
 }
 
-/** Whether there was no way to the host. A connection that breaks later has the same codes. */
+/** Whether the error occurred while connecting. A connection that breaks later has the same codes. */
 function isConnectError(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   if ('syscall' in error && error.syscall === 'connect') return true;

@@ -5,7 +5,7 @@ import { RequestError } from './failure.ts';
 import { createTicketLogin, type LoginOptions, type Login } from './tickets.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
 
-/** The credentials themselves, read from the places in the inventory. */
+/** The secret values, read from the locations that the inventory names. */
 export type PveCredentials =
   | { readonly kind: 'token'; readonly token: string }
   | { readonly kind: 'password'; readonly user: string; readonly password: string }
@@ -28,7 +28,7 @@ export function identityOf(cluster: string, credentials: PveCredentials): string
   return credentials.token.slice(0, credentials.token.indexOf('='));
 }
 
-/** Makes the login; nothing is sent yet. The secrets are registered, so that no text shows them. */
+/** Creates the login; nothing is sent yet. The secrets are registered for redaction. */
 export function createLogin(credentials: PveCredentials, options: LoginOptions): Login {
   if (credentials.kind === 'password') {
     registerSecret(credentials.password);

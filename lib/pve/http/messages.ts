@@ -1,4 +1,4 @@
-/** Explains PVE's answers to a person, in one sentence about what happened and what to do. */
+/** Explains PVE's error responses in one sentence: what happened and what to do. */
 import type { Outcome } from '../../util/errors.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import { DRILL_POOL, grantCommand, privilegesOf } from '../../model/cluster/roles.ts';
@@ -14,7 +14,7 @@ export interface ErrorResponse {
   /** The request in words: `start of CT 101 on pve1`. */
   readonly what: string;
   readonly status: number;
-  /** PVE's own words. */
+  /** PVE's own message. */
   readonly raw: string;
   /** The node behind the endpoint that the call is for; null when it is not about one node. */
   readonly node: string | null;
@@ -27,7 +27,7 @@ export interface Explanation {
   readonly failure: FailureKind;
 }
 
-/** The sentence for an answer that isn't a success. */
+/** The message for an error response. */
 export function explainResponse(response: ErrorResponse): Explanation {
   const outcome = outcomeOfStatus(response.status, response.raw);
   if (response.status === 401) return { ...unauthorised(response), outcome, failure: 'auth' };
@@ -75,12 +75,11 @@ function isTokenId(who: string): boolean {
 }
 
 /**
- * The privileges for test copies and standbys depend on the version of Proxmox VE: `init` asks for none that the version
- * doesn't know.
+ * The privileges for test copies and standbys depend on the Proxmox VE version: `init` grants only those that exist.
  */
 const COPY_PRIVILEGES_HINT = '`proxwarden init --rights` gives it what it needs for copies';
 
-/** The sentence for a refused call. Most answers name the missing privilege; some only say that one is missing. */
+/** The message for a 403. Most responses name the missing privilege; some only report that one is missing. */
 function forbidden({ cluster, who, what, raw }: ErrorResponse): {
   message: string;
   hint: string | undefined;
@@ -99,8 +98,8 @@ function forbidden({ cluster, who, what, raw }: ErrorResponse): {
 }
 
 /**
- * Names the missing right, `token proxwarden@pve!cli lacks Datastore.AllocateSpace on /storage/nas — pveum acl modify …`, from
- * PVE's words in an answer or in a task's log; null when they name no path.
+ * Names the missing privilege and its fix, from PVE's message in a response or a task log; null if that names no path.
+ * Example: `token proxwarden@pve!cli lacks Datastore.AllocateSpace on /storage/nas — pveum acl modify …`.
  */
 export function missingPrivilegeText(raw: string, who: string): string | null {
   const [, path, privileges] = /\((\/[^,()]*), ([\w.|]+)\)/.exec(raw) ?? [];
@@ -115,8 +114,8 @@ export function missingPrivilegeText(raw: string, who: string): string | null {
 }
 
 /**
- * The sentence for trouble between two nodes. If the connection is refused or nothing comes back, the node lives but its
- * daemons don't; or the nodes don't trust each other's certificates, which is a 596, too.
+ * The message for a failure between two nodes. A refused connection or a missing response means that the node is up but
+ * its daemons are not. Nodes that don't trust each other's certificates also cause a 596.
  */
 function peerFailure({ what, endpoint, node, status, raw }: ErrorResponse): {
   message: string;

@@ -1,4 +1,6 @@
-/** Tells exactly when a request is about to be written to a connected socket. Before that, nothing can have been sent. */
+/**
+ * Detects exactly when a request is about to be written to a connected socket. Before that, nothing can have been sent.
+ */
 import type { Dispatcher } from 'undici';
 import { forwardingHandler } from '../../system/forward-handler.ts';
 

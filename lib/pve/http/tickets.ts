@@ -1,8 +1,9 @@
 /**
- * Logs in as a user. `POST /access/ticket` gives a ticket, which goes into a cookie, and a token against forged requests
- * (CSRF), which goes with every write. A ticket works on all nodes of a cluster, since they share the key that signs it.
- * unmeasured: the answer to a good password was not recorded. Its fields are the schema's; a ticket's life of two hours and the
- * renewal with the ticket itself as the password are Proxmox's documented behaviour.
+ * Logs in as a user. `POST /access/ticket` returns a ticket, which is sent as a cookie, and a CSRF token, which is sent
+ * with every write. A ticket works on all nodes of a cluster, since they share the key that signs it.
+ *
+ * unmeasured: the response to a correct password was not recorded. Its fields are from the schema. The two-hour
+ * lifetime of a ticket, and renewal with the ticket as the password, are Proxmox's documented behaviour.
  */
 import { abortReason, DeadlineError, withDeadline, type Clock } from '../../util/clock.ts';
 import { registerSecret } from '../../util/redact.ts';
@@ -29,11 +30,11 @@ export interface Login {
 }
 
 const MINUTE_MS = 60_000;
-/** From this age on a ticket is renewed, with the old one as the password, while work goes on with the old one. */
+/** At this age a ticket is renewed, with the old one as the password. Requests use the old one meanwhile. */
 const RENEW_MS = 90 * MINUTE_MS;
-/** Proxmox VE ends a ticket after two hours by the node's clock; ours may differ. */
+/** Proxmox VE expires a ticket after two hours by the node's clock; ours may differ. */
 const TICKET_LIFETIME_MS = 115 * MINUTE_MS;
-/** How long an endpoint has for a login before another one is tried beside it: it may be dead. */
+/** How long a login waits for an endpoint, which may be down, before another one is tried in parallel. */
 const LOGIN_HEAD_START_MS = 1_000;
 /** A refused password is not sent again for this long, since more tries would only get the user locked out. */
 const REFUSAL_BACKOFF_MS = MINUTE_MS;
@@ -41,11 +42,11 @@ const REFUSAL_BACKOFF_MS = MINUTE_MS;
 interface Ticket {
   readonly value: string;
   readonly csrf: string;
-  /** When the ticket was asked for, which is not later than when it was made. */
+  /** When the ticket was requested, which is no later than when it was issued. */
   readonly at: number;
 }
 
-/** Logs in at the first call. Nothing is kept on disk, so every run logs in anew. */
+/** Logs in at the first call. Nothing is kept on disk, so every run logs in again. */
 export function createTicketLogin(
   { user, password }: { readonly user: string; readonly password: string },
   { cluster, transport, timeoutMs, clock }: LoginOptions,
@@ -57,7 +58,7 @@ export function createTicketLogin(
 
   function validTicket(): Ticket | null {
     const age = currentTicket === null ? NaN : clock.now() - currentTicket.at;
-    // If the clock was set back, nobody knows how old the ticket is.
+    // If the clock was set back, the ticket's age is unknown.
     return age >= 0 && age < TICKET_LIFETIME_MS ? currentTicket : null;
   }
 
@@ -123,10 +124,10 @@ export function createTicketLogin(
     }
   }
 
-  /** The first ticket that any endpoint gives; rejects when this endpoint fails, or any endpoint refuses the password. */
+  /** The first ticket from any endpoint; rejects if this endpoint fails, or any endpoint refuses the password. */
   async function obtain(endpoint: string): Promise<Ticket> {
     const others = [...attempts].filter(([other]) => other !== endpoint).map(([, attempt]) => attempt);
-    // This never settles because of another endpoint's trouble.
+    // Of another endpoint's errors, only a refused login is passed on. After any other, its promise stays pending.
     const elsewhere = others.map((attempt) =>
       attempt.catch((error: unknown) => {
         if (isRefusal(error)) throw error;
@@ -186,7 +187,7 @@ export function createTicketLogin(
       );
     if (!(error instanceof RequestError)) return error;
     if (error.failure === 'auth') return fail(error.message, 'auth', error.hint);
-    // Another endpoint may give a ticket, whatever kept this one from it.
+    // Another endpoint may issue a ticket, whatever the failure of this one.
     const failure = isNetworkFailure(error) ? error.failure : 'network';
     return fail(`${call.what}: ${error.message}`, failure, error.hint);
   }
@@ -207,11 +208,11 @@ export function createTicketLogin(
         return await sendWith(ticket);
       } catch (error) {
         if (!(error instanceof RequestError) || error.status !== 401) throw error;
-        // The ticket ended early: the password was changed, or a node's clock differs. The next call gets a new one.
+        // The ticket expired early: the password was changed, or a node's clock differs. The next call gets a new one.
         if (currentTicket === ticket) currentTicket = null;
-        // A 401 says that nothing was carried out, so asking again is safe; with a new ticket it is useless. A write is not
-        // repeated all the same: the 401 took three seconds and a login takes its own, while the conditions of the write (for a
-        // start: reads of the last ten seconds, the lease) were checked before them.
+        // After a 401 nothing was carried out, so a retry is safe, but useless if the ticket was new. Writes are still
+        // not retried: the 401 took three seconds and a login takes more, while the write's preconditions (for a start:
+        // reads of the last ten seconds, the lease) were checked before that.
         if (call.method !== 'GET' || ticket !== before) throw error;
         return sendWith(await ticketFor(endpoint, call, left(), callOptions.signal));
       }
@@ -247,12 +248,12 @@ function wrongPassword(cluster: string, user: string, error: RequestError): Requ
 
 class SecondFactorError extends RequestError {}
 
-/** Whether the password was not accepted, so that nothing else was asked. */
+/** Whether the login was refused, so that the request itself was not sent. */
 export function isLoginRefused(error: unknown): boolean {
   return error instanceof RequestError && error.login && error.failure === 'auth';
 }
 
-/** Whether the password is right, but not enough. */
+/** Whether the password is correct, but a second factor is required. */
 export function isSecondFactor(error: unknown): boolean {
   // A request that could not log in has the login's error as its cause.
   return error instanceof SecondFactorError || (error instanceof RequestError && isSecondFactor(error.cause));

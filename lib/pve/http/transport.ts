@@ -1,6 +1,6 @@
 /**
- * Sends a request to one endpoint: with a deadline on the injected clock and a limit on the answer's size. It sorts every
- * failure into not-sent, refused or unknown, and never repeats anything.
+ * Sends a request to one endpoint, with a deadline on the injected clock and a limit on the response size. Classifies
+ * every failure as not-sent, refused or unknown, and never retries.
  */
 import type { Dispatcher } from 'undici';
 import type * as z from 'zod';
@@ -35,7 +35,7 @@ export interface Call {
    * name for each value.
    */
   readonly params?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
-  /** The call's name for people: `start of CT 101 on pve1`. */
+  /** The call's name in messages: `start of CT 101 on pve1`. */
   readonly what: string;
   /** The node that has to carry the call out, if it is about one. */
   readonly node: string | null;
@@ -43,7 +43,7 @@ export interface Call {
 
 export interface TransportOptions {
   readonly cluster: string;
-  /** The asking token or user, for messages: `proxwarden@pve!cli`, `proxwarden@pve`. */
+  /** The calling token or user, for messages: `proxwarden@pve!cli`, `proxwarden@pve`. */
   readonly who: string;
   readonly tls: Tls;
   /** Deadline of one request, milliseconds. */
@@ -58,23 +58,23 @@ interface SendOptions extends CallOptions {
 
 export interface Transport {
   /**
-   * Sends the call once and returns the answer's `data`, checked by `schema`.
+   * Sends the call once and returns the response's `data`, validated by `schema`.
    * @throws RequestError, or the error of the dispatcher's set-up (an unreadable CA file: InputError)
    */
   readonly send: <T>(endpoint: string, call: Call, schema: z.ZodType<T>, options?: SendOptions) => Promise<T>;
-  /** The unreadable rows that replies so far were read without, one sentence each. */
+  /** The unreadable rows that were skipped so far, one sentence each. */
   readonly skipped: () => string[];
   readonly close: () => Promise<void>;
 }
 
-/** All answers that we read are much smaller. A larger one is not from a PVE API. */
+/** All responses that we read are much smaller. A larger one is not from a PVE API. */
 const MAX_RESPONSE_BYTES = 10 * 1024 * 1024;
 
 interface RawResponse {
   readonly status: number;
   readonly reason: string;
   readonly contentType: string;
-  /** Empty, unless the server has compressed the answer without being asked. */
+  /** Empty, unless the server compressed the response although that was not requested. */
   readonly encoding: string;
   /** null: it was larger than the limit. */
   readonly body: string | null;
@@ -122,7 +122,7 @@ export function createTransport(options: TransportOptions): Transport {
     const header = (name: string): string => [response.headers[name] ?? ''].flat()[0] ?? '';
     return {
       status: response.statusCode,
-      // A server may repeat the request in its answer, which is printed.
+      // A server may echo the request in its response, which is printed.
       reason: sanitize(response.statusText),
       contentType: sanitize(header('content-type')),
       encoding: sanitize(header('content-encoding')),
@@ -149,7 +149,7 @@ export function createTransport(options: TransportOptions): Transport {
         ),
       );
     } catch (error) {
-      // Errors of the connection's set-up have clear messages: an unreadable CA file, another certificate than the pinned one.
+      // Set-up errors already have clear messages: an unreadable CA file, a certificate other than the pinned one.
       if (error instanceof ProxwardenError && !(error instanceof PveError)) throw error;
       const outcome = sent && !neverConnected(error) ? 'unknown' : 'not-sent';
       if (callOptions.signal?.aborted === true) {
@@ -198,7 +198,7 @@ export function createTransport(options: TransportOptions): Transport {
         `${call.what}: the answer of ${endpoint}${clusterSuffix(cluster)} cannot be used: ${why}`,
         {
           failure: 'answer',
-          // The server said 200, so the call may well have been carried out.
+          // The server returned 200, so the call may well have been carried out.
           outcome: 'unknown',
           status: answer.status,
           hint: 'check that this endpoint is a Proxmox VE API (https://HOST:8006)',
@@ -225,7 +225,7 @@ export function createTransport(options: TransportOptions): Transport {
   async function close(): Promise<void> {
     const made = [...dispatchers.values()];
     dispatchers.clear();
-    // If a dispatcher could not be made, its caller got the error already.
+    // If a dispatcher could not be created, its caller has already received the error.
     for (const result of await Promise.allSettled(made))
       if (result.status === 'fulfilled') await result.value.destroy();
   }
@@ -246,10 +246,10 @@ function encode(params: NonNullable<Call['params']>): string {
   return form.toString();
 }
 
-/** A longer text from a server helps nobody. */
+/** Longer text from a server is truncated. */
 const MAX_SERVER_TEXT = 1000;
 
-/** Puts text from outside on one line, without secrets. */
+/** Reduces untrusted text to one line, without secrets. */
 function sanitize(words: string): string {
   return plainText(redact(words), MAX_SERVER_TEXT);
 }
@@ -267,7 +267,7 @@ async function readBody(body: AsyncIterable<unknown>): Promise<string | null> {
   return Buffer.concat(chunks).toString('utf8');
 }
 
-/** The server's description of an error: the reason phrase, completed by the body if that says more. */
+/** The server's description of an error: the reason phrase, plus any details from the body. */
 function serverMessage({ reason, body }: RawResponse): string {
   const parsed = ErrorBody.safeParse(parseJson(body ?? ''));
   const words = (reason === '' ? (parsed.data?.message ?? '') : reason).trim();

@@ -1,4 +1,4 @@
-/** Reads a container's config, status, tasks and archives from the API's answers. */
+/** Reads a guest's config, status, tasks and archives from API responses. */
 import { GuestKind, isTask, storedKind } from '../../model/cluster/guest-kind.ts';
 import type * as z from 'zod';
 import { parseLineage } from '../../model/copies/lineage.ts';
@@ -12,7 +12,7 @@ import { configFacts, configFromText, netLines, type ConfigFacts, type GuestConf
 import type { ContentReply, TasksReply } from './schemas.ts';
 import { parseUpid } from './upid.ts';
 
-/** Tasks that start or stop a container. */
+/** Tasks that start or stop a guest. */
 const POWER_TASKS = ['start', 'stop', 'shutdown', 'reboot', 'suspend', 'resume'] as const;
 
 export function guestDetailFrom(input: {
@@ -62,7 +62,7 @@ export function guestDetailFrom(input: {
   };
 }
 
-/** The standby that a guest is while it waits; undefined: it is none, or its notes have come with the backup of one. */
+/** The guest as a standby; undefined: it is not one, or its notes were restored from the backup of one. */
 export function standbyFrom(
   {
     cluster,
@@ -81,7 +81,7 @@ export function standbyFrom(
   const isStarted = status === 'running' || startedSinceRestore(tasks, line.tested) !== undefined;
   return {
     ...line,
-    // After a migration its new node does not know the restore, so only an operator may delete it.
+    // After a migration the new node has no record of the restore, so only an operator may delete the standby.
     node,
     ...storedKind({ type }),
     readAt,
@@ -95,8 +95,8 @@ export function standbyFrom(
 }
 
 /**
- * The newest start, stop, shutdown or reboot that has ended. `alone`: nobody else uses our token or user. Our own stop of a
- * stopped guest doesn't count: for a virtual machine it ends with OK, and changes nothing. A restore leaves a stopped guest.
+ * The newest start, stop, shutdown or reboot that has ended. `alone`: nobody else uses our token or user. Our own stop
+ * of a stopped guest doesn't count: for a VM it ends with OK, and changes nothing. A restore leaves a stopped guest.
  */
 export function lastPowerTask(
   tasks: readonly TaskListEntry[],
@@ -123,7 +123,10 @@ export function lastPowerTask(
   };
 }
 
-/** Whether a task makes a container run: `status/current` says `stopped` until such a task is through. `hastart` (HA) is unmeasured. */
+/**
+ * Whether a task starts a guest: `status/current` reports `stopped` until such a task has finished. `hastart` (HA) is
+ * unmeasured.
+ */
 function isStartTask(task: { readonly type: string }): boolean {
   return isTask(task, 'start', 'reboot', 'resume') || task.type === 'hastart';
 }
@@ -150,7 +153,7 @@ export function startedSinceRestore(
   return tasksSinceRestore(...given).find(isStartTask);
 }
 
-/** Whether a task succeeded: `OK`, or `WARNINGS: 1`, which means that the log has something to read. */
+/** Whether a task succeeded: `OK`, or `WARNINGS: 1` if its log contains warnings. */
 export function isSuccessStatus(exitstatus: string | null): boolean {
   return exitstatus !== null && /^(OK|WARNINGS: \d+)$/.test(exitstatus);
 }
@@ -219,9 +222,9 @@ export function backupViews(
 }
 
 /**
- * Why a backup counts as unfinished. A file gets its name when it is whole (recording 15: a backup that was cut off is not
- * listed). A Proxmox Backup Server lists a snapshot from its beginning, but writes its manifest last; without one PVE knows no
- * size and says 1 (PVE's source; unmeasured).
+ * Why a backup counts as unfinished. A file gets its name when it is complete (recording 15: an interrupted backup is
+ * not listed). A Proxmox Backup Server lists a snapshot from the start, but writes its manifest last; without one PVE
+ * reports a size of 1 (PVE's source; unmeasured).
  */
 function withoutManifest({ volid, size }: { volid: string; size: number }): string | null {
   return isPbsSnapshot(volid) && size <= 1

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { lenient, listOf, omitted } from './reply.ts';
 import { flag, integer, nodeName, number, seconds, text } from './scalars.ts';
 
-/** In the schema this is a list; 9.1 answers with comma-separated text. */
+/** In the schema this is a list; 9.1 returns comma-separated text. */
 export const VzdumpDefaultsReply = z.looseObject({
   'exclude-path': omitted(z.union([text, z.array(text)])),
 });
@@ -32,7 +32,7 @@ export const NodeTimeReply = z.looseObject({ time: seconds, timezone: lenient(te
 
 export const NodeConfigReply = z.looseObject({ 'startall-onboot-delay': omitted(number, 0) });
 
-/** Retention as a property string (`keep-last=3`, as in GET /storage) or taken apart (as the schema has it for jobs). */
+/** Retention as a property string (`keep-last=3`, as in GET /storage) or as an object (as in the schema for jobs). */
 const Retention = z.union([z.string(), z.record(z.string(), omitted(z.union([number, flag]), 0))]);
 
 /** Jobs and storages are sections of config files, which only have the keys that are set. */
@@ -97,7 +97,7 @@ export const ReplicationReply = listOf(
   z.looseObject({
     ...replicationJob,
     source: omitted(nodeName),
-    // It becomes part of a command.
+    // Restricted, because it becomes part of a command.
     schedule: omitted(text.pipe(z.string().regex(/^[\w*,./: -]*$/))),
     disable: omitted(flag, false),
     remove_job: omitted(text),

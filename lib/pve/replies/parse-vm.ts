@@ -26,7 +26,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
   const snippets = cloudInit
     ? [...new Set(Object.values(parsePropertyString(values['cicustom'] ?? '')))]
     : [];
-  // Proxmox VE compares this product with the node's processors, whatever `vcpus` says.
+  // Proxmox VE compares this product with the node's processors, regardless of `vcpus`.
   const cpus = countOf(values['sockets'] ?? values['smp'] ?? '1') * countOf(values['cores'] ?? '1');
   const minMemory = countOf(values['balloon'] ?? '0') * 1024 ** 2;
   return {
@@ -38,7 +38,7 @@ export function vmFacts({ values }: Pick<GuestConfig, 'values'>): ArchivedConfig
     memory: memoryBytes(values),
     features: [],
     hookscript: values['hookscript'] ?? null,
-    // A folder of the node that the guest shares counts as a device, too.
+    // A node directory that is shared with the guest also counts as a device.
     devices: DEVICES.flatMap((prefix) => numberedEntries(values, prefix))
       .filter(([key, value]) => keyRule('qemu', key)?.portable?.test(value) !== true)
       .map(([key, value]) => ({ key, path: key.startsWith('rng') ? RANDOM_DEVICE : value })),
@@ -68,7 +68,7 @@ function countOf(value: string): number {
   return /^\d{1,9}$/.test(value) ? Number(value) : 0;
 }
 
-/** Reads a disk. It is in a backup unless it says `backup=0`. */
+/** Reads a disk. It is backed up unless it has `backup=0`. */
 function diskOf(key: string, value: string): Mount {
   const { volume, file, size, backup, ...options } = parsePropertyString(value);
   const source = volume ?? file ?? '';

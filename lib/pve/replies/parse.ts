@@ -42,7 +42,7 @@ export interface Network {
   /** Static addresses, without prefix length. */
   readonly addresses: readonly string[];
   readonly gateways: readonly string[];
-  /** The address comes from the network: DHCP, or IPv6's own ways. */
+  /** The address is assigned by the network: DHCP, or IPv6 autoconfiguration. */
   readonly dynamic: boolean;
 }
 
@@ -58,7 +58,10 @@ export function configFromReply(reply: z.infer<typeof ConfigReply>): GuestConfig
   return { values, raw: (lxc ?? []).map(([key = '', value = '']) => ({ key, value })) };
 }
 
-/** The key of a line for each value of the API's `env`, which separates them by NULs. A restore by a token keeps these lines. */
+/**
+ * The config file has one line with this key for each NUL-separated value of the API's `env`. A restore by a token
+ * keeps these lines.
+ */
 export const ENVIRONMENT = 'lxc.environment.runtime';
 
 /**
@@ -86,7 +89,7 @@ export function configFromText(text: string): GuestConfig {
     }
     const [start = '', key] = /^([a-z][a-z_-]*\d*):/.exec(line) ?? [];
     if (key === undefined) continue;
-    // No regular expression here: anybody may have written an archive's config, and endless blanks would keep it busy.
+    // No regular expression here: an archive's config is untrusted, and a long run of blanks would make it backtrack.
     const value = line.slice(start.length).trim();
     if (key === 'description') description.push(decodeText(value));
     else values[key] = value;
@@ -109,7 +112,7 @@ export function configFacts(guest: GuestConfig, type: GuestKind = 'lxc'): Config
     ...uncheckedKeys(guest, type),
   };
   const nets = numberedEntries(values, 'net').map(([, value]) => parsePropertyString(value));
-  // A virtual machine's addresses are only known from its cloud-init drive, and the MAC's key is the network card's model.
+  // A VM's addresses are only known from its cloud-init drive, and the key of its MAC address is the NIC's model.
   const addressed =
     type === 'lxc'
       ? nets
@@ -213,7 +216,7 @@ function mountOf(key: string, value: string): Mount {
     source,
     path: key === 'rootfs' ? '/' : (mp ?? ''),
     bytes: sizeBytes(size),
-    // vzdump leaves out everything that isn't a volume, whatever the option says.
+    // vzdump skips everything that isn't a volume, regardless of the option.
     backup: kind === 'volume' && (key === 'rootfs' || isOn(backup)),
     options,
   };

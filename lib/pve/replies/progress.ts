@@ -5,7 +5,7 @@
  */
 
 export interface LogProgress {
-  /** The task's present work, in words; null: the log has not said. */
+  /** The task's current phase, in words; null: the log does not show it. */
   readonly phase: string | null;
   /** The task waits for another one, and has done nothing yet. */
   readonly waiting: boolean;

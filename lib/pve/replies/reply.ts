@@ -1,10 +1,10 @@
 /**
- * The rules by which every reply schema reads Perl's loosely typed JSON. Null and a missing key are the same, and a field is
- * one of these:
+ * The rules by which every reply schema reads Perl's loosely typed JSON. Null and a missing key are the same, and a
+ * field is one of these:
  *
  * - required (a plain scalar): Proxmox VE always sends it, and a guess could permit an action;
  * - `omitted`: Proxmox VE is known to leave it out to mean something, such as "no lock";
- * - `extra`: it may be unknown, and the code that uses it handles that.
+ * - `lenient`: it may be unknown, and the code that uses it handles that.
  *
  * An unreadable row is never dropped silently: it fails a `listOf`, and a `partialListOf` reports it.
  */
@@ -73,7 +73,7 @@ const NAMES = ['volid', 'id', 'sid', 'userid', 'roleid', 'rule', 'group', 'stora
 /** `ctime of nas:backup/a.tar: is missing or unreadable`, or with the row's number if it has no name. */
 function describe(issue: z.core.$ZodIssue, given: unknown): string {
   const { path } = issue;
-  // For a union, such as a number that may come as text, zod says no more than this.
+  // For a union, such as a number that may come as text, zod reports only this.
   const message = issue.message === 'Invalid input' ? 'is missing or unreadable' : issue.message;
   const [index, ...field] = path;
   if (typeof index !== 'number' || !Array.isArray(given))

@@ -15,10 +15,10 @@ export const number = z
   .refine((value) => Math.abs(value) <= Number.MAX_SAFE_INTEGER);
 /** vmids and the like. */
 export const integer = number.refine(Number.isInteger);
-/** A time as PVE writes it, seconds since the epoch: before the year 10000, so that a date can be made of it. */
+/** A PVE time in seconds since the epoch. It must be before the year 10000, so that it converts to a valid date. */
 export const seconds = number.refine((value) => value >= 0 && value < 253_402_300_800);
 export const text = z.union([z.string(), z.number()]).transform(String);
-/** A line that a program has written, and that people see. */
+/** A line of program output, sanitized for display. */
 export const line = text.transform((written) => plainText(written, 1000));
 /** Yes or no. Perl's own false is the empty string. */
 export const flag = z
@@ -27,7 +27,7 @@ export const flag = z
   .refine((value) => isOn(value) || /^(?:0|off|no|false|)$/i.test(value), { error: 'is neither 0 nor 1' })
   .transform(isOn);
 
-/** Whether a value in Proxmox VE's files means yes; its answers say 1. */
+/** Whether a value in Proxmox VE's files means yes. The API returns 1. */
 export function isOn(written: string | undefined): boolean {
   return /^(?:1|on|yes|true)$/i.test(written ?? '');
 }

@@ -7,7 +7,7 @@ import { isVolid } from '../../model/cluster/volid.ts';
 import { lenient, listOf, omitted, partialListOf } from './reply.ts';
 import { flag, line, nodeName, number, seconds, storageId, taskId, text, integer } from './scalars.ts';
 
-/** Every JSON answer of PVE is an object with `data`. */
+/** Every JSON response of PVE is an object with `data`. */
 export const Envelope = z.looseObject({ data: z.unknown() }).refine((value) => 'data' in value);
 
 /** The body of an error; `errors` comes with `Parameter verification failed.` */
@@ -37,7 +37,7 @@ export const ClusterStatusReply = listOf(
   ]),
 );
 
-// All that is `extra` in a resource comes from pvestatd, and is missing while that doesn't report.
+// All `lenient` fields of a resource come from pvestatd, and are missing while that doesn't report.
 const ResourceNode = z.looseObject({
   type: z.literal('node'),
   node: nodeName,
@@ -81,10 +81,10 @@ export const ResourcesReply = partialListOf(
   (row) => Typed.safeParse(row).data?.type === 'storage',
 );
 
-/** `/nodes/N/status`: it only matters that an answer comes. */
+/** `/nodes/N/status`: only the presence of a response matters. */
 export const NodeStatusReply = z.looseObject({});
 
-/** Another part of the same answer: the processor, from 8.x on. */
+/** Another part of the same response: the processor, from 8.x on. */
 export const NodeMachineReply = z.looseObject({
   'current-kernel': lenient(z.looseObject({ machine: lenient(text) })),
   cpuinfo: lenient(z.looseObject({ cpus: z.coerce.number().positive() })),
@@ -116,7 +116,7 @@ export const GuestStatusReply = z.looseObject({
   status: text,
   /** For a virtual machine: the state of its QEMU. */
   qmpstatus: lenient(text),
-  /** Only if the QEMU answers. */
+  /** Only if QEMU responds. */
   'running-qemu': omitted(text),
   /** In seconds. */
   uptime: lenient(number),
@@ -211,8 +211,9 @@ const Volume = z.looseObject({
 export const VolumesReply = listOf(Volume.extend({ content: text }));
 
 /**
- * A storage's content, read for its backups. Without its time and size a backup can be neither chosen nor removed. Anybody who
- * can write to a shared storage can put a file of any name there; one whose name can't be a volid is no backup.
+ * A storage's content, read for its backups. Without its time and size a backup can be neither chosen nor removed.
+ * Anybody with write access to a shared storage can put a file of any name there; a name that isn't a valid volid is
+ * not a backup.
  */
 export const ContentReply = partialListOf(
   Volume.check(({ value, issues }) => {
@@ -223,8 +224,8 @@ export const ContentReply = partialListOf(
 ).transform((entries) => entries.filter((entry) => isVolid(entry.volid)));
 
 /**
- * The config file inside an archive, as text. Proxmox VE's own have a few KiB, but anybody who can write there may have made
- * the archive.
+ * The config file inside an archive, as text. Real ones have a few KiB, but anybody with write access to the storage
+ * may have created the archive.
  */
 export const ExtractedConfigReply = z.string().max(256 * 1024);
 
@@ -248,13 +249,15 @@ export const TasksReply = listOf(
   }),
 );
 
-/** Deleting a volume: null when it was over before the answer. */
+/** Deleting a volume: null if it finished before the response. */
 export const DeletedReply = taskId.nullish();
 
 /** The result of an asynchronous call. */
 export const UpidReply = taskId;
 
-/** The answer to `POST /access/ticket`. `NeedTFA`: the ticket is only half of one. (unmeasured: from the schema) */
+/**
+ * The response to `POST /access/ticket`. `NeedTFA`: a second factor is still required. (unmeasured: from the schema)
+ */
 export const TicketReply = z.object({
   ticket: lenient(text),
   CSRFPreventionToken: lenient(text),

@@ -1,4 +1,4 @@
-/** Finds the line of a task's log that says why it failed. Pure. */
+/** Finds the line of a task's log that explains its failure. Pure. */
 
 /** The text of a line without its prefix; null: it is a Perl trace, or empty. */
 function errorIn(line: string, prefix: string): string | null {
@@ -9,8 +9,8 @@ function errorIn(line: string, prefix: string): string | null {
 }
 
 /**
- * The line that says that a task failed, without its prefix: the last `ERROR:` of a job (`TASK ERROR: job errors` says
- * nothing), else the `TASK ERROR:`. Null when there is none.
+ * The line that reports a task's failure, without its prefix: the `TASK ERROR:`, or the last `ERROR:` if that is
+ * missing or only reads `job errors`. Null if there is none.
  */
 export function failureLine(log: readonly string[]): string | null {
   const lastOf = (prefix: string): string | undefined =>
@@ -19,7 +19,7 @@ export function failureLine(log: readonly string[]): string | null {
   return task !== undefined && task !== 'job errors' ? task : (lastOf('ERROR:') ?? task ?? null);
 }
 
-/** Matches messages that say that a program or something else has failed, but not why. */
+/** Matches messages that report a failure without its cause. */
 const UNINFORMATIVE =
   /failed: (?:exit code|got signal|received signal) \d+|^(?:exit code \d+|job errors|startup for container '\d+' failed)$/;
 
@@ -31,7 +31,7 @@ const SECONDARY_ERRORS =
   /exiting with failure status|not recoverable|child returned status|file changed as we read it|socket ignored|file removed before|finished with errors|^mode failure - |^Failed at /i;
 
 /**
- * If the decisive line only names a program and its exit code, this returns that program's complaint: the first such line of
+ * If the decisive line only names a program and its exit code, returns that program's error: the first such line for
  * the guest that failed. Null: the decisive line gives the reason itself, or there is none.
  */
 export function rootCauseLine(decisive: string, log: readonly string[]): string | null {

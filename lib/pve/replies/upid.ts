@@ -7,7 +7,7 @@ export interface Upid {
   readonly type: string;
   /** The subject of the task, usually a vmid; may be empty. */
   readonly id: string;
-  /** `root@pam`, or `proxwarden@pve!cli` when a token asked for it. */
+  /** `root@pam`, or `proxwarden@pve!cli` if a token requested the task. */
   readonly user: string;
   /** Epoch ms. */
   readonly startedAt: number;

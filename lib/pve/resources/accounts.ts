@@ -1,6 +1,6 @@
 /**
- * Manages what `init` makes with root's password: users, tokens, roles and rights, which `uninstall` removes, and backup jobs,
- * which stay.
+ * Manages what `init` creates with root's password: users, tokens, roles and ACL entries, which `uninstall` removes,
+ * and backup jobs, which remain.
  */
 import * as z from 'zod';
 import type { JobChange } from '../../model/cluster/storage.ts';
@@ -14,20 +14,20 @@ import { flag, number, text } from '../replies/scalars.ts';
 import { TasksReply } from '../replies/schemas.ts';
 import type { Call, CallOptions } from '../http/transport.ts';
 
-/** A role that somebody has at a path. */
+/** A role that a user or token has at a path. */
 export interface AclEntry {
   readonly path: string;
   readonly role: string;
   /** A user, `proxwarden@pve`, or one of its tokens: `proxwarden@pve!cli`. */
   readonly who: string;
-  /** Whether the role also holds for the paths below. */
+  /** Whether the role also applies to the paths below. */
   readonly propagate: boolean;
 }
 
 interface Token {
   /** The token's own name: `cli`. */
   readonly name: string;
-  /** The token has only the rights that both it and its user have. */
+  /** The token has only the privileges that both it and its user have. */
   readonly separated: boolean;
 }
 
@@ -47,7 +47,7 @@ export interface Accounts {
   /** Adds these privileges to an existing role. */
   extendRole(role: string, privileges: readonly string[], options?: CallOptions): Promise<void>;
   addUser(user: string, comment: string, options?: CallOptions): Promise<void>;
-  /** Makes a token with all rights of its user. Returns its secret, which is shown only this once. */
+  /** Creates a token with all privileges of its user. Returns its secret, which is shown only once. */
   addToken(user: string, name: string, comment: string, options?: CallOptions): Promise<string>;
   addPool(pool: string, comment: string, options?: CallOptions): Promise<void>;
   grant(entry: AclEntry, options?: CallOptions): Promise<void>;
@@ -55,10 +55,10 @@ export interface Accounts {
   removeRole(role: string, options?: CallOptions): Promise<void>;
   removeUser(user: string, options?: CallOptions): Promise<void>;
   removeToken(user: string, name: string, options?: CallOptions): Promise<void>;
-  /** Takes a guest out of a pool. Needs Pool.Allocate on the pool. */
+  /** Removes a guest from a pool. Needs Pool.Allocate on the pool. */
   leavePool(pool: string, vmid: number, options?: CallOptions): Promise<void>;
   removePool(pool: string, options?: CallOptions): Promise<void>;
-  /** Makes or changes a backup job. Needs Sys.Modify on `/`, and Datastore.Allocate on its storage. */
+  /** Creates or changes a backup job. Needs Sys.Modify on `/`, and Datastore.Allocate on its storage. */
   setBackupJob(change: JobChange, options?: CallOptions): Promise<void>;
 }
 

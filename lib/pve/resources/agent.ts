@@ -1,6 +1,6 @@
 /**
- * Talks to the guest agent of a virtual machine: asks whether its system is up, and runs programs in it. Errors are those of
- * the API: a node reports a silent agent after three seconds.
+ * Calls to a VM's guest agent: checks whether the system is up, and runs programs in it. Errors are those of the API: a
+ * node reports an unresponsive agent after three seconds.
  */
 import * as z from 'zod';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
@@ -20,11 +20,11 @@ export interface AgentExecResult {
 
 /** Each method throws PveError. */
 export interface GuestAgent {
-  /** Resolves when the agent answers. Needs VM.GuestAgent.Audit. */
+  /** Resolves when the agent responds. Needs VM.GuestAgent.Audit. */
   ping(node: string, vmid: number, options?: CallOptions): Promise<void>;
   /** Starts a program with its arguments, and returns its pid; null: it does not exist. Needs VM.GuestAgent.Unrestricted. */
   run(node: string, vmid: number, command: readonly string[], options?: CallOptions): Promise<number | null>;
-  /** Null: the program still runs. Its end can be read only once. */
+  /** Null: the program is still running. Its result can be read only once. */
   execStatus(node: string, vmid: number, pid: number, options?: CallOptions): Promise<AgentExecResult | null>;
 }
 
@@ -54,7 +54,7 @@ export function agentMethods({ read, write }: Pick<EndpointRotation, 'read' | 'w
   };
   return {
     async ping(node, vmid, options) {
-      // The ping changes nothing, so any endpoint may be asked, and again.
+      // The ping changes nothing, so it may be retried on any endpoint.
       await read(call('asking', ['POST', 'ping'], [node, vmid]), z.unknown(), options);
     },
     async run(node, vmid, command, options) {
@@ -80,7 +80,7 @@ export function agentMethods({ read, write }: Pick<EndpointRotation, 'read' | 'w
   };
 }
 
-/** Whether the node says that the agent does not respond, as while its system boots. */
+/** Whether the node reports that the agent does not respond, as while the guest boots. */
 export function isAgentUnresponsive(error: unknown): boolean {
   return (
     error instanceof RequestError &&

@@ -106,9 +106,9 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
 }
 
 /**
- * By node that is not offline: whether the list has information about any of its storages. The list says `unknown` for a
- * storage that is not active, but also for all storages of a node that has just booted, or whose pvestatd waits for a share
- * that hangs (PVE's source; unmeasured). In that case nothing is held against any of them.
+ * By node that is not offline: whether the list has information about any of its storages. The list shows `unknown` for
+ * an inactive storage, but also for all storages of a node that has just booted, or whose pvestatd waits for a hung
+ * share (PVE's source; unmeasured). In that case all of them count as active.
  */
 function nodesWithStorages(reply: z.infer<typeof ResourcesReply>): Map<string, boolean> {
   const reportsStorages = new Map<string, boolean>();

@@ -24,7 +24,7 @@ export function detailMethods(
   kinds: GuestKindCache,
   { tasks, taskLog, runningTasks }: Pick<PveApi, 'tasks' | 'taskLog' | 'runningTasks'>,
 ): Pick<PveApi, 'guestDetail' | 'config' | 'nets'> {
-  /** The guest's status; null: no answer now. */
+  /** The guest's status; null: no response. */
   async function statusOf(
     node: string,
     guest: GuestRef,
@@ -38,7 +38,7 @@ export function detailMethods(
     try {
       return await read(call, GuestStatusReply, options);
     } catch (error) {
-      // The config may come from the cluster's file system while the node itself is silent.
+      // The config may come from the cluster file system while the node itself is not responding.
       if (isPeerFailure(error) || isNetworkFailure(error)) return null;
       // An unreadable status is unknown, and must not hide what the config forbids.
       if (error instanceof PveError && error.status === 200) return null;
@@ -46,7 +46,10 @@ export function detailMethods(
     }
   }
 
-  /** The guest's start and stop tasks. Without an answer, or without the right to see others' tasks, they stay unknown. */
+  /**
+   * The guest's start and stop tasks. They stay unknown without a response, or without the privilege to see others'
+   * tasks.
+   */
   async function powerTasksOf(
     node: string,
     vmid: number,

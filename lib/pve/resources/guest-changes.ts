@@ -29,7 +29,7 @@ export function guestChangeMethods(
   }
 
   return {
-    /** If the asked node hasn't the container, vzdump answers 200 `OK` and makes nothing. */
+    /** If the guest is not on that node, vzdump returns 200 `OK` and creates no backup. */
     async vzdump(node, request, options) {
       const guest = { vmid: request.vmid, type: kinds.of(request.vmid) };
       const call = calls.vzdumpCall(node, { ...request, ...guest });
@@ -57,7 +57,7 @@ export function guestChangeMethods(
         try {
           return await upidOf(call, options);
         } catch (error) {
-          // The node has only looked at the call, and stopped nothing.
+          // The node has rejected the parameter, and stopped nothing.
           if (!isOverruleRefused(error)) throw error;
           return upidOf({ ...call, params: {} }, options);
         }

@@ -14,42 +14,45 @@ import * as schemas from '../replies/inspect-schemas.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 
-/** How many tasks are read. A job saves all its guests in one task; ProxWarden, and a person, use one for each guest. */
+/** How many tasks are read. A job backs up all its guests in one task; ProxWarden and operators use one per guest. */
 const BACKUP_TASKS_MAX = 10;
 
 /** Each method throws PveError. */
 export interface Inspection extends HardwareInspection {
   /** The node's clock, epoch ms in whole seconds. Needs Sys.Audit on the node. */
   nodeTime(node: string, options?: CallOptions): Promise<number>;
-  /** The node's time zone, `Europe/Berlin`; undefined: it does not say. Needs Sys.Audit on the node. */
+  /** The node's time zone, `Europe/Berlin`; undefined: not reported. Needs Sys.Audit on the node. */
   timeZone(node: string, options?: CallOptions): Promise<string | undefined>;
   /** Seconds that the node waits at boot before it starts its guests. Needs Sys.Audit on `/`. */
   onbootDelay(node: string, options?: CallOptions): Promise<number>;
   nodeVersion(node: string, options?: CallOptions): Promise<string>;
-  /** When the node was started, epoch ms by its own clock, accurate to two seconds. Needs Sys.Audit on the node. */
+  /** When the node booted, epoch ms by its own clock, accurate to two seconds. Needs Sys.Audit on the node. */
   bootedAt(node: string, options?: CallOptions): Promise<number>;
-  /** The node's memory by its own report, bytes. Needs Sys.Audit on the node. */
+  /** The node's memory in bytes, as it reports it. Needs Sys.Audit on the node. */
   memory(node: string, options?: CallOptions): Promise<{ readonly total: number; readonly used: number }>;
   /** A guest's MAC addresses, upper case. Needs VM.Audit on it. */
   macsOf(
     guest: { readonly type: 'lxc' | 'qemu'; readonly node: string; readonly vmid: number },
     options?: CallOptions,
   ): Promise<readonly string[]>;
-  /** The guest's status by its own node now: `running`, `stopped`. Needs VM.Audit on it. */
+  /** The guest's current status from its own node: `running`, `stopped`. Needs VM.Audit on it. */
   statusOf(guest: Parameters<Inspection['macsOf']>[0], options?: CallOptions): Promise<string>;
   /** The same; for a running virtual machine, the state of its QEMU: `running`, `paused`, `io-error`, `prelaunch`. */
   stateOf(guest: Parameters<Inspection['macsOf']>[0], options?: CallOptions): Promise<string>;
-  /** Machine types that the node's QEMU knows: `pc-i440fx-10.1`, `pc-q35-9.2+pve1`. */
+  /** Machine types that the node's QEMU supports: `pc-i440fx-10.1`, `pc-q35-9.2+pve1`. */
   machineTypes(node: string, options?: CallOptions): Promise<string[]>;
   /** Flags of the node's processor, as Linux names them: `avx2`. */
   processorFlags(node: string, options?: CallOptions): Promise<string[]>;
-  /** Paths that the node's /etc/vzdump.conf leaves out of every backup. Needs Datastore.Audit on the storage. */
+  /** Paths that the node's /etc/vzdump.conf excludes from every backup. Needs Datastore.Audit on the storage. */
   excludedPaths(node: string, storage: string, options?: CallOptions): Promise<string[]>;
   /** All lines of a backup's notes, since lists of a Proxmox Backup Server only have the first one. */
   backupNotes(node: string, volid: string, options?: CallOptions): Promise<string>;
-  /** Privileges by path; true: they hold for the paths below it as well. */
+  /** Privileges by path; true: they also apply to the paths below it. */
   privileges(options?: CallOptions): Promise<Record<string, Record<string, boolean>>>;
-  /** The asking token; null: it may not read its own entry, which needs Sys.Audit on `/`. `expires`: epoch ms, null: never. */
+  /**
+   * The calling token; null: it may not read its own entry, which needs Sys.Audit on `/`. `expires`: epoch ms, null:
+   * never.
+   */
   token(
     user: string,
     token: string,
@@ -63,15 +66,15 @@ export interface Inspection extends HardwareInspection {
   /** Votes by node, in corosync's configuration. Needs Sys.Audit on `/`. Empty for a stand-alone node. */
   votes(options?: CallOptions): Promise<Record<string, number>>;
   /**
-   * The QDevice as the asked node sees it (`endpoint`: that one and no other); null: there is none, or the node's
-   * corosync-qdevice has ended. `state`: `Connected`. Needs Sys.Audit on `/`.
+   * The QDevice as the responding node sees it (`endpoint`: query only that one); null: there is none, or the node's
+   * corosync-qdevice has stopped. `state`: `Connected`. Needs Sys.Audit on `/`.
    */
   qdevice(
     options?: CallOptions & { readonly endpoint?: string },
   ): Promise<{ readonly state: string; readonly host: string } | null>;
   /** A guest's snapshots. Needs VM.Audit on it. */
   snapshots(node: string, guest: GuestRef, options?: CallOptions): Promise<Snapshot[]>;
-  /** The tags that the asking token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
+  /** The tags that the calling token may set. Without Sys.Audit on `/` only the explicitly allowed ones are known. */
   tagAccess(options?: CallOptions): Promise<TagAccess>;
   /** The replication jobs of the guests on which the token has VM.Audit. */
   replicationJobs(options?: CallOptions): Promise<ReplicationJob[]>;
@@ -172,7 +175,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
     async snapshots(node, guest, options) {
       const where = guestPath(node, guest, 'snapshot');
       const call = getCall(`reading the snapshots of ${guestLabel(guest)}`, node, where);
-      // The list also has an entry for the container's present state.
+      // The list also has an entry for the guest's current state.
       return (await read(call, schemas.SnapshotsReply, options))
         .filter(({ name }) => name !== 'current')
         .map(({ name, snapstate }) => ({ name, isUnfinished: snapstate !== undefined }));
@@ -182,7 +185,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       return read(call, PermissionsReply, options);
     },
     async token(user, token, options) {
-      // The token's entry is read from the list of users, since a token has no right to ask for it directly.
+      // The token's entry is read from the list of users, since a token may not read it directly.
       const call = getCall('reading when the token expires', null, '/access/users', { full: 1 });
       const users = await read(call, schemas.UsersReply, options);
       const found = users

@@ -1,4 +1,4 @@
-/** The client's calls about nodes: the view of each endpoint, whether a node answers, and what is on it. */
+/** The client's calls about nodes: the view of each endpoint, whether a node responds, and what is on it. */
 import * as z from 'zod';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { PveApi } from '../api.ts';
@@ -19,8 +19,8 @@ import { urlQueryResult } from '../replies/url-query.ts';
 import { plainText } from '../../util/text.ts';
 import type { Call } from '../http/transport.ts';
 
-// Short deadlines, to find silent endpoints. A refused login takes its three seconds and must not look like silence. An
-// endpoint that was silent a moment ago is asked again, as it may live now, but has less time.
+// Short deadlines, to detect unresponsive endpoints. A refused login takes three seconds and must not look like a
+// timeout. A recently unresponsive endpoint is tried again, as it may have recovered, but gets less time.
 const ENDPOINT_VIEW_MS = 4000;
 const UNRESPONSIVE_ENDPOINT_MS = 1000;
 const NODE_ANSWERS_MS = 5000;
@@ -32,7 +32,7 @@ type Methods = Pick<
   'endpointView' | 'nodeAnswers' | 'reachFrom' | 'netstat' | 'nodeFacts' | 'powerNode' | 'setOnbootDelay'
 >;
 
-/** `send`: for questions that only the present endpoint is asked, and whose failures don't count against it. */
+/** `send`: for requests that go only to the current endpoint, and whose failures don't count against it. */
 export function nodeMethods(
   rotation: Pick<EndpointRotation, 'sendTo' | 'read' | 'write' | 'current' | 'recentlyUnresponsive'>,
   send: Login['send'],
@@ -51,13 +51,14 @@ export function nodeMethods(
           await rotation.sendTo(endpoint, call, ClusterStatusReply, limits),
         );
         if (view.quorate) return view;
-        // After `pvecm expected 1` the cluster status goes on denying the quorum, but the HA manager knows (recorded on 9.1).
+        // After `pvecm expected 1` the cluster status still reports no quorum, but the HA status is right (recorded on
+        // 9.1).
         const quorumCall = getCall('reading whether the node has quorum', null, '/cluster/ha/status/current');
         try {
           const haStatus = await rotation.sendTo(endpoint, quorumCall, HaStatusReply, limits);
           return { ...view, quorate: haStatus.some((entry) => entry.type === 'quorum' && entry.quorate) };
         } catch (error) {
-          // The endpoint has answered, so it isn't silent; but without this fact it counts as without quorum.
+          // The endpoint has responded, but its quorum is unconfirmed, so it counts as not quorate.
           return { ...view, error: messageOf(error) };
         }
       } catch (error) {
@@ -71,10 +72,10 @@ export function nodeMethods(
         await send(rotation.current(), call, NodeStatusReply, limits);
         return true;
       } catch (error) {
-        // The node was not even asked.
+        // The login failed, so the node was not contacted.
         if (error instanceof RequestError && error.login) throw error;
         if (isPeerFailure(error) || isUnknownNode(error) || isNetworkFailure(error)) return false;
-        // Any other answer counts as a sign of life, since a refusal is not enough to call a node dead.
+        // Any other response is a sign of life, since a refusal does not show that a node has failed.
         if (error instanceof RequestError && error.status !== undefined) return true;
         throw error;
       }

@@ -1,4 +1,4 @@
-/** The client's calls that say when containers, and whole nodes, were started and stopped. */
+/** The client's calls that show when guests, and whole nodes, were started and stopped. */
 import { getOwn } from '../../util/lists.ts';
 import { PowerTask } from '../../model/cluster/observation.ts';
 import type { PveApi, TaskListEntry } from '../api.ts';
@@ -8,7 +8,7 @@ import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { TasksReply } from '../replies/schemas.ts';
 
 const NODE_TASKS_MAX = 10;
-/** A machine that is hibernated stops, too. The last observation is stored, and an older runner knows no other words for it. */
+/** Hibernation counts as a stop. The last observation is stored, and older versions can't read these task types. */
 const PLAIN: Readonly<Record<string, string>> = { qmsuspend: 'qmstop', qmresume: 'qmstart' };
 
 type Methods = Pick<PveApi, 'powerTasks' | 'nodePowerTasks'>;

@@ -41,8 +41,8 @@ export interface Survey {
   certificates(options?: CallOptions): Promise<Map<string, string>>;
   config(node: string, guest: GuestRef, options?: CallOptions): Promise<SurveyedConfig>;
   /**
-   * Addresses of a running guest, without prefix length, and without loopback and link-local ones. For a virtual machine its
-   * agent is asked. Only network cards with one of the given MAC addresses count: others belong to programs that run in it.
+   * Addresses of a running guest, without prefix length, and without loopback and link-local ones. For a VM they come
+   * from its guest agent. Only NICs with one of the given MAC addresses count: others belong to programs in the guest.
    */
   addresses(
     node: string,

@@ -10,7 +10,7 @@ import type { CallOptions } from '../http/transport.ts';
 
 const tags = omitted(listOf(text), []);
 
-/** Recorded on 9.1. Without Sys.Audit on `/` the answer only has the allowed tags. */
+/** Recorded on 9.1. Without Sys.Audit on `/` the response only has the allowed tags. */
 export const OptionsReply = z.looseObject({
   'allowed-tags': tags,
   'registered-tags': tags,

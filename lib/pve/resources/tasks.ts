@@ -46,7 +46,7 @@ export function taskMethods(
         lines.push(...reply.map((line) => line.t ?? ''));
         if (reply.length < LOG_PAGE) break;
       }
-      // PVE's answer for an empty log, and beyond the end of one.
+      // PVE's response for an empty log, and beyond the end of one.
       return lines.length === 1 && lines[0] === 'no content' ? [] : lines;
     },
     async tasks(node, filter, options) {
