@@ -1,4 +1,4 @@
-/** The types of a command: a yargs description of its flags, and a run function that returns the exit code. */
+/** Command types: a yargs description of the flags, and a run function that returns the exit code. */
 import type { ArgumentsCamelCase, Argv } from 'yargs';
 import type { ExitCode } from '../util/errors.ts';
 import type { Runtime } from '../model/runtime.ts';
@@ -13,11 +13,11 @@ export interface Io {
   /** Sends a command to the runner of GitHub Actions, unchanged; undefined elsewhere. */
   readonly workflow?: ((line: string) => void) | undefined;
   readonly tty: boolean;
-  /** The terminal's present width, since it may be resized. */
+  /** The terminal's current width; it may be resized. */
   readonly columns: number;
-  /** The terminal doesn't know UTF-8. */
+  /** The terminal does not support UTF-8. */
   readonly ascii?: boolean | undefined;
-  /** `--json`: warnings and errors are for programs, too. */
+  /** `--json`: warnings and errors are machine-readable too. */
   readonly json?: boolean | undefined;
 }
 

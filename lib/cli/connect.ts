@@ -1,4 +1,4 @@
-/** Makes API clients with the credentials that the inventory names. */
+/** Creates API clients with the credentials that the inventory names. */
 import { InputError } from '../util/errors.ts';
 import { readSecret } from '../inventory/secrets.ts';
 import type { Cluster, Inventory } from '../model/inventory/inventory.ts';
@@ -8,8 +8,8 @@ import type { PveCredentials } from '../pve/http/login.ts';
 import type { Invocation } from './command.ts';
 
 /**
- * Makes one API client per cluster. Unreadable credentials must not hold up the other clusters, so that client fails as if the
- * cluster had refused them. Throws InputError when there is no other cluster, unless `lenient`.
+ * Creates one API client per cluster. Unreadable credentials must not block the other clusters, so that client fails as
+ * if the cluster had rejected them. Throws InputError if there is no other cluster, unless `lenient`.
  */
 export async function connectClusters(
   inventory: Inventory,
@@ -37,8 +37,8 @@ export async function connectClusters(
 }
 
 /**
- * Makes a client with the cluster's own credentials, which are read now and redacted everywhere. `tokenId`: the token
- * `proxwarden@pve!cli`, or the user if there is no token. Throws InputError.
+ * Creates a client with the cluster's credentials, which are read now and redacted everywhere. `tokenId` is the token
+ * (`proxwarden@pve!cli`), or the user if there is no token. Throws InputError.
  */
 export async function connectCluster(
   cluster: Cluster,

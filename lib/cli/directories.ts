@@ -1,4 +1,4 @@
-/** Finds the folders of the inventory and the state. */
+/** Locates the inventory and state directories. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { installedDirs } from '../system/service-paths.ts';
@@ -14,12 +14,12 @@ export interface CommonArgs {
   readonly dryRun?: boolean | undefined;
 }
 
-/** The usual places of both, for the Debian package and in the set-up page. */
+/** The default locations, used by the Debian package and the setup guide. */
 export const SYSTEM_DIRS = { inventory: '/etc/proxwarden/inventory', state: '/var/lib/proxwarden/state' };
 
 type DirectoryPair = typeof SYSTEM_DIRS;
 
-/** The folder of the inventory: the one in the flags or the environment; else the one here, else the system's. */
+/** The inventory directory: from the flags or environment, else `./inventory`, else the system's. */
 export function inventoryDir(
   args: Pick<CommonArgs, 'inventory'>,
   invocation: Invocation,
@@ -32,7 +32,7 @@ export function inventoryDir(
   );
 }
 
-/** The folder of the state: the one in the flags or the environment; else the one that belongs to the inventory. */
+/** The state directory: from the flags or environment, else the one that belongs to the inventory. */
 export function stateDir(args: CommonArgs, invocation: Invocation, system?: DirectoryPair): string {
   const { runtime, cwd } = invocation;
   const explicit = args.state ?? runtime.env['PROXWARDEN_STATE'];
@@ -43,12 +43,15 @@ export function stateDir(args: CommonArgs, invocation: Invocation, system?: Dire
   return join(findLabDir(inventoryDir(args, invocation, system)) ?? cwd, 'state');
 }
 
-/** The flags that make another process use the same folders. */
+/** The flags that make another process use the same directories. */
 export function directoryFlags(args: CommonArgs, invocation: Invocation): string[] {
   return ['--inventory', inventoryDir(args, invocation), '--state', stateDir(args, invocation)];
 }
 
-/** The folders of the installed service, else the usual ones; null: one is named, or there is one here, or nowhere. */
+/**
+ * The installed service's directories, else the defaults. Null if an inventory is specified, if the working directory
+ * has one, or if the system has none.
+ */
 function systemDirs(
   args: Pick<CommonArgs, 'inventory'>,
   { runtime, cwd }: Invocation,
@@ -63,7 +66,7 @@ function hasInventory(folder: string): boolean {
   try {
     return readdirSync(resolve(folder, 'inventory')).some((name) => /\.ya?ml$/.test(name));
   } catch {
-    // There is none, or `sudo -u proxwarden` was typed in a home that only its owner may enter.
+    // It does not exist, or `sudo -u proxwarden` was run in a home directory that only its owner can enter.
     return false;
   }
 }

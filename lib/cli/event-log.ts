@@ -1,4 +1,4 @@
-/** Writes the log of events, for people. If that is impossible, the run goes on. */
+/** Writes the human-readable event log. A write failure does not stop the run. */
 import { LockedError, messageOf, StateError } from '../util/errors.ts';
 import { appendEvents, readEvents } from '../state/events.ts';
 import type { Event } from '../model/events.ts';
@@ -6,7 +6,7 @@ import type { EventRecord } from '../model/operation.ts';
 import { formatEvent } from '../tell/progress/format.ts';
 import { oneLine } from '../util/text.ts';
 
-/** The record of an event that people were told at `at` (epoch ms). */
+/** The record of an event that was reported at `at` (epoch ms). */
 export function toEventRecord(event: Event, at: number): EventRecord {
   const container = event.kind === 'decision' ? event.decision.container : event.container;
   const cause = event.kind === 'availability' && event.down ? { cause: oneLine(event.reason) } : {};
@@ -16,7 +16,7 @@ export function toEventRecord(event: Event, at: number): EventRecord {
   return { ...record, since, ...(lastedMs === null ? {} : { until: since + lastedMs }) };
 }
 
-/** Appends to the events in the state folder `dir`. If that is impossible, `warn` gets the reason. */
+/** Appends to the event log in the state directory `dir`. Errors go to `warn`. */
 export function recordEvents(
   dir: string,
   events: readonly EventRecord[],
@@ -30,7 +30,7 @@ export function recordEvents(
   }
 }
 
-/** The events in the state folder `dir`, oldest first. Unreadable ones are missing, and `problems` says why. */
+/** The events in the state directory `dir`, oldest first. Unreadable ones are omitted, and `problems` says why. */
 export function recordedEvents(dir: string): { events: readonly EventRecord[]; problems: readonly string[] } {
   try {
     return { events: readEvents(dir).events, problems: [] };

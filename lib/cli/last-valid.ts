@@ -1,4 +1,4 @@
-/** Handles the last valid inventory: whole runs store it, and use it while the files are broken. */
+/** The last valid inventory: full runs store it, and fall back to it while the files are invalid. */
 import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { messageOf, StateError } from '../util/errors.ts';
@@ -14,15 +14,14 @@ import { isInventoryStored, storeInventory, readStoredInventory } from '../state
 import { openState } from '../state/store.ts';
 
 export interface RunDirs {
-  /** The folders of the inventory and the state, absolute, as they were named. */
+  /** The inventory and state directories, as specified but made absolute. */
   readonly inventory: string;
   readonly state: string;
 }
 
 /**
- * Returns a function for the end of a run that acts on this inventory: it stores the inventory if it is new, and returns why
- * that was impossible. Only check-and-failover does this, since an inventory that somebody validates, or a draft beside it, is
- * not in force.
+ * Returns a function to call at the end of a run: it stores the inventory if it is new, and returns any errors. Only
+ * check-and-failover does this, because a draft or an inventory that is merely validated is not in force.
  */
 export function lastValidSaver(opened: OpenedInventory, folders: RunDirs): () => Promise<string[]> {
   const { local } = stateLocation(folders.state);
@@ -32,13 +31,13 @@ export function lastValidSaver(opened: OpenedInventory, folders: RunDirs): () =>
       if (isInventoryStored(local, stamp)) return [];
       const { lastValidSnapshot } = await import('../inventory/fallback.ts');
       const { files, programs } = lastValidSnapshot(opened.folder, opened.inventory);
-      // Programs have changed meanwhile, so they are not those of this run. The next run notes them.
+      // The programs have changed since this run loaded them. The next run records them.
       if (inventoryStamp(opened, folders) !== stamp) return [];
       storeInventory(local, { stamp, dir: folders.inventory, files: [...files], programs: { ...programs } });
       return [];
     } catch (error) {
       if (error instanceof StateError) return [messageOf(error)];
-      // A program has gone since, which the next run will notice.
+      // A program has been removed since, which the next run will detect.
       if (errnoOf(error) !== undefined) return [];
       throw error;
     }
@@ -58,7 +57,10 @@ function inventoryStamp({ sourceDigest, inventory }: OpenedInventory, folders: R
     .digest('hex');
 }
 
-/** The inventory to use while the files in this folder are broken; null: they were withdrawn, or never valid here. Throws StateError. */
+/**
+ * The inventory to use while the files in this directory are invalid; null if they were withdrawn or never valid here.
+ * Throws StateError.
+ */
 export async function loadFallbackInventory(
   folders: RunDirs,
   runtime: Runtime,
@@ -77,7 +79,7 @@ export async function loadFallbackInventory(
   return { inventory, withdrawn: folder.withdrawn === true };
 }
 
-/** The places of copies that the state knows; null: it knows no current one. */
+/** The locations of the copies in the state; null if it has no current copy. */
 function copyLocations(record: State['containers'][string] | undefined) {
   if (record?.current == null) return null;
   const keys = [record.resting, record.running, record.onbootOff].flatMap((table) => Object.keys(table));

@@ -1,7 +1,7 @@
 /**
- * A dead man's switch, as healthchecks.io and similar services offer it: it gets the result of each run, and raises an alarm
- * when it hears nothing. healthchecks.io drops more than five calls a minute, so an extra call at each start would cost
- * results. A call never stops a run, and delays none by more than a moment.
+ * Pings a dead man's switch such as healthchecks.io, which receives the result of each run and alerts when the pings
+ * stop. There is no start ping: healthchecks.io drops more than five calls a minute, so results would be lost. A ping
+ * never fails a run, and delays it only briefly.
  */
 import { withDeadline } from '../util/clock.ts';
 import { EXIT, FailedError, messageOf, type ExitCode } from '../util/errors.ts';
@@ -21,18 +21,18 @@ const MAX_RESPONSE_LENGTH = 4_096;
 
 const MINUTE_MS = 60_000;
 const MAX_CALLS_PER_MINUTE = 4;
-/** An unchanged result is sent again after this time. Runs that cron begins every minute don't end exactly a minute apart. */
+/** An unchanged result is resent after this time. Under a minute, because cron runs don't end exactly 60 s apart. */
 const RESEND_MS = 45_000;
 
-/** The exit codes of runs that have not done their job: the service should raise an alarm at once. */
+/** Exit codes of runs that did not do their job, for which the monitor should alert at once. */
 const FAILED: ReadonlySet<ExitCode> = new Set([EXIT.failed, EXIT.usage, EXIT.inconclusive]);
 
 type Beat = 'done' | 'fail';
 
 /**
- * The URL and method of a call. healthchecks.io and similar services want the result at the end of the path, before
- * `?create=1`. Uptime Kuma's push monitors want it as `status` in the query, and before 2.0 only accept GET. Throws if the text
- * is no URL.
+ * The URL and method of a ping. healthchecks.io and similar services expect the result at the end of the path, before
+ * `?create=1`. Uptime Kuma's push monitors expect it as `status` in the query, and accept only GET before 2.0. Throws
+ * if `base` is not a URL.
  */
 function callOf(base: string, what: Beat): { readonly url: string; readonly method: 'GET' | 'POST' } {
   if (!URL.canParse(base)) throw new FailedError('its secret holds no http(s) URL');
@@ -47,7 +47,7 @@ function callOf(base: string, what: Beat): { readonly url: string; readonly meth
   return { url: url.href, method: 'POST' };
 }
 
-/** Whether a call is due: at once if the result has changed, or the last call did not arrive, and otherwise once a minute. */
+/** Whether a ping is due: at once if the result changed or the last ping failed, otherwise once a minute. */
 function isDue({ calls, heard }: HeartbeatRecord, what: Beat, now: number): boolean {
   // Calls in the future were made before the clock was set back.
   const ages = calls.map((at) => now - at).filter((age) => age >= 0 && age < MINUTE_MS);
@@ -56,16 +56,16 @@ function isDue({ calls, heard }: HeartbeatRecord, what: Beat, now: number): bool
 }
 
 export interface Heartbeat {
-  /** Reports how a run has ended, with the end of its log, if a call is due. Returns at once. */
+  /** Sends a run's result and the tail of its log, if a ping is due. Does not block. */
   beat(code: ExitCode, log: readonly string[]): void;
-  /** Waits until all calls are done. Resolves to why some did not arrive, or null. Never rejects. */
+  /** Waits for pending pings. Resolves to the delivery error, or null. Never rejects. */
   end(): Promise<string | null>;
 }
 
 interface Options {
   /** Null: no heartbeat is configured, and nothing is sent. */
   readonly listener: MonitorEndpoint | null;
-  /** The folder with files that only this machine's runs use. */
+  /** The directory for files that are local to this host. */
   readonly folder: string;
   readonly runtime: Pick<Runtime, 'clock' | 'env' | 'httpDispatcher' | 'dispatcher'>;
   readonly signal?: AbortSignal | undefined;
@@ -78,7 +78,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
   if (listener === null) return { beat: () => undefined, end: () => Promise.resolve(null) };
   const ref = listener;
 
-  /** Returns why the call did not arrive, or null. */
+  /** Returns the delivery error, or null. */
   async function call(what: Beat, body: string): Promise<string | null> {
     try {
       const { url, method } = callOf(ref.kind === 'url' ? ref.url : readSecret(ref, runtime.env), what);
@@ -117,7 +117,7 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
     const now = clock.now();
     if (!isDue(record, what, now)) return;
     const calls = [...record.calls, now].slice(-MAX_CALLS_PER_MINUTE);
-    // Noted first, since a run that is killed meanwhile has called, too.
+    // Record the ping first, so that it counts even if the run is killed while sending.
     writeHeartbeatRecord(folder, { calls, heard: null });
     const tail = Buffer.from(redact(log.join('\n')))
       .subarray(-TAIL_BYTES)
@@ -129,11 +129,11 @@ export function createHeartbeat({ listener, folder, runtime, signal }: Options):
 
   return {
     beat(code, log) {
-      // Another run had the lock, and reports its own end.
+      // Another run holds the lock and reports its own result.
       if (code === EXIT.locked) return;
       const what = FAILED.has(code) ? 'fail' : 'done';
       const lines = [...log];
-      // Calls are made one after the other, since the monitor uses the last one that it gets.
+      // Pings are sent in sequence, because the monitor uses the last one it receives.
       last = last.then(() => send(what, lines));
     },
     async end() {

@@ -1,6 +1,6 @@
 /**
- * Reads errors from services that answer 200 to everything: healthchecks.io says "OK (not found)" and "OK (rate limited)";
- * Uptime Kuma's, Slack's and Telegram's APIs say `{"ok":false}` with a reason.
+ * Detects errors from services that always respond with 200. healthchecks.io returns "OK (not found)" or "OK (rate
+ * limited)"; the APIs of Uptime Kuma, Slack and Telegram return `{"ok":false}` with a reason.
  */
 import * as z from 'zod';
 import { plainText } from '../util/text.ts';
@@ -12,7 +12,7 @@ const Refusal = z.looseObject({
   description: z.string().optional(),
 });
 
-/** Why the message did not arrive, by the text of an answer with a good status; null: it did, as far as is known. */
+/** The error in the body of a response with a success status, or null if none is recognized. */
 export function errorInResponse(text: string): string | null {
   const [, why] = /^\s*OK \(([^()]{1,100})\)\s*$/i.exec(text) ?? [];
   if (why === 'not found') return 'its address is unknown there ("OK (not found)"); copy it once more';

@@ -1,7 +1,4 @@
-/**
- * Completes a command line that a person is typing. The shell asks with `proxwarden completion words -- WORDS`
- * (commands/completion.ts).
- */
+/** Shell completion. The shell calls `proxwarden completion words -- WORDS` (commands/completion.ts). */
 import { flagsInHelp } from './usage-errors.ts';
 
 interface CompleteInput {

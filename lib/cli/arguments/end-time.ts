@@ -1,4 +1,4 @@
-/** Reads when a person's pause or maintenance ends: `--for 2h`, `--until 06:00`. */
+/** Parses the end of a pause or maintenance: `--for 2h`, `--until 06:00`. */
 import { InputError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
@@ -10,7 +10,7 @@ export interface EndFlags {
   readonly until?: string | undefined;
 }
 
-/** The end (epoch ms) in the flags; null: they have none. Throws InputError for one that isn't in the future. */
+/** The end time in epoch ms, or null if the flags set none. Throws InputError unless it is in the future. */
 export function parseEndTime(flags: EndFlags, now: number): number | null {
   if (flags.for !== undefined && flags.until !== undefined)
     throw new InputError("--for and --until don't go together");
@@ -22,7 +22,7 @@ export function parseEndTime(flags: EndFlags, now: number): number | null {
   return end;
 }
 
-/** The milliseconds in a flag. Throws InputError. */
+/** Parses a duration flag into milliseconds. Throws InputError. */
 export function parseDurationFlag(flag: string, text: string): number {
   try {
     return parseDuration(text);
@@ -32,12 +32,12 @@ export function parseDurationFlag(flag: string, text: string): number {
   }
 }
 
-/** Parses a time. `06:00` is the next one on this machine's clock, and a date without a zone is in this machine's, too. */
+/** Parses a time. `06:00` means its next occurrence in local time. A date without a zone is local too. */
 function parseTime(text: string, now: number): number {
   const [, hours, minutes] = /^(\d{1,2}):(\d\d)$/.exec(text) ?? [];
   if (hours !== undefined && minutes !== undefined && Number(hours) < 24 && Number(minutes) < 60) {
     const today = new Date(now).setHours(Number(hours), Number(minutes), 0, 0);
-    // This need not be 24 hours later: a night may make it 23 or 25.
+    // Not always 24 hours later: a daylight saving change makes it 23 or 25.
     return today > now ? today : new Date(now + DAY_MS).setHours(Number(hours), Number(minutes), 0, 0);
   }
   const isDateTime = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?(Z|[+-]\d\d:\d\d)?$/.test(text);

@@ -3,18 +3,18 @@ import { wrapText } from '../../tell/formats/wrap.ts';
 
 /** Two or more blanks separate the columns of yargs' unwrapped output. */
 const COLUMN_SPLIT = /^(\s*\S.*?)(\s{2,})(\S.*)$/;
-/** The least room for a description. If there is less, it goes below its flag. */
+/** With less width than this, a description goes below its flag. */
 const MIN_DESCRIPTION_WIDTH = 28;
 
 /** The group of the flags that every command has. */
 export const COMMON_FLAGS = 'Flags of all commands:';
 
-/** Additions of yargs to a description that say nothing. */
+/** Uninformative type hints that yargs appends to descriptions. */
 const YARGS_TYPE_HINTS = / +\[(?:boolean|string|number|array)\](?: \[default: (?:false|\[\]|"")\])?/;
 
 /**
- * Wraps the text to lines of `columns`, if its words allow it; descriptions keep their column. A command's own flags come
- * before those of all commands.
+ * Wraps the text at `columns` where the words allow it, keeping descriptions aligned. A command's own flags come before
+ * the common ones.
  */
 export function formatHelp(text: string, columns: number): string {
   const blocks = text.split('\n\n');

@@ -33,7 +33,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
     .group(['inventory', 'state', 'json', 'log-level', 'help', 'version'], COMMON_FLAGS);
 }
 
-/** Adds container names and --cluster, to select containers. */
+/** Adds guest names and --cluster, to select guests. */
 export function guestFilterFlags<T>(yargs: Argv<T>) {
   return yargs
     .positional('names', {
@@ -53,7 +53,7 @@ export function dryRunFlag<T>(yargs: Argv<T>) {
   });
 }
 
-/** Adds the flag for commands that ask before they stop a running container (move/move.ts). */
+/** Adds --yes, for commands that ask before they stop a running guest (move/move.ts). */
 export function yesFlag<T>(yargs: Argv<T>) {
   return yargs.option('yes', {
     type: 'boolean',

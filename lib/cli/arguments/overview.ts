@@ -1,7 +1,7 @@
-/** The help of the whole program: first the commands that everybody needs, and then all of them in groups. Pure. */
+/** The top-level help: a short list of the main commands, and a grouped list of all. Pure. */
 import { formatHelp } from './help.ts';
 
-/** The purpose of a command: to look, to move something, to hold ProxWarden back, to set it up. */
+/** The purpose of a command: monitoring, acting on guests, pausing ProxWarden, or setup. */
 export type CommandGroup = 'watch' | 'act' | 'brakes' | 'setup';
 
 const GROUPS = {
@@ -11,7 +11,7 @@ const GROUPS = {
   setup: 'Set up and try out',
 } satisfies Record<CommandGroup, string>;
 
-/** The commands in the order in which people need them. */
+/** In the order in which a new user needs them. */
 const MAIN_COMMANDS = [
   'demo',
   'init',
@@ -45,7 +45,7 @@ type CommandSummaries = Readonly<Record<string, { readonly group: CommandGroup; 
 const TITLE =
   'proxwarden <command> [flags]\n\nSafe automatic failover of Proxmox VE guests by backup and restore.';
 
-/** The commands for a newcomer, in lines of `columns` if the words allow it. */
+/** The main commands, wrapped at `columns` where the words allow it. */
 export function shortHelp(commands: CommandSummaries, columns: number): string {
   const width = Math.max(...MAIN_COMMANDS.map((name) => name.length));
   const lines = MAIN_COMMANDS.map((name) => `  ${name.padEnd(width)}  ${commands[name]?.describe ?? ''}`);

@@ -1,4 +1,4 @@
-/** Turns yargs' messages about a wrong command line into sentences of our own. Pure. */
+/** Rewrites yargs' usage errors as ProxWarden messages. Pure. */
 
 import { closestMatch } from '../../inventory/problems.ts';
 

@@ -46,19 +46,19 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
   if (args.forgetCopy && before?.current != null) refuseIfSeen(before.current, store.local, clock.now());
   await store.update((s) => {
     const record = s.containers[guest.name];
-    // The counts start anew, so that nothing happens in the very next run.
+    // Reset the counts, so that the very next run does not act.
     if (record !== undefined)
       s.containers[guest.name] = {
         ...resetCounts(record),
         error: null,
         undone: null,
-        // A person's word counts more than the cooldown after a failed failover.
+        // An operator's acknowledgment overrides the cooldown after a failed failover.
         lastFailoverAt: record.error === null ? record.lastFailoverAt : null,
         autoFailovers: [],
         restartedAt: null,
-        // The operator leaves the onboot off.
+        // By acknowledging, the operator accepts that onboot stays off.
         onbootBefore: record.onbootBefore === 'on' ? 'on' : undefined,
-        // The person has looked at the container, so the last backup from before the outage is not needed any more.
+        // The operator has inspected the guest, so the last backup from before the outage can be released.
         ...(record.kept !== undefined && record.verdict?.kind === 'healthy'
           ? { kept: record.kept.map((backup) => ({ ...backup, released: true as const })) }
           : {}),
@@ -79,7 +79,7 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
   return EXIT.ok;
 }
 
-/** Refuses to forget a copy that the last run has just seen. It would count as a stranger's as soon as its node dies. */
+/** Refuses to forget a copy that the last run saw. It would count as a foreign guest once its node failed. */
 function refuseIfSeen({ cluster, node, vmid }: Copy, dir: string, now: number): void {
   const observation = lastObservation(dir, now);
   const there = observation?.clusters[cluster]?.guests.find((g) => g.vmid === vmid && g.node === node);

@@ -1,4 +1,4 @@
-/** `proxwarden check-and-failover`: makes one run or a series of runs, and reports the results. */
+/** `proxwarden check-and-failover`: performs one run or a series of runs, and reports the results. */
 import { copyProofs } from '../../decide/copy-proofs.ts';
 import { rarePollingProblem } from '../../decide/health/poll-rate.ts';
 import { nextUsefulPollMs } from '../../decide/health/next-poll.ts';
@@ -47,7 +47,7 @@ export interface RunFeatures {
   readonly cleanUp: RunOptions['cleanUp'];
   /** Returns the state, with new findings if the daily check was due. */
   readonly dailyCheck: (session: Session, result: RunResult) => Promise<RunResult['state']>;
-  /** Begins scheduled work in a process of its own. Returns why some could not be begun. */
+  /** Starts scheduled work in a separate process. Returns the errors of work that could not be started. */
   readonly beginDue: (session: Session, result: RunResult) => Promise<string[]>;
 }
 
@@ -76,7 +76,9 @@ export async function runCheckAndFailover(
   }
 }
 
-/** Makes one run, or several. They may go on with the last valid inventory, but a broken one is an error in the end. */
+/**
+ * Performs one or more runs. They may fall back to the last valid inventory, but an invalid one still ends in an error.
+ */
 async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatures): Promise<ExitCode> {
   const pace =
     args.for !== undefined && args.every === undefined
@@ -146,7 +148,7 @@ async function lookAndTell(args: RunArgs, given: Invocation, features: RunFeatur
   }
 }
 
-/** A person who asks for some containers, or for the details of each run, gets whole runs. */
+/** Quick polls are used only for plain runs. Selecting guests or asking for details forces full runs. */
 function isPlain({ names, cluster, dryRun, explain, json }: RunArgs): boolean {
   return names.length === 0 && cluster === undefined && !dryRun && !explain && !json;
 }
@@ -161,7 +163,7 @@ function tooOften({ inventory }: Session, { everyMs }: RepeatSchedule): string[]
   ];
 }
 
-/** Makes one run, and prints its result. */
+/** Performs one run and prints its result. */
 async function oneRun(
   session: Session,
   args: RunArgs,
@@ -191,7 +193,7 @@ async function oneRun(
   });
   const ran =
     args.dryRun || only !== undefined ? seen : { ...seen, state: await features.dailyCheck(session, seen) };
-  // A run that looks at only some containers knows nothing about the needs of the others.
+  // A run that polls only some guests knows nothing about the alerts of the others.
   const untold = args.dryRun || only !== undefined ? [] : await sendAlerts(session, ran);
   const left = await handOver(handed, args, invocation);
   if (!args.dryRun && only === undefined) {
@@ -242,7 +244,7 @@ async function oneRun(
       const { observation, state } = result;
       const copies = copyProofs({ inventory, observation, state, now: observation.at });
       for (const d of result.decisions.filter(({ kind }) => kind !== 'none')) {
-        // The run has changed the copies since, and its steps have told how each was proven.
+        // The run has changed the copies since, and its steps have already reported each proof.
         const done = result.outcomes.some((o) => o.container === d.container);
         const proofs = done ? [] : (copies.get(d.container) ?? []);
         for (const line of [...explainDecision(d), ...explainCopies(proofs)]) printOut(invocation.io, line);
@@ -251,7 +253,7 @@ async function oneRun(
     printOut(invocation.io, healthText(rows));
   }
   for (const name of guestsInErrorState(result.state, result.decisions)) {
-    // The container's decision has just said why.
+    // The guest's decision has already given the reason.
     const told = result.decisions.some((d) => {
       const gate = d.container === name && d.kind === 'blocked' ? stoppingGate(d) : undefined;
       return gate !== undefined && ruleOf(gate).isErrorState === true;
@@ -270,7 +272,7 @@ async function oneRun(
   return run;
 }
 
-/** Keeps the printed lines for the heartbeat, too. */
+/** Also captures the printed lines for the heartbeat. */
 function listenIn(invocation: Invocation, log: string[]): Invocation {
   const { io } = invocation;
   const keep = (text: string): void => {

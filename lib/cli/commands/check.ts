@@ -1,4 +1,4 @@
-/** `proxwarden check`: observes once, and prints the verdicts. */
+/** `proxwarden check`: polls once and prints each guest's health. */
 import { busyGuests } from '../../act/operation/running.ts';
 import { applyObservation } from '../../act/run/update-state.ts';
 import { guestsInErrorState, verdictExitCode } from '../../act/exit-code.ts';
@@ -38,7 +38,7 @@ export async function runCheck(args: CheckArgs, invocation: Invocation): Promise
       busy: new Map(),
       pendingCopies: [],
     }).filter((d) => only?.has(d.container) ?? true);
-    // The table shows the verdicts of this look, whether they were counted or not.
+    // The table shows the health from this poll, whether or not it was counted.
     const shown = structuredClone(folded);
     for (const d of decisions) {
       const record = shown.containers[d.container];

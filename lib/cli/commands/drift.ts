@@ -30,7 +30,7 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
   const operations = openOperations(dir, { clock: runtime.clock });
   const only = selectGuests(inventory, args.names, args.cluster);
   const observation = freshObservation(store.local, inventory, runtime.clock.now());
-  // A container with an operation under way is not at its final place yet.
+  // A guest with a running operation is not at its final location yet.
   const { busy } = busyGuests({ operations, inventory });
   const moved = displacedGuests(assess(inventory, observation, store.read()), observation)
     .filter(({ container }) => !busy.has(container) && (only?.has(container) ?? true))
@@ -44,8 +44,8 @@ export async function runDrift(args: DriftArgs, invocation: Invocation): Promise
 }
 
 /**
- * Writes the container's home into the inventory, and returns whether that was possible. A home in another cluster would belong
- * to another cluster's entry.
+ * Writes the guest's home node into the inventory, and returns whether that was possible. A home in another cluster
+ * would belong in that cluster's entry.
  */
 function write(inventory: Inventory, { container, at }: DisplacedGuest): boolean {
   const entry = inventory.guests[container];

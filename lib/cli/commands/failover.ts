@@ -92,7 +92,7 @@ export async function runFailover(args: FailoverArgs, invocation: Invocation): P
   }
 }
 
-/** Flags that only make sense for one container. */
+/** Flags that apply only to a single guest. */
 export const FOR_ONE = ['resume', 'backup', 'accept-data-loss'] as const;
 
 async function several(

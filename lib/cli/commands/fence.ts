@@ -50,7 +50,7 @@ export async function runFence(args: FenceArgs, invocation: Invocation): Promise
   }
 }
 
-/** Notes a person's word that a node is off, and prints that. `ack --fenced` does the same. */
+/** Records and prints an operator's confirmation that a node is off. `ack --fenced` does the same. */
 export async function confirm(
   session: Session,
   place: NodeRef,

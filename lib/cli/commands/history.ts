@@ -34,7 +34,7 @@ export function runHistory(args: HistoryArgs, invocation: Invocation): Promise<E
     return Promise.resolve(EXIT.ok);
   }
   const found = [operations.list(), ...tests];
-  // The inventory does not limit the list, since containers that have left it have a history, too.
+  // Not filtered by the inventory, because guests that have left it have a history too.
   const rows = historyOf(found.flatMap((journals) => journals.operations))
     .filter((row) => args.names.length === 0 || args.names.includes(row.container))
     .filter((row) => args.cluster === undefined || row.cluster === args.cluster)

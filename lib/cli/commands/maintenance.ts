@@ -1,4 +1,4 @@
-/** `proxwarden maintenance`: begins, lists and ends the maintenance of guests and nodes. */
+/** `proxwarden maintenance`: starts, lists and ends the maintenance of guests and nodes. */
 import { parseEndTime } from '../arguments/end-time.ts';
 import type { Invocation } from '../command.ts';
 import { operatorName } from '../user-name.ts';
@@ -63,7 +63,7 @@ async function open(args: CommonArgs, invocation: Invocation) {
 }
 type Work = Awaited<ReturnType<typeof open>>;
 
-/** The keys in the state: containers by name, nodes by `cluster/node`. */
+/** The keys in the state: guests by name, nodes by `cluster/node`. */
 function keysOf({ inventory, store }: Work, names: readonly string[], node: string | undefined): string[] {
   const keys = names.map((name) => requireGuest(inventory, name).name);
   if (node !== undefined) keys.push(resolveNodeKey(inventory, store.read(), node));
@@ -119,7 +119,7 @@ function pick({ maintenance: all }: State, keys: readonly string[]): Record<stri
   return Object.fromEntries(Object.entries(all).filter(([key]) => keys.includes(key)));
 }
 
-/** Refuses maintenance for a node that is down already, as Proxmox VE does: its containers would lose their protection. */
+/** Refuses maintenance for a node that is already down, as Proxmox VE does: its guests would lose protection. */
 function refuseOffline(state: State, key: string, now: number): void {
   const silent = key.includes('/') ? offlineForMs(state, key, now) : null;
   if (silent === null || state.maintenance[key] !== undefined) return;

@@ -1,4 +1,4 @@
-/** `proxwarden notify`: sends a test message, or lists the messages that wait. */
+/** `proxwarden notify`: sends a test message, or lists the queued messages. */
 import type { Invocation } from '../command.ts';
 import { printOut } from '../terminal/print.ts';
 import { stateDir, type CommonArgs } from '../directories.ts';

@@ -1,4 +1,4 @@
-/** `proxwarden reconcile`: keeps returned originals down, and clears leftovers. */
+/** `proxwarden reconcile`: keeps the originals on recovered nodes stopped, and removes leftovers. */
 import type { ActContext } from '../../act/operation/context.ts';
 import { reconcileFindings, reconcile } from '../../act/run/reconcile.ts';
 import { busyGuests } from '../../act/operation/running.ts';

@@ -81,8 +81,8 @@ export async function runValidate(args: ValidateArgs, invocation: Invocation): P
 }
 
 /**
- * Returns settings that don't work for virtual machines yet. The inventory does not say which guests are virtual machines: an
- * earlier run has noted it, or the guest has a check that only they have.
+ * Lists settings that VMs don't support yet. The inventory does not mark VMs, so a guest counts as one if an earlier
+ * run recorded that, or if it has a VM-only check.
  */
 function ofVms(guests: readonly ProtectedGuest[], state: string): string[] {
   const known = knownVms(state);

@@ -1,4 +1,4 @@
-/** Writes text for terminals that don't know UTF-8: our own characters become the nearest ASCII, and other people's `?`. Pure. */
+/** Converts text for terminals without UTF-8: our own symbols become the nearest ASCII, all others `?`. Pure. */
 
 const NEAREST: Readonly<Record<string, string>> = {
   '→': '->',
@@ -25,7 +25,7 @@ export function toAscii(text: string): string {
   return text.replaceAll(/[^\u0000-\u007f]/gu, (character) => NEAREST[character] ?? '?');
 }
 
-/** Whether the locale says UTF-8. If it isn't set, the answer is yes, since most terminals know UTF-8. */
+/** Whether the locale is UTF-8. An unset locale counts as UTF-8, which most terminals support. */
 export function isUtf8(env: Readonly<Record<string, string | undefined>>): boolean {
   // The first variable that is set and not empty counts, as for every program (POSIX).
   const locale = [env['LC_ALL'], env['LC_CTYPE'], env['LANG']].find(

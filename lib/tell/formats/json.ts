@@ -1,8 +1,8 @@
-/** Writes JSON for programs. Times are milliseconds since the epoch, each with a readable form beside it. Pure. */
+/** Formats JSON output. Times are epoch ms, each with an ISO 8601 field beside it. Pure. */
 
 /** Names of fields with a time: `at`, `until`, `endedAt`, `stoppedSince`. */
 const MOMENT = /^(?:at|since|until)$|(?:At|Since|Until)$/;
-/** The last time that a date can have. */
+/** The largest time that a `Date` can represent. */
 const LATEST_MS = 8.64e15;
 
 /** The value as JSON; each time `at` in it gets an `atIso` in ISO 8601. `indent` 0: all on one line. */

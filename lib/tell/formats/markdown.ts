@@ -1,4 +1,4 @@
-/** Writes Markdown in which text from outside can't become markup. Pure. */
+/** Formats Markdown, escaping untrusted text so that it cannot become markup. Pure. */
 import { oneLine } from '../../util/text.ts';
 
 export function list(items: readonly string[]): string {
@@ -9,7 +9,7 @@ export function table(header: readonly string[], rows: readonly (readonly string
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
 
-/** Text from outside that stays text: no markup, no HTML, no `@name` that would notify somebody. */
+/** Escapes untrusted text: no markup, no HTML, no `@name` mention. */
 export function escapeMarkdown(text: string): string {
   return oneLine(text)
     .replaceAll(/[\\`*_[\]|#~]/g, '\\$&')
@@ -18,7 +18,7 @@ export function escapeMarkdown(text: string): string {
     .replaceAll(/(?<!\w)@/g, '&#64;');
 }
 
-/** A command to copy. A bar would end its table cell. */
+/** Inline code, such as a command. `|` is escaped because it would end a table cell. */
 export function code(text: string): string {
   return `\`${oneLine(text).replaceAll('`', "'").replaceAll('|', '\\|')}\``;
 }

@@ -1,19 +1,19 @@
-/** Writes tables for people: values in, text out, without secrets. */
+/** Formats text tables, with secrets redacted. */
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
 import { wrapText } from './wrap.ts';
 
 const GAP = 2;
-/** Other columns are dropped until the last one has this much room for its text. */
+/** Other columns are dropped until the last one is this wide. */
 const PREFERRED_TEXT_WIDTH = 32;
-/** With less room than this, the text would have one word per line, so it goes below the row. */
+/** A narrower column would have one word per line, so its text goes below the row. */
 const MIN_TEXT_WIDTH = 24;
 const BELOW = '    ';
 
 /**
- * Writes left-aligned columns, two spaces apart. If the table is wider than `width`, the columns in `least` are dropped, the
- * first one first, as far as needed; the text of the last column is broken between words, or goes below its row if there is no
- * room beside it. Nothing else is ever cut, since people have to type ids.
+ * Formats left-aligned columns, two spaces apart. If the table is wider than `width`, the `droppable` columns are
+ * dropped in order, as far as needed. The last column is word-wrapped, or moved below its row if it does not fit.
+ * Nothing else is ever truncated, because operators have to type the ids.
  */
 export function table(
   header: readonly string[],
@@ -24,7 +24,7 @@ export function table(
   const all = [header, ...rows].map((row) => header.map((_, column) => redact(oneLine(row[column] ?? ''))));
   const widths = header.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
   const last = header.length - 1;
-  /** The columns without the first `count` of `least`, and the room that all but the last one take. */
+  /** The leading columns that remain without the first `count` of `droppable`, and their total width. */
   const without = (count: number): { columns: number[]; head: number } => {
     const gone = new Set(droppable.slice(0, count));
     const columns = widths.map((_, column) => column).filter((column) => !gone.has(header[column] ?? ''));
@@ -38,7 +38,7 @@ export function table(
     choices.find((choice) => leaves(PREFERRED_TEXT_WIDTH, choice)) ??
     choices.findLast((choice) => leaves(MIN_TEXT_WIDTH, choice));
   const bare = without(droppable.length);
-  // If most texts are short, they are worth more than the least important columns.
+  // If most texts are short, drop the optional columns to keep those texts on their rows.
   const short = rows.filter((row) => bare.head + (row[last]?.length ?? 0) <= width).length * 2 > rows.length;
   const { columns, head } =
     beside ?? (short ? bare : (choices.find((choice) => choice.head - GAP <= width) ?? bare));

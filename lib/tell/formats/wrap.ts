@@ -1,17 +1,17 @@
-/** Breaks lines between words, for terminals. Secrets are masked before: a broken one would not be recognised afterwards. */
+/** Word-wraps text for terminals. Secrets are redacted first, because a split secret would no longer be recognized. */
 import { redact } from '../../util/redact.ts';
 
-/** A command in backquotes is one word, so that people can copy it, and an arrow stays with the word behind it. */
+/** A command in backquotes is one word, so that it can be copied. An arrow stays with the next word. */
 const WORDS = /(?:→ )?(?:`[^`\n]*`|\S)+/g;
 
-/** `whole`: a command that is longer than a line stays in one piece, and the terminal breaks it. */
+/** `whole`: a command longer than a line is not split; the terminal wraps it. */
 function wordsOf(text: string, width: number, whole: boolean): string[] {
   return (text.match(WORDS) ?? []).flatMap((word) =>
     whole || word.length <= width ? [word] : word.split(/\s+/),
   );
 }
 
-/** Fills lines of at most `columns`, if the words allow it, each indented; several blanks become one. */
+/** Wraps text into indented lines of at most `columns`, if the words fit. Runs of spaces are collapsed. */
 export function wrapText(text: string, columns: number, indent: string, whole = false): string[] {
   const lines: string[] = [];
   let line = indent;
@@ -25,22 +25,22 @@ export function wrapText(text: string, columns: number, indent: string, whole = 
   return [...lines, line];
 }
 
-/** The same, with all lines but the first indented by two more. */
+/** Like `wrapText`, with a hanging indent of two spaces. */
 export function wrapHanging(text: string, columns: number, indent: string): string[] {
   const [head = '', ...tail] = wrapText(text, columns, indent);
   return [head, ...(tail.length === 0 ? [] : wrapText(tail.join(' '), columns, `${indent}  `))];
 }
 
 /**
- * Breaks each long line into further ones, indented by four more than itself. `whole`: a command stays in one piece, even if it
- * is longer than a line, so that people can copy it.
+ * Wraps each long line, indenting its continuation by four more spaces. `whole`: a command is never split, even if it
+ * is longer than a line, so that it can be copied.
  */
 export function wrapLines(text: string, columns: number, whole = false): string {
   return redact(text)
     .split('\n')
     .flatMap((line) => {
       if (line.length <= columns) return [line];
-      // Up to the first break the line stays as it is, with its columns of blanks.
+      // Keep the line unchanged up to the first break, to preserve its column alignment.
       const cut = breakOf(line, columns, whole);
       if (cut < 0) return [line];
       const head = line.slice(0, cut).trimEnd();
@@ -50,7 +50,7 @@ export function wrapLines(text: string, columns: number, whole = false): string 
     .join('\n');
 }
 
-/** The end of the first line: behind the last word that has room. */
+/** The index at which the first line ends: after the last word that fits. */
 function breakOf(line: string, columns: number, whole: boolean): number {
   const last = [...line.matchAll(WORDS)].findLast((word) => word.index + word[0].length <= columns);
   const cut = last === undefined ? -1 : last.index + last[0].length;

@@ -1,4 +1,4 @@
-/** Finds everything in a run that needs a person. Pure. */
+/** Derives the alerts from a run's result: everything that requires operator action. Pure. */
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsInErrorState } from '../../act/exit-code.ts';
 import { powerOnAdvice, poweredOffTime } from '../../decide/nodes/switched-off.ts';
@@ -19,16 +19,16 @@ import { listed } from '../../util/text.ts';
 import { blockingGate, plainEvidence, stoppingGate } from '../../decide/gate.ts';
 import { INTERNAL } from '../../model/internal.ts';
 
-/** Short trouble of a network ends by itself, so people are only told if it lasts this long. */
+/** Brief network problems resolve on their own, so they are reported only after this time. */
 const ALERT_DELAY_MS = 600_000;
-/** How long a container may wait for another backup before its move until people are told. */
+/** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
 const DAY_MS = 86_400_000;
 const WEEK_MS = 7 * DAY_MS;
 
 /**
- * The needs of one whole run at `now`. A container without its service has a single need, even if the obstacles change: the
- * text names today's obstacle, and the reminders go on.
+ * The alerts of a full run at `now`. A guest that is down keeps one alert even if the obstacle changes: the text names
+ * the current obstacle, and the reminders continue.
  */
 export function alertsOf(result: RunResult, inventory: Inventory, now: number): Alert[] {
   return [
@@ -42,12 +42,12 @@ export function alertsOf(result: RunResult, inventory: Inventory, now: number): 
   ];
 }
 
-/** Whether `status` lists the need. Its tables show the others. */
+/** Whether `status` lists the alert. The other alerts are visible in its tables. */
 export function isShownInStatus(key: string): boolean {
   return key.startsWith('container ') || key === 'sight';
 }
 
-/** Why a container is not protected, and the next step for a person. */
+/** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<Alert, 'text' | 'next' | 'delayMs' | 'replacesDown'> & { readonly title?: string };
 
 function guestAlerts(result: RunResult, inventory: Inventory, now: number): Alert[] {
@@ -61,7 +61,7 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
       addTo(reasons, decision.container, ofNode.get(decision.container) ?? whyBlocked(decision));
     else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
       addTo(reasons, decision.container, { ...whyBlocked(decision), delayMs: BUSY_ALERT_DELAY_MS });
-  // The next runs try again, and may get further.
+  // Delayed, because later runs retry and may succeed.
   for (const { container, outcome } of outcomes)
     if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
       addTo(reasons, container, { text: outcome.text, next: outcome.next, delayMs: ALERT_DELAY_MS });
@@ -97,7 +97,7 @@ function guestAlerts(result: RunResult, inventory: Inventory, now: number): Aler
   return [...urgent, ...stopped, ...flappingAlerts(state, now)];
 }
 
-/** By guest of a failed node: the node's alert, or else what would still block an operator's request. */
+/** For each guest of a failed node: the node's alert, or what would still block a manual failover. */
 function nodeDownReasons(
   { observation, state, decisions }: RunResult,
   inventory: Inventory,
@@ -114,7 +114,7 @@ function nodeDownReasons(
   );
 }
 
-/** Needs for repeated outages. Each outage ends before anything can be done about it. */
+/** Alerts for flapping guests, whose outages end before any action can be taken. */
 function flappingAlerts({ containers, needs }: RunResult['state'], now: number): Alert[] {
   return Object.entries(containers).flatMap(([container, record]) => {
     const key = `again ${container}`;
@@ -126,17 +126,17 @@ function flappingAlerts({ containers, needs }: RunResult['state'], now: number):
   });
 }
 
-/** The need for a container that ProxWarden leaves alone until `ack`. */
+/** The alert for a guest in the error state, which lasts until `ack`. */
 export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
   return { text: error?.reason ?? '', next: `mend that, then type \`proxwarden ack ${guest}\`` };
 }
 
-/** The reason of a block without the names of gates and the levels of proof, which are for `decide --explain`. */
+/** Why a decision is blocked, without gate names and proof levels, which only `decide --explain` shows. */
 function whyBlocked(decision: Decision): AlertReason {
   const { why, gates, verdict } = decision;
   const stuck = stoppingGate(decision);
   const next = blockingGate(gates.filter(({ flip }) => flip !== null))?.flip ?? null;
-  // The missing permission says nothing about the event, so the event is added.
+  // "Automatic failover is off" does not describe the failure, so name the offline node too.
   const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;
   return {
@@ -163,9 +163,9 @@ function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
   });
 }
 
-/** A need for trouble with the view: a cluster that can't be seen, and a view that says nothing, count as one. */
+/** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
 function visibilityAlerts({ state, problems: all, decisions, observation }: RunResult): Alert[] {
-  // If the last of two nodes lacks something, each container that waits for it has a need with the remedy.
+  // If the surviving node of a two-node cluster lacks something, each blocked guest already has an alert with the fix.
   const general = all.filter(({ container }) => container === undefined);
   const problems = general.filter(
     ({ cluster }) =>
@@ -178,7 +178,7 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
           stoppingGate(decision)?.gate === 'quorum',
       ),
   );
-  // A cluster without quorum has a message of its own.
+  // A cluster without quorum has a separate message.
   const isExplained = all.length > 0 && hasConnectivity(observation);
   const texts = [
     ...(state.inconclusive === null || isExplained
@@ -204,8 +204,8 @@ function visibilityAlerts({ state, problems: all, decisions, observation }: RunR
 }
 
 /**
- * Needs for nodes that were switched off. Their containers are safe elsewhere, and a node stays off until somebody has seen why
- * it died.
+ * Alerts for nodes that ProxWarden powered off. Their guests are safe elsewhere, and the node stays off until an
+ * operator has investigated the failure.
  */
 function poweredOffAlerts({ state }: RunResult, inventory: Pick<Inventory, 'clusters'>): Alert[] {
   return Object.entries(inventory.clusters).flatMap(([cluster, { nodes }]) =>
@@ -242,7 +242,10 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
   );
 }
 
-/** Needs for brakes. Their authors know of them, but may forget them after a day; the others are told soon of a brake without an end. */
+/**
+ * Alerts for pauses and maintenance. Whoever set one may have forgotten it after a day. One without an end time is
+ * reported early, so that other operators know of it.
+ */
 function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult, now: number): Alert[] {
   const forgotten = { delayMs: LONG_SUSPENSION_MS, reminderMs: LONG_SUSPENSION_MS };
   const patience = ({ until }: Suspension) =>
@@ -260,7 +263,7 @@ function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult,
             title: 'nothing is protected',
             text: pauseText(paused, now),
             next: '`proxwarden unpause` ends it',
-            // If ProxWarden itself has begun the pause, nobody knows of it.
+            // No delay if ProxWarden paused itself, because no operator knows of that pause.
             ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },
         ]),
@@ -282,7 +285,7 @@ function pauseAlerts({ state: { paused, maintenance }, observation }: RunResult,
   ];
 }
 
-/** Needs from the daily look ahead: everything runs, but the next death of a node would find containers without protection. */
+/** Alerts from the daily check: everything is running, but some guests would not survive the next node failure. */
 function dailyCheckAlerts({ state }: RunResult): Alert[] {
   return (state.ahead?.found ?? []).map(({ key, title, text }) => ({
     key: `ahead ${key}`,

@@ -1,17 +1,17 @@
-/** Tells people that the inventory is broken, through the services that the last valid one names. Pure. */
+/** Builds the alert for an invalid inventory, which is sent to the targets of the last valid one. Pure. */
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../util/lists.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import type { Alert } from './notices.ts';
 
-/** Each machine has its own files, and several may share the state: `inventory HOST DIGEST`. */
+/** The key is `inventory HOST DIGEST`, because hosts that share the state each have their own inventory files. */
 const KEY = /^inventory (.*) ([0-9a-f]{12})$/;
-/** After this time without a run, a runner's messages no longer count. */
+/** The alerts of a host that has not run for this long are ignored. */
 const HOST_STALE_MS = 15 * 60_000;
 const MAX_NAMES = 5;
 
-/** The errors, and what still works; none while the files are valid. `host`: the machine with these files. */
+/** An alert with the errors and what is still protected; none if the files are valid. `host`: where the files are. */
 export function inventoryAlerts(
   { standIn, guests }: Pick<Inventory, 'standIn' | 'guests'>,
   host: string,
@@ -27,7 +27,7 @@ export function inventoryAlerts(
   ];
 }
 
-/** Says in a sentence each which containers are still protected while the inventory is broken, and which are not. */
+/** Sentences that list which guests are still protected while the inventory is invalid, and which are not. */
 export function protectionSummary({ standIn, guests }: Pick<Inventory, 'standIn' | 'guests'>): string[] {
   if (standIn === undefined) return [];
   const protectedOnes = Object.values(guests).filter(({ mode }) => mode === 'protect');
@@ -43,7 +43,7 @@ export function protectionSummary({ standIn, guests }: Pick<Inventory, 'standIn'
   ];
 }
 
-/** `why`: what happened to the folder. */
+/** `why`: what happened to the inventory directory. */
 export function withdrawnAlert(host: string, why: string): Alert {
   return inventoryAlert(host, {
     title: 'the inventory is gone',
@@ -61,9 +61,9 @@ function inventoryAlert(
 }
 
 /**
- * Merges the needs of several runners, each of which has its own files. Only the runner itself can end a need about its files,
- * so the others' needs are kept as they are (`others`). People are told once of the same error, whichever runner finds it, and
- * whatever name this machine had then. Pure.
+ * Merges the inventory alerts of several ProxWarden hosts, each with its own files. Only a host itself can resolve an
+ * alert about its files, so other hosts' alerts are kept unchanged (`others`). The same error is reported once,
+ * whichever host finds it, and even if this host has been renamed since. Pure.
  */
 export function mergeAcrossHosts(
   { needs, runners }: Pick<State, 'needs' | 'runners'>,
@@ -80,7 +80,7 @@ export function mergeAcrossHosts(
     const [, whose] = KEY.exec(key) ?? [];
     if (whose === undefined || key === reportedKey) known[key] = need;
     else if (whose !== host && now - (runners[whose] ?? 0) < HOST_STALE_MS) others[key] = need;
-    // A new error has replaced this one, so the need is not over. People are told of the new one separately.
+    // If a new error replaced this one, the alert is not resolved. The new error is reported separately.
     else if (mine === undefined) known[key] = need;
   }
   return {

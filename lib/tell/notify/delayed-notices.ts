@@ -1,17 +1,17 @@
 /**
- * Delays the message that a service answers again, since the end of its failover says so, too. It is only sent by itself if
- * that end takes long.
+ * Delays the notice that a service is up again, because the end of its failover reports that too. The notice is sent
+ * separately only if the failover takes long to finish.
  */
 import type { Clock } from '../../util/clock.ts';
 import type { Notice } from './notices.ts';
 
-/** By then a small copy is backed up. */
+/** Long enough to back up a small copy. */
 const DELAY_MS = 60_000;
 
 const OVER = new Error('it has ended');
 
 export interface DelayedNotices {
-  /** Sends the notice after a while, unless that operation is over by then. */
+  /** Sends the notice after the delay, unless the operation has ended by then. */
   hold(operation: string, notice: Notice): void;
   cancel(operation: string): void;
   close(): void;

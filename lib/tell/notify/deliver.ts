@@ -23,7 +23,7 @@ export type DeliverRuntime = Pick<
   'clock' | 'env' | 'httpDispatcher' | 'dispatcher' | 'exec' | 'mail'
 >;
 
-/** Sends the message, or rejects with FailedError or InputError: one sentence with the target and its answer. */
+/** Sends the message. Rejects with FailedError or InputError, naming the target and its response. */
 export async function deliver(
   { name, via, statusPage }: NotifyTarget,
   content: Message,
@@ -81,7 +81,7 @@ async function runProgram(
   throw failed(output === '' ? why : `${why}: ${output}`);
 }
 
-/** The certificate setting. Chats have public servers with ordinary certificates. */
+/** The channel's TLS setting. Chat services have none: their servers have public certificates. */
 function tlsOf(via: NotifyChannel): Tls | undefined {
   return 'tls' in via ? via.tls : undefined;
 }

@@ -1,4 +1,4 @@
-/** Builds the HTTP request that each service wants for a message. Pure: the caller passes the secrets. */
+/** Builds each service's HTTP request for a message. Pure: the caller supplies the secrets. */
 import type { SecretRef, UrlRef } from '../../model/inventory/references.ts';
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import { fillTemplate, messageText, shorten, shortenBytes, type Message } from './message.ts';

@@ -27,8 +27,8 @@ export function mailOf(via: Email, message: Message, password: string | null): M
 }
 
 /**
- * Hands a mail to its server; rejects with the server's words when the server does not accept it. It never sends a password
- * over a connection that is not encrypted, nor anything to a server whose certificate does not fit.
+ * Submits a mail, and rejects with the server's response if it is refused. Never sends a password over an unencrypted
+ * connection, or anything to a server whose certificate fails verification.
  */
 export async function sendMail(request: MailRequest, limitMs: number, signal?: AbortSignal): Promise<void> {
   const { createTransport } = await import('nodemailer');
@@ -46,7 +46,7 @@ export async function sendMail(request: MailRequest, limitMs: number, signal?: A
   await sendSmtp({ message, envelope }, { server, login }, limitMs, signal);
 }
 
-/** Talks to the mail server. nodemailer's own transport logs in before anybody can check the certificate. */
+/** Runs the SMTP session. nodemailer's own transport would log in before the certificate can be checked. */
 async function sendSmtp(
   { message, envelope }: { readonly message: string | Buffer | Readable; readonly envelope: SMTPEnvelope },
   { server, login }: Pick<MailRequest, 'server' | 'login'>,
@@ -68,7 +68,7 @@ async function sendSmtp(
       port: server.port,
       secure: server.tls,
       requireTLS: !server.tls && !server.plaintext,
-      // Debian's Postfix offers TLS with a certificate that nobody vouches for. On loopback nobody can listen in.
+      // Debian's Postfix offers TLS with a self-signed certificate. Loopback traffic cannot be intercepted.
       ignoreTLS: server.plaintext && isLoopback(socket.remoteAddress ?? ''),
       tls: options,
       connectionTimeout: limitMs,

@@ -1,4 +1,4 @@
-/** Writes one message, and adapts it to each service. Pure. */
+/** Composes a message and adapts it to each service. Pure. */
 import { formatStamp } from '../../util/units.ts';
 import { groupDetails, groupHeadline, groupMessages, type MessageGroup } from '../progress/group-messages.ts';
 import type { Notice } from './notices.ts';
@@ -6,7 +6,7 @@ import { getOwn } from '../../util/lists.ts';
 
 export interface Message {
   readonly title: string;
-  /** The text in lines; empty when the title says it all. */
+  /** The body; empty if the title is sufficient. */
   readonly text: string;
   readonly topic: Notice['topic'];
   readonly urgency: Notice['urgency'];
@@ -30,7 +30,10 @@ export function testMessage(at: number): Message {
 
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
-/** Joins several notices into one message, since nobody wants twenty mails because one node has died. At least one notice is needed. */
+/**
+ * Combines notices into one message, so that one node failure does not cause twenty mails. Requires at least one
+ * notice.
+ */
 export function composeMessage(notices: readonly Notice[]): Message {
   const inOrder = withoutRepeats(notices).toSorted((a, b) => a.at - b.at);
   const [first] = inOrder.toSorted((a, b) => RANK[b.urgency] - RANK[a.urgency]);
@@ -50,7 +53,7 @@ export function composeMessage(notices: readonly Notice[]): Message {
   };
 }
 
-/** Removes repeated facts: if a container is up again, it no longer needs a person either. */
+/** Drops redundant notices. For example, "up again" already implies that the guest's alert is resolved. */
 function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const up = new Set(notices.flatMap(({ topic, container }) => (topic === 'up' ? [container] : [])));
   const reported = new Set(
@@ -67,8 +70,8 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
 const TITLE_MAX = 80;
 
 /**
- * The title, `dns and web are down, failover started`: at night people want to see everything at once. If it is too long, only
- * the most urgent part is left.
+ * Summarizes all groups in the title: `dns and web are down, failover started`. If that is too long, only the most
+ * urgent part is kept.
  */
 function titleOf(groups: readonly MessageGroup<Notice>[], urgent: Notice): string {
   const all = groups
@@ -92,13 +95,13 @@ export function messageText({ title, text, url }: Message, most: number): string
   return `${shorten(whole, most - link.length)}${link}`;
 }
 
-/** Cuts text at a character, and adds a mark that it goes on. */
+/** Truncates text at a character boundary and appends an ellipsis. */
 export function shorten(text: string, most: number): string {
   const characters = Array.from(text);
   return characters.length <= most ? text : `${characters.slice(0, most - 1).join('')}…`;
 }
 
-/** The same for at most `most` bytes of UTF-8. */
+/** Like `shorten`, with a limit of `most` UTF-8 bytes. */
 export function shortenBytes(text: string, most: number): string {
   if (Buffer.byteLength(text) <= most) return text;
   let left = most - Buffer.byteLength('…');
@@ -112,8 +115,8 @@ export function shortenBytes(text: string, most: number): string {
 }
 
 /**
- * Fills in a template with `{{title}}`, `{{text}}`, `{{topic}}`, `{{urgency}}`, `{{containers}}`, `{{at}}` and `{{url}}`. If the template
- * is JSON, the values are escaped as within a string, so that no text of a node can break out of it.
+ * Fills in `{{title}}`, `{{text}}`, `{{topic}}`, `{{urgency}}`, `{{containers}}`, `{{at}}` and `{{url}}`. In a JSON
+ * template the values are string-escaped, so that text from a node cannot inject JSON.
  */
 export function fillTemplate(template: string, message: Message): string {
   const json = /^\s*[{[]/.test(template);

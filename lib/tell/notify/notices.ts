@@ -1,4 +1,4 @@
-/** The messages that people get beyond the screen: transitions, and everything that needs a person. Pure. */
+/** Builds the notifications for state transitions and for alerts. Pure. */
 import * as z from 'zod';
 import type { Topic } from '../../model/inventory/notify.ts';
 import type { State } from '../../model/state/state.ts';
@@ -11,9 +11,9 @@ import type { Event } from '../../model/events.ts';
 import { getOwn } from '../../util/lists.ts';
 
 export const Notice = z.object({
-  /** The same key for the same fact, so that people are told once. */
+  /** Deduplication key: each fact is reported once. */
   key: z.string(),
-  /** For repeated attempts: the same text for all in one outage, so that only the first is sent. */
+  /** Identical for all attempts during one outage, so that only the first is reported. */
   outage: z.string().optional(),
   at: z.number(),
   topic: z.enum(['down', 'up', 'failover', 'restart', 'returned', 'needs-person', 'brake', 'test']),
@@ -23,7 +23,7 @@ export const Notice = z.object({
   title: z.string(),
   /** Further details; may be empty. */
   text: z.string(),
-  /** The next step for a person. */
+  /** The operator's next step. */
   next: z.string().optional(),
   /** Not sent to targets that get failover messages, which contain this already. */
   unless: z.literal('failover').optional(),
@@ -34,7 +34,7 @@ export type Notice = z.infer<typeof Notice>;
 
 type Urgency = Notice['urgency'];
 
-/** The notice for an event; null: it needs none. `at` in epoch ms. */
+/** The notice for an event, or null if it needs none. `at` is in epoch ms. */
 export function noticeOf(event: Event, at: number): Notice | null {
   switch (event.kind) {
     case 'availability': {
@@ -98,7 +98,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
   }
 }
 
-/** The notices of an operation, from its journal: people got these if nothing went wrong in between. */
+/** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
 export function noticesOfOperation(op: Operation): Notice[] {
   const base = { operation: op.id, of: op.kind, container: op.container, since: op.data.detectedAt };
   const begin =
@@ -115,7 +115,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
 
 type Ended = Omit<Extract<Event, { kind: 'operation-ended' }>, 'kind'>;
 
-/** Marks `what` with its outage, however often it is tried; nothing if there is no outage. */
+/** The `outage` key for `what`, shared by all attempts; empty if there is no outage. */
 function ofOutage(
   { container, since }: Pick<Ended, 'container' | 'since'>,
   what: string,
@@ -161,7 +161,7 @@ function endedNotice(event: Ended, at: number): Notice | null {
   };
 }
 
-/** The price of a failover: `; it was down for 28 s, and what was written in the 4 h before that is lost`. */
+/** Describes the downtime and data loss of a failover, as a suffix for its message. */
 function costText({ outageMs = null, lostMs = null }: Pick<Ended, 'outageMs' | 'lostMs'>): string {
   const lost = lostMs === null ? '' : `what was written in the ${formatDuration(lostMs)} before that is lost`;
   if (outageMs === null) return '';
@@ -181,49 +181,49 @@ function createNotice(
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** The first and the longest pause between reminders. */
+/** The first and the longest interval between reminders. */
 const URGENT = { firstMs: 4 * HOUR_MS, lastMs: DAY_MS } as const;
 const MAX_REMINDER_MS = 30 * DAY_MS;
 
 interface AlertContent {
   readonly container: string | null;
-  /** A few words: `web needs you`. */
+  /** A few words. */
   readonly title: string;
   readonly text: string;
-  /** The next step for a person. */
+  /** The operator's next step. */
   readonly next?: string;
   readonly replacesDown?: true;
 }
 
-/** Something that waits for a person. */
+/** A condition that requires operator action. */
 export interface Alert extends AlertContent {
-  /** Identifies the need, and is the same in every run. */
+  /** Identifies the alert across runs. */
   readonly key: string;
   /** For a broken inventory: identifies the error, whatever its wording. */
   readonly fingerprint?: string;
-  /** People are only told after this time, since some troubles end by themselves. Default: at once. */
+  /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */
   readonly delayMs?: number;
   /**
-   * Set for needs that hurt nobody yet, and may last for months: these are warnings, repeated after this time. Default: the
-   * need is urgent.
+   * Set for conditions that do no harm yet and may last for months. They are sent as warnings and repeated after this
+   * time. Without it, the alert is urgent.
    */
   readonly reminderMs?: number;
 }
 
 interface FoldInput {
   readonly now: number;
-  /** How often urgent needs are repeated; null: less and less often. */
+  /** The reminder interval for urgent alerts; null: it grows from 4 hours to 1 day. */
   readonly repeatMs: number | null;
   /**
-   * Containers that are not well. If the need of one has gone, perhaps its failures are only counted anew, so the need is kept
-   * and nothing is sent.
+   * Guests that are not healthy. If such a guest's alert disappears, its failure count may only have been reset, so the
+   * alert is kept and nothing is sent.
    */
   readonly unsettled: ReadonlySet<string>;
 }
 
 /**
- * Compares the needs of this run with the last ones, and returns the notices: for new needs, for those whose reminder is due,
- * and for those that are over. `known`: the record of the run before; the new one is returned, too.
+ * Compares this run's alerts with the previous run's record (`known`). Returns the new record, and notices for alerts
+ * that are new, due for a reminder, or resolved.
  */
 export function reconcileAlerts(
   known: State['needs'],
@@ -245,7 +245,7 @@ export function reconcileAlerts(
     });
   for (const { key, delayMs = 0, reminderMs, replacesDown, ...content } of needs) {
     const before = getOwn(known, key);
-    // After the clock was set back, the time begins anew.
+    // If the clock was set back, restart the timer.
     const since = Math.min(before?.since ?? now, now);
     const toldAt = before?.toldAt == null ? null : Math.min(before.toldAt, now);
     const due =
@@ -274,7 +274,10 @@ export function reconcileAlerts(
   return { ledger, notices };
 }
 
-/** The notice after a day or more without a run, which nobody could report while it lasted. `runs`: when the latest ones were. */
+/**
+ * The notice after a day or more without a run, which could not be reported at the time. `runs`: the times of the
+ * latest runs.
+ */
 export function noticeOfGap(runs: readonly number[]): Notice[] {
   const [before, now] = runs.slice(-2);
   if (before === undefined || now === undefined) return [];
@@ -285,7 +288,7 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   return [createNotice(now, 'needs-person', 'warning', null, title, text)];
 }
 
-/** The pause until the next reminder of a need that had lasted for `lastedMs` at the last one: as long again, within limits. */
+/** The time until the next reminder: the alert's age at the last reminder (`lastedMs`), clamped to the limits. */
 function reminderInterval(lastedMs: number, reminderMs: number | undefined, repeatMs: number | null): number {
   if (reminderMs !== undefined) return Math.min(Math.max(reminderMs, lastedMs), MAX_REMINDER_MS);
   return repeatMs ?? Math.min(Math.max(URGENT.firstMs, lastedMs), URGENT.lastMs);

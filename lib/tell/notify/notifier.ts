@@ -1,4 +1,4 @@
-/** Puts notices into the outbox, and sends its content. */
+/** Queues notices in the outbox and delivers them. */
 import type { Clock } from '../../util/clock.ts';
 import { messageOf } from '../../util/errors.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
@@ -13,13 +13,13 @@ import { waitingFor } from '../../util/waits.ts';
 const TEXT_MAX = 2000;
 
 export interface Notifier {
-  /** Adds notices. They are on the disk when this returns. Never throws, since trouble with messages must not stop a failover. */
+  /** Queues notices durably. Never throws, because a notification problem must not stop a failover. */
   add(notices: readonly Notice[]): void;
-  /** Like `add`, for notices that an earlier run should have sent. The very first time, they are only remembered. */
+  /** Like `add`, for notices that an earlier run should have sent. On first use they are only recorded as known. */
   recover(notices: readonly Notice[]): void;
-  /** Sends the messages that are due, one per target; those that fail wait in the outbox. Never rejects. */
+  /** Sends the due messages, one per target. Failed messages stay in the outbox. Never rejects. */
   flush(signal?: AbortSignal): Promise<void>;
-  /** The failures since the last call, in sentences. */
+  /** The error messages since the last call. */
   failures(): readonly string[];
 }
 
@@ -74,7 +74,7 @@ export function createNotifier({ targets, outbox, runtime }: NotifierDeps): Noti
     add: (notices) => put(notices, () => false),
     recover: (notices) => put(notices, () => !outbox.exists()),
     flush(signal) {
-      // Messages are sent one after the other. New notices meanwhile go with the next one.
+      // Flushes run in sequence. Notices added in the meantime go out with the next one.
       last = last
         .then(() => (signal?.aborted === true ? undefined : flushNow(signal)))
         .catch((error: unknown) => void failures.push(messageOf(error)));

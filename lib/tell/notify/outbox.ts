@@ -1,6 +1,6 @@
 /**
- * outbox.json: messages that people have not got yet, so that neither a crash nor a missing network loses one. Each message is
- * sent at least once: if a run is killed between the sending and its note, the message is sent again.
+ * outbox.json holds undelivered messages, so that they survive a crash or a network outage. Delivery is at least once:
+ * if a run is killed between sending a message and recording that, the message is sent again.
  */
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -14,9 +14,9 @@ import { withLockSync } from '../../state/lock/lock.ts';
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
 const RETRY_DELAYS_MS = [60_000, 120_000, 300_000, 900_000, 3_600_000];
-/** After this time nobody wants the message any more. */
+/** Undelivered messages expire after this time. */
 const EXPIRY_MS = 3 * 86_400_000;
-/** The most messages that wait for one target. Beyond that, the oldest are dropped, the least urgent first. */
+/** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
 const MAX_QUEUED = 100;
 const MAX_KEYS = 400;
 
@@ -24,9 +24,9 @@ const Entry = z.object({
   target: z.string(),
   notice: Notice,
   attempts: z.number().int(),
-  /** The earliest time for the next try. While the message is being sent: when another run may try. */
+  /** The earliest time of the next attempt. During delivery: when the claim expires. */
   notBefore: z.number(),
-  /** Why the last try failed; null: there was none. */
+  /** Why the last attempt failed; null if there was none. */
   failure: z.string().nullable(),
 });
 type OutboxEntry = z.infer<typeof Entry>;
@@ -42,17 +42,17 @@ type Outbox = z.infer<typeof Outbox>;
 export interface OutboxStore {
   /** False until the first notice is added. */
   exists(): boolean;
-  /** All messages that wait. Throws FailedError when the file can't be trusted. */
+  /** All queued messages. Throws FailedError if the file cannot be trusted. */
   waiting(): readonly OutboxEntry[];
-  /** Adds notices for each target that wants them; known ones are left out. They are on the disk when this returns. */
+  /** Queues notices durably for each subscribed target, skipping known ones. */
   add(notices: readonly Notice[], targets: readonly NotifyTarget[]): void;
-  /** The messages that are due, reserved for a minute: no other run sends them meanwhile. Messages for removed targets are dropped. */
+  /** Claims the due messages for a minute, so that no other run sends them. Drops messages for removed targets. */
   take(targets: readonly NotifyTarget[]): readonly OutboxEntry[];
-  /** Notes the result of reserved messages: sent (null), or the reason of the failure. Returns the messages that are given up. */
+  /** Records the result of claimed messages: null if sent, otherwise the error. Returns the abandoned messages. */
   settle(taken: readonly OutboxEntry[], failure: string | null): readonly OutboxEntry[];
 }
 
-/** Opens the outbox in the state folder `dir`, which openState has checked. */
+/** Opens the outbox in the state directory `dir`, which openState has checked. */
 export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): OutboxStore {
   const packed = isOnClusterFs(dir);
   const file = new DurableJson(join(dir, packed ? 'outbox.json.gz' : 'outbox.json'), {
@@ -99,7 +99,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
       if (read().waiting.length === 0) return [];
       return change((outbox) => {
         outbox.waiting = outbox.waiting.filter((entry) => names.has(entry.target));
-        // A reservation that lies too far ahead was made before the clock was set back.
+        // A time beyond the longest retry delay was set before the clock was set back.
         const due = outbox.waiting.filter(
           ({ notBefore }) => notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0),
         );

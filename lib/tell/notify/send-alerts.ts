@@ -1,4 +1,4 @@
-/** Tells people at the end of a run what needs them, and reports what an interrupted run could not send any more. */
+/** Sends the alerts at the end of a run, and the notices that an interrupted run failed to send. */
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { LockedError, messageOf, StateError } from '../../util/errors.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -13,10 +13,13 @@ import { isShownInStatus, alertsOf } from './alerts.ts';
 import { reconcileAlerts, noticeOfGap, noticesOfOperation, type Alert } from './notices.ts';
 import type { Notifier } from './notifier.ts';
 
-/** If an operation ended before that, nobody wants to hear of it for the first time. */
+/** Operations that ended longer ago than this are no longer reported. */
 const RECENT_MS = 86_400_000;
 
-/** If several runners run in the same minute, only one sends the messages. If it dies meanwhile, another one does so after this time. */
+/**
+ * If several hosts run in the same minute, only one sends the messages. If it fails, another takes over after this
+ * time.
+ */
 const CLAIM_MS = 30_000;
 
 interface Deps {
@@ -27,8 +30,8 @@ interface Deps {
 }
 
 /**
- * Sends first, and notes that afterwards: if the run is killed in between, the messages are sent again. Returns why the note
- * was impossible, which must not hide the run's other messages.
+ * Sends first and records afterwards, so a run that is killed in between causes a duplicate, not a loss. Returns write
+ * errors instead of throwing, so that they don't hide the run's other messages.
  */
 export async function sendAlerts(
   { inventory, state, notifier, runtime }: Deps,
@@ -51,8 +54,8 @@ export async function sendAlerts(
 }
 
 /**
- * Tells people at once that the inventory is broken or withdrawn, since a failover in this run may take hours. They are told
- * again when the error changes. Throws StandbyError if this runner may not write, and so sends nothing.
+ * Reports an invalid or withdrawn inventory at once, because a failover in this run may take hours, and again whenever
+ * the error changes. Throws StandbyError, and sends nothing, if this host may not write the state.
  */
 export async function sendInventoryAlerts(
   { inventory, state, notifier, runtime }: Deps,
@@ -86,7 +89,7 @@ export function hostOf({ runner }: Deps['runtime']): string {
   return (runner?.self ?? thisProcess()).host;
 }
 
-/** The need without secrets, since it goes into the state. */
+/** Redacts the alert, because it is stored in the state. */
 function withoutSecrets(need: Alert): Alert {
   return {
     ...need,
@@ -117,7 +120,7 @@ export function recoverOperationNotices(
   );
 }
 
-/** Containers that are not well, or still count as down. That they are up again is told together with the end of their needs. */
+/** Guests that are not healthy or still count as down. Their recovery and their resolved alerts are sent together. */
 function unsettledOf({ decisions, state }: RunResult): Set<string> {
   const well = new Set(['healthy', 'stopped-by-hand']);
   return new Set(
@@ -130,8 +133,8 @@ function unsettledOf({ decisions, state }: RunResult): Set<string> {
 }
 
 /**
- * The parts of the needs that matter for a write. Texts contain ages, which change every minute, so only the texts that
- * `status` shows have to be from this run.
+ * The parts of the alerts whose change requires a write. Texts contain ages that change every minute, so only those
+ * that `status` shows are kept current.
  */
 function comparisonKey(needs: State['needs']): string {
   return JSON.stringify(

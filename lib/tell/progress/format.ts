@@ -23,10 +23,10 @@ const formatters: Formatters = {
       ? `${e.container} is down: ${e.reason}`
       : `${e.container} is up again${e.lastedMs === null ? '' : ` after ${formatDuration(e.lastedMs)}`}`,
   decision: (e) => formatDecision(e.decision),
-  // The decision before it has just said what will be done.
+  // The preceding decision has already described the action.
   'operation-started': (e) => `${e.container}: ${e.operation} started${purposeOf(e)}`,
   'operation-resumed': (e) => `${e.container}: ${e.operation} goes on after ${e.after}`,
-  // The event's step has reported this.
+  // The step has already reported this.
   answers: () => null,
   'step-started': () => null,
   'step-progress': (e) => `${e.container}: ${e.step} ${bar(e.percent)}${e.text}`,
@@ -37,7 +37,7 @@ const formatters: Formatters = {
   brake: (e) => `${e.container === null ? '' : `${e.container}: `}${e.text}`,
 };
 
-/** The line of an event (an explanation has several), or null when it has none of its own. */
+/** The log line of an event (several for an explanation), or null if the event is not logged. */
 export function formatEvent(event: Event): string | null {
   const text = apply(event);
   return text === null || event.kind === 'decision' || event.kind === 'note' ? text : oneLine(text);
@@ -54,7 +54,7 @@ export function operationTitle(event: Started): string {
   return oneLine(`${event.container}: ${event.operation}${purposeOf(event)}`);
 }
 
-/** Makes each line printable, and indents all but the first: in a log only our own messages begin at the left edge. */
+/** Makes each line printable and indents all but the first, so that only our own messages start in column 1. */
 function indented(text: string): string {
   return text
     .split('\n')
@@ -93,7 +93,7 @@ export function decisionText({ container, kind, why }: Decision): string {
 
 /** The gates of a decision with their evidence, one line each, as `decide --explain` shows them. */
 export function explainDecision(decision: Decision): string[] {
-  // The gate that blocks gives the reason below.
+  // The blocking gate's line below gives the reason.
   const stuck = stoppingGate(decision) !== undefined;
   const lines = [
     stuck ? `${decision.container}: ${decision.kind}` : decisionText(decision),
@@ -107,7 +107,10 @@ export function explainDecision(decision: Decision): string[] {
   return lines.map(oneLine);
 }
 
-/** Explains for `--explain` why each copy of a container counts as off: the level of proof, the evidence, and how to raise the level. */
+/**
+ * Explains for `--explain` why each copy of a guest counts as off: the proof level, the evidence, and how to raise the
+ * level.
+ */
 export function explainCopies(copies: readonly CopyProof[]): string[] {
   const lines = copies.flatMap(({ copy, proof, required, enough, wanted }) => {
     const raise = proof.raise.length === 0 ? '' : `; to raise it: ${proof.raise.join('; ')}`;

@@ -1,6 +1,6 @@
 /**
- * Prints events in a job of GitHub Actions: the lines of an operation are in a group that can be folded, and events that need a
- * person become annotations of the run. Commands to the runner of Actions are lines that begin with `::`.
+ * Prints events in a GitHub Actions job. Each operation is a collapsible group, and events that require operator action
+ * become annotations. Workflow commands are lines that start with `::`.
  */
 import { relative } from 'node:path';
 import { formatProblem, type InventoryProblem } from '../../inventory/problems.ts';
@@ -42,7 +42,7 @@ export function githubActionsReporter(plain: Reporter, command: (line: string) =
   };
 }
 
-/** The annotation of an event; null: it needs no person. */
+/** The annotation for an event, or null if it requires no attention. */
 function annotation(event: Event): string | null {
   const text = formatEvent(event) ?? '';
   switch (event.kind) {
@@ -79,7 +79,7 @@ function annotation(event: Event): string | null {
 /** The place in the repository that an annotation belongs to. */
 interface Place {
   readonly file: string;
-  /** From 1; 0: the whole file. */
+  /** 1-based; 0 means the whole file. */
   readonly line: number;
   readonly col: number;
 }
@@ -98,10 +98,10 @@ export function annotationCommand(
   return `::${level} ${at}title=${escapeProperty(title)}::${escapeData(text)}`;
 }
 
-/** GitHub does not show more annotations of a step. */
+/** GitHub's limit per step. */
 const MAX_ANNOTATIONS = 10;
 
-/** The problems of an inventory as annotations of its lines. `rootOf`: the repository that a file is in; null: it is in none. */
+/** Turns inventory problems into line annotations. `rootOf` returns a file's repository root, or null. */
 export function problemAnnotations(
   title: string,
   problems: readonly InventoryProblem[],
@@ -125,7 +125,7 @@ function escapeProperty(text: string): string {
   return escapeData(text).replaceAll(':', '%3A').replaceAll(',', '%2C');
 }
 
-/** Makes text from outside harmless that the runner would take for a command (`::name::`, and the older `##[name]`). */
+/** Escapes untrusted text that the runner would parse as a workflow command (`::name::`, or the older `##[name]`). */
 export function escapeWorkflowCommands(text: string): string {
   return text.replaceAll(/^(\s*):(?=:)/gm, '$1: ').replaceAll('##[', '## [');
 }

@@ -1,25 +1,24 @@
-/** Joins messages about several containers into one line, however many have died with their node. Pure. */
+/** Merges messages about several guests into one line, however many failed with their node. Pure. */
 import { listed } from '../../util/text.ts';
 
-/** A message about a container. */
 export interface GuestMessage {
   readonly container: string | null;
-  /** The title begins with the container's name: `web is down`, `web: failover started`. */
+  /** Starts with the guest's name: `web is down`, `web: failover started`. */
   readonly title: string;
   readonly text: string;
-  /** The next step for a person. */
+  /** The operator's next step. */
   readonly next?: string | undefined;
 }
 
 export interface MessageGroup<T extends GuestMessage> {
-  /** The names: `dns and web`; null: the message is about no container. */
+  /** The guests' names, `dns and web`; null if the message is not about a guest. */
   readonly subject: string | null;
-  /** The rest of the title, in the form for one container. */
+  /** The rest of the title, in the singular. */
   readonly said: string;
   readonly all: readonly T[];
 }
 
-/** Groups messages whose titles only differ in the container, in the order in which the groups begin. */
+/** Groups messages whose titles differ only in the guest, in order of first appearance. */
 export function groupMessages<T extends GuestMessage>(all: readonly T[]): MessageGroup<T>[] {
   const groups = new Map<string, T[]>();
   for (const message of all) {
@@ -67,10 +66,10 @@ export function reasonsOf({ all, subject }: Group): string[] {
 }
 
 const FAILOVER = '`proxwarden failover ';
-/** Stands for the names of the containers in a common command. */
+/** Placeholder for the guests' names in a shared command. */
 const NAMES = `${FAILOVER}…`;
 
-/** The next steps. `failover` takes several names, so the containers share one command. */
+/** The next steps. `failover` takes several names, so the guests share one command. */
 export function nextSteps(all: readonly GuestMessage[]): string[] {
   const names = new Map<string, Set<string>>();
   for (const { container, next } of all) {

@@ -12,13 +12,13 @@ type Steps = Listr<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
 
 export interface OperationView {
   begin(step: string): void;
-  /** The step that comes next, or goes on; undefined: none is left. */
+  /** The current or next step; undefined if none is left. */
   next(): string | undefined;
   show(step: string, text: string): void;
   /** Shows what the current step waits for, unless the step reports its own progress. */
   hint(text: string): void;
   finish(step: string, result: Result): void;
-  /** Ends the drawing. Steps that have not begun are left out. */
+  /** Ends the rendering. Steps that have not started are omitted. */
   end(rest: 'skipped' | 'cut'): void;
   /** Draws the operation as this task of a list. */
   draw(task: Task): Steps;
@@ -36,9 +36,9 @@ interface Slot {
   show: (text: string) => void;
 }
 
-/** Listr2's additions to a title, and a little space. A longer title would be cut. */
+/** Columns reserved for Listr2's decorations and some padding. A longer title would be truncated. */
 const MARGIN = 10;
-/** The number of lines for unplanned steps: another target, an undo. */
+/** Lines reserved for unplanned steps, such as another target or a rollback. */
 const EXTRA = 40;
 
 export function createOperationView(
@@ -116,7 +116,7 @@ export function createOperationView(
   };
 }
 
-/** Rejects when the step has failed, so that Listr2 draws it in red. This does not decide about the operation. */
+/** Rejects if the step failed, so that Listr2 draws it in red. This does not affect the operation. */
 async function drawStep(slot: Slot, task: Task, terminal: TerminalInfo): Promise<void> {
   slot.show = (text) => (task.title = fitToWidth(`${slot.name} ${text}`.trimEnd(), terminal));
   if (slot.text !== '') slot.show(slot.text);

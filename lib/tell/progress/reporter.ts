@@ -1,4 +1,7 @@
-/** The plain teller: lines with times for cron and CI, NDJSON for --json. On a terminal, Listr2 draws steps (progress/steps-reporter.ts). */
+/**
+ * The plain reporter: timestamped lines for cron and CI, NDJSON for --json. On a terminal, Listr2 draws the steps
+ * (steps-reporter.ts).
+ */
 import type { Clock } from '../../util/clock.ts';
 import { redact } from '../../util/redact.ts';
 import { githubActionsReporter } from './github-actions.ts';
@@ -25,7 +28,7 @@ export interface ReporterOptions {
 }
 
 const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
-/** In a log, the progress of a step is shown after this time, and then each time after twice as long. */
+/** In a log, a step's progress is first shown after this time. The interval then doubles. */
 const PROGRESS_FIRST_MS = 10_000;
 const PROGRESS_MAX_MS = 300_000;
 
@@ -33,11 +36,11 @@ function levelOf(event: Event): keyof typeof RANK {
   if (event.kind === 'note') return event.level;
   if (event.kind === 'step-failed') return 'warn';
   if (event.kind === 'verdict' && event.repeats === true) return 'debug';
-  // The count of failures has just said this.
+  // The failure count has already reported this.
   if (event.kind === 'availability' && event.down) return 'debug';
-  // There are no hooks, which is not worth a line.
+  // A skipped step, such as one without hooks, is not worth a line.
   if (event.kind === 'step-done' && event.skipped === true) return 'debug';
-  // A wait without gates says no more than the verdict and the count before it.
+  // A wait without gates adds nothing to the preceding health and failure count.
   if (event.kind === 'decision') {
     const { kind, gates } = event.decision;
     return kind === 'none' || (kind === 'wait' && gates.length === 0) ? 'debug' : 'info';
@@ -45,7 +48,7 @@ function levelOf(event: Event): keyof typeof RANK {
   return 'info';
 }
 
-/** Makes the teller for this output. */
+/** Creates the reporter that suits the output. */
 export function createReporter(options: ReporterOptions): Reporter {
   const plain = plainReporter(options);
   const { workflow } = options.io;
@@ -88,7 +91,7 @@ function plainReporter({ io, clock, level, json }: ReporterOptions): PlainReport
   };
 }
 
-/** The end of an operation without errors that its failed steps, undoing included, have reported already. */
+/** Removes from an operation's final message the errors that its steps, including rollback, already reported. */
 function withoutRepeats(text: string, failed: readonly string[]): string {
   const cause = failed.find((note) => note !== '' && text.startsWith(note));
   if (cause === undefined) return text;

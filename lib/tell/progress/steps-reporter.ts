@@ -9,8 +9,8 @@ import { after, openTaskList, type TerminalInfo, type TaskList } from './task-li
 const HINT_EVERY_MS = 500;
 
 /**
- * A teller that draws operations as long as any of them goes on. Other messages wait for the end of the list, since it would
- * overwrite them.
+ * A reporter that draws operations while any is running. Other messages are held until the list ends, because redrawing
+ * would overwrite them.
  */
 export function stepsReporter({
   line,
@@ -26,7 +26,7 @@ export function stepsReporter({
   let drawn: Promise<void> = Promise.resolve();
   let hints: NodeJS.Timeout | undefined;
 
-  /** Shows what an operation waits for, but only if it is the only one: otherwise it would not be clear which one waits. */
+  /** Shows what an operation is waiting for, but only if it runs alone: otherwise the wait cannot be attributed. */
   function hint(): void {
     const [only, another] = drawings.values();
     if (another === undefined) only?.hint(waitText() ?? '');
@@ -41,7 +41,7 @@ export function stepsReporter({
       drawn = screen.drawn;
       hints = setInterval(hint, HINT_EVERY_MS).unref();
     }
-    // There are never that many at a time. One more would be shown as lines when the others have ended.
+    // The list is never full in practice. A further operation would be printed as lines after the others end.
     if (!screen.take(drawing)) return hold(event);
     if (event.kind === 'operation-resumed')
       for (const step of event.steps.slice(0, event.steps.indexOf(event.after) + 1))
@@ -61,7 +61,7 @@ export function stepsReporter({
     });
   }
 
-  /** Here a wait for a turn is no step of its own, and the next step shows it. */
+  /** Waiting for a slot is not drawn as a separate step, but as part of the next one. */
   function waitsForTurn(event: Extract<Event, { readonly step: string }>): void {
     const drawing = drawings.get(event.operation);
     const next = drawing?.next();

@@ -1,18 +1,17 @@
-/** Draws one list of Listr2 on the terminal, with room for operations that begin meanwhile. */
+/** Draws one Listr2 list on the terminal, with spare slots for operations that start later. */
 import { Listr, Spinner, type DefaultRenderer, type ListrTask } from 'listr2';
 import type { OperationView } from './operation-view.ts';
 import { reserveTerminal } from '../../util/waits.ts';
 
-/** The properties of this terminal. */
 export interface TerminalInfo {
-  /** Its present width, since it may be resized. */
+  /** The current width; the terminal may be resized. */
   readonly columns: () => number;
-  /** The terminal doesn't know UTF-8. */
+  /** The terminal does not support UTF-8. */
   readonly ascii: boolean;
 }
 
 export interface TaskList {
-  /** Draws this operation, too; false: there is no room left. */
+  /** Adds an operation to the list. Returns false if the list is full. */
   take(drawing: OperationView): boolean;
   /** Ends the list. No other operation can be added. */
   close(): void;
@@ -20,7 +19,7 @@ export interface TaskList {
   readonly drawn: Promise<void>;
 }
 
-/** A free place in a list. Listr2 needs all tasks before it begins, and hides those without a title. */
+/** A spare slot in a list. Listr2 needs all tasks up front, and hides those without a title. */
 export interface TaskSlot<T> {
   readonly taken: Promise<T | null>;
   readonly take: (what: T | null) => void;
@@ -40,7 +39,7 @@ const ASCII_ICONS = {
   WAITING: '-',
 };
 
-/** A slower spinner. Each turn draws all lines anew, in the same process that fails containers over, and must not slow that down. */
+/** A slower spinner. Each frame redraws all lines in the process that runs the failover, and must not delay it. */
 class SlowSpinner extends Spinner {
   override start(turned?: () => void): void {
     super.start(turned, TURN_MS);
@@ -57,13 +56,13 @@ export function createTaskSlot<T>(): TaskSlot<T> {
   return { taken, take };
 }
 
-/** Calls `what` when `before` is over. */
+/** Calls `what` after `before` resolves. */
 export async function after(before: Promise<void>, what: () => Promise<void> | void): Promise<void> {
   await before;
   await what();
 }
 
-/** Begins to draw when `before` is on the screen. */
+/** Starts drawing after `before` resolves. */
 export function openTaskList({ ascii }: TerminalInfo, before: Promise<void>): TaskList {
   const places = Array.from({ length: OPERATIONS }, () => createTaskSlot<OperationView>());
   let used = 0;
@@ -76,7 +75,7 @@ export function openTaskList({ ascii }: TerminalInfo, before: Promise<void>): Ta
     {
       concurrent: true,
       exitOnError: false,
-      // We handle Ctrl-C ourselves: the journal has to be written, and people are told how to go on.
+      // ProxWarden handles Ctrl-C itself, to write the journal and explain how to resume.
       registerSignalListeners: false,
       rendererOptions: {
         showErrorMessage: false,

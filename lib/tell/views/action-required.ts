@@ -1,4 +1,4 @@
-/** Lists everything that waits for a person now, as `status` shows it: why, and what to do. Pure. */
+/** Lists what currently requires operator action, for `status`: the cause and the next step. Pure. */
 import type { State } from '../../model/state/state.ts';
 import { oneLine } from '../../util/text.ts';
 import { isShownInStatus, errorStateReason } from '../notify/alerts.ts';
@@ -14,7 +14,10 @@ import {
 /** `since`: epoch ms. */
 export type RequiredAction = GuestMessage & { readonly since: number };
 
-/** Present errors, and other needs from the last run. `busy`: containers with an operation under way; `only`: the requested ones. */
+/**
+ * Current errors, and the other alerts of the last run. `busy`: guests with a running operation; `only`: the selected
+ * guests.
+ */
 export function requiredActions(
   { containers, needs }: State,
   busy: ReadonlySet<string>,
@@ -33,8 +36,7 @@ export function requiredActions(
         ],
   );
   const known = new Set(errors.map(({ container }) => container));
-  // A need is kept until its container has been well for some runs, so that people are told only once of a service that comes
-  // and goes.
+  // An alert is kept until its guest has been healthy for several runs, so that a flapping service is reported once.
   for (const [name, { down, verdict }] of Object.entries(containers))
     if (down && verdict?.kind === 'healthy') known.add(name);
   const others = Object.entries(needs).flatMap(
@@ -48,7 +50,7 @@ export function requiredActions(
   );
 }
 
-/** Whether somebody has typed the requested command, and no run has come since. */
+/** Whether an operator has run the suggested `ack` since the last run. */
 function isAcknowledged(
   guests: State['containers'],
   guest: string | null,
@@ -59,7 +61,7 @@ function isAcknowledged(
   );
 }
 
-/** The texts on one line each: `dns needs you: … → …`. */
+/** One line per group: `HEADLINE: REASONS → NEXT STEP`. */
 export function requiredActionTexts(waiting: readonly RequiredAction[]): string[] {
   return groupMessages(waiting).map((group) =>
     oneLine(`${groupHeadline(group)}: ${[reasonsOf(group).join('; '), ...nextSteps(group.all)].join(' → ')}`),

@@ -1,4 +1,4 @@
-/** Shows backups to people and scripts: `backup list` and `backup prune`. Pure. */
+/** Formats the output of `backup list` and `backup prune`. Pure. */
 import type { BackupChoice } from '../../decide/backups/choose.ts';
 import { guestNoun } from '../../model/cluster/guest-kind.ts';
 import { guestKindOfVolid } from '../../model/cluster/volid.ts';
@@ -16,7 +16,7 @@ export interface BackupRow {
   readonly volid: string;
   readonly at: number;
   readonly size: number;
-  /** The copy that the backup was made of, by the config inside it. */
+  /** The copy that was backed up, according to the config in the backup. */
   readonly of: 'current' | 'retired' | 'foreign' | 'unknown';
   readonly epoch: number | null;
   /** Whether the backup has our notes. */
@@ -27,7 +27,7 @@ export interface BackupRow {
   /** Fingerprint of the backup's key, or `1`; null: not encrypted. */
   readonly encrypted: string | null;
   readonly unfinished: boolean;
-  /** Restores have broken off in the backup. */
+  /** Restores of this backup have failed partway. */
   readonly damaged: boolean;
   /** Whether a failover would use the backup now. */
   readonly use: boolean;
@@ -62,7 +62,7 @@ export function backupRow(backup: BackupView, rules: BackupOwnerRules, choice: B
 }
 
 export function backupTable(rows: readonly BackupRow[], now: number, columns: number): string {
-  // If there is only one container, its name is known.
+  // The name column can be dropped if there is only one guest.
   const name = guestNoun(rows.map(({ volid }) => ({ type: guestKindOfVolid(volid) }))).toUpperCase();
   const onlyGuest = new Set(rows.map((row) => row.container)).size === 1 ? [name] : [];
   return table(
@@ -131,7 +131,7 @@ export function pruneTable(rows: readonly PruneRow[], columns: number): string {
   );
 }
 
-/** Lines about protected backups. Nothing ever prunes them, so people are told their size, and how to remove the protection. */
+/** Lines about protected backups. They are never pruned, so show their size and how to unprotect them. */
 export function protectedLines(rows: readonly PruneRow[]): string[] {
   return rows
     .filter((row) => row[INTERNAL]?.isProtected === true)

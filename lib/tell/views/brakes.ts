@@ -1,4 +1,4 @@
-/** Describes people's brakes: for `status`, for every run, for `maintenance list`. Pure. */
+/** Describes pauses and maintenance for `status`, each run and `maintenance list`. Pure. */
 import { pauseText, suspensionEndText } from '../../decide/suspensions.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
@@ -16,9 +16,9 @@ export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): stri
 
 export interface MaintenanceRow {
   readonly kind: 'container' | 'node';
-  /** The container's name, or `cluster/node`. */
+  /** The guest's name, or `cluster/node`. */
   readonly name: string;
-  /** `Proxmox VE`: a node in its own maintenance mode, which has no end. */
+  /** `Proxmox VE` for a node in Proxmox's own maintenance mode, which has no end time. */
   readonly by: string;
   readonly since: number | null;
   readonly until: number | null;
@@ -75,11 +75,11 @@ export interface RunningOperationInfo {
   readonly container: string;
   readonly kind: Operation['kind'];
   readonly step: string;
-  /** True: the operation is finished. False: it ends at its next step, before anything was done. */
+  /** True: the operation runs to completion. False: it stops at its next step, before it has changed anything. */
   readonly goesOn: boolean;
 }
 
-/** Returns the running operations, and whether each goes on after a brake is put on. */
+/** Lists the running operations, and whether each continues despite a new pause or maintenance. */
 export function describeRunningOperations(running: readonly Operation[]): RunningOperationInfo[] {
   return running.map((op) => ({
     operation: op.id,

@@ -1,4 +1,4 @@
-/** Shows the plan of `cleanup` to people and scripts. Pure. */
+/** Formats the plan of `cleanup` as text and JSON rows. Pure. */
 import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { copyKey } from '../../decide/copies/names.ts';
@@ -11,7 +11,7 @@ export interface CleanupRow {
   readonly vmid: number;
   /** The volids of its disks. */
   readonly disks: readonly string[];
-  /** The size of its disks, as their config says; null: not said. */
+  /** The size of its disks according to the config; null if not specified. */
   readonly bytes: number | null;
   readonly remove: boolean;
   /** Why the copy stays; null: it is deleted. */
@@ -37,7 +37,7 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
   });
 }
 
-/** The table, the gates that hold for all copies, and commands to look into the disks first. */
+/** The table, the gates that apply to all copies, and commands to inspect the disks first. */
 export function cleanupText(plan: CleanupPlan, rows: readonly CleanupRow[], columns: number): string {
   const gates = plan.gates.map(
     ({ gate, ok, evidence, flip }) =>

@@ -1,4 +1,4 @@
-/** Describes what ends when a person forgets a container that has left the inventory. Pure. */
+/** Describes the effects of `forget` on a guest that has left the inventory. Pure. */
 import type { ForgottenGuest } from '../../act/run/forget.ts';
 
 export function forgottenText({ container, current, superseded }: ForgottenGuest, dryRun: boolean): string {

@@ -1,4 +1,4 @@
-/** Lists the operations on containers, with their steps and times, from the journals. Pure. */
+/** Lists past operations with their steps and times, from the journals. Pure. */
 import { failoverCost, type FailoverCost } from '../../decide/times/cost.ts';
 import { storedKind, guestNoun } from '../../model/cluster/guest-kind.ts';
 import type { Operation } from '../../model/operation.ts';
@@ -69,7 +69,7 @@ function rowOf(op: Operation): HistoryRow {
   };
 }
 
-/** On a narrower terminal there are no columns for the losses, which are then below each row. */
+/** Below this width, the losses are shown under each row instead of in columns. */
 const NARROW = 120;
 
 /** A table with one line per operation. */

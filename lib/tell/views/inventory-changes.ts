@@ -1,16 +1,16 @@
-/** Describes changes of an inventory for people: as text, and as the comment on a pull request. Pure. */
+/** Describes inventory changes as text and as a pull request comment. Pure. */
 import type { InventoryChange } from '../../inventory/changes.ts';
 import { groupBy } from '../../util/lists.ts';
 import { counted, listed, plainText } from '../../util/text.ts';
 
 /** How many settings of a change are shown; the rest is counted. */
 const MAX_DETAILS = 12;
-/** How many names are shown. A reviewer has to see which containers a change is about. */
+/** How many names are shown. A reviewer must see which guests a change affects. */
 const MAX_NAMES = 50;
 /** GitHub accepts 65,536 characters in a comment. */
 const MAX_COMMENT_LENGTH = 60_000;
 
-/** A line that says how many containers lose, gain or change protection. */
+/** One line that counts the guests that lose, gain or change protection. */
 export function changesSummary(changes: readonly InventoryChange[]): string {
   const count = (kind: InventoryChange['kind']): number =>
     changes.filter((change) => change.kind === kind).length;
@@ -28,7 +28,7 @@ export function changesSummary(changes: readonly InventoryChange[]): string {
   ].join('; ');
 }
 
-/** A change that several containers share, in one line. Lost protection comes first. */
+/** A change shared by several guests, shown on one line. Lost protection comes first. */
 interface ChangeGroup extends InventoryChange {
   readonly subjects: readonly string[];
   readonly isWeaker: boolean;
@@ -47,7 +47,7 @@ function groupChanges(changes: readonly InventoryChange[]): ChangeGroup[] {
   return all.toSorted((a, b) => Number(b.isWeaker) - Number(a.isWeaker));
 }
 
-/** The heading: `web was …`; `38: protected by hand → protected automatically: app00, app01, …`. */
+/** The heading: `NAME TEXT` for one guest, `COUNT: SHORT TEXT: NAMES` for several. */
 function headOf({ subjects, text, short = text }: ChangeGroup, name: (text: string) => string): string {
   const [first = '', ...more] = subjects;
   if (more.length === 0) return `${name(first)} ${text}`;

@@ -12,32 +12,32 @@ import { table } from '../formats/tables.ts';
 import { addTo } from '../../util/lists.ts';
 
 /**
- * The fate of a container, in `doctor`'s words: `automatic` is failed over, `by-hand` waits for a person, with `nothing` and
- * `blocked` it stays down.
+ * What happens to a guest if its node fails, as `doctor` predicts: `automatic` is failed over, `by-hand` waits for an
+ * operator, and `nothing` and `blocked` stay down.
  */
 export type NodeFailureOutcome = NonNullable<NonNullable<State['ahead']>['ifNodeDies']>[string];
 
 export interface NodeRow {
   readonly cluster: string;
   readonly node: string;
-  /** `unknown`: the node's cluster can't be seen. */
+  /** `unknown`: the node's cluster is unreachable. */
   readonly state: 'online' | 'offline' | 'unknown';
   /** Epoch ms; null: the node has never been seen. */
   readonly lastAnswerAt: number | null;
-  /** The last read of the node's fence; null: there was none. */
+  /** The last power reading from the node's fence, if any. */
   readonly power: Pick<FenceStatus, 'power' | 'at' | 'detail'> | null;
-  /** When ProxWarden switched the node off, if it has not been back since. */
+  /** When ProxWarden powered the node off, unless it has been online since. */
   readonly switchedOffAt: number | null;
   /** The reason of its maintenance; null: the node isn't in maintenance. */
   readonly maintenance: string | null;
-  /** The inventory's containers on the node, each with its fate if the node dies; null: nobody has looked yet. */
+  /** The inventory's guests on the node, each with its outcome if the node fails (null: not evaluated yet). */
   readonly containers: readonly {
     readonly container: string;
     readonly ifNodeDies: NodeFailureOutcome | null;
   }[];
-  /** How many other guests run there that are not in the inventory; null: not known. */
+  /** The number of running guests on the node that are not in the inventory; null if unknown. */
   readonly others: number | null;
-  /** Remarks in words. */
+  /** Free-text remarks. */
   readonly detail: string;
 }
 
@@ -45,9 +45,9 @@ export interface NodesInput {
   readonly inventory: Inventory;
   readonly state: State;
   readonly observation: Observation | null;
-  /** By container, from a look just now; undefined: the results of the last daily look ahead are used. */
+  /** Freshly computed outcomes by guest; undefined: use those of the last daily check. */
   readonly fates?: ReadonlyMap<string, NodeFailureOutcome> | undefined;
-  /** Only the nodes of these containers, and those of a cluster that is named as a whole; undefined: all. */
+  /** Restricts the rows to these guests' nodes, plus all nodes of a fully selected cluster; undefined: all. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly now: number;
 }
@@ -81,7 +81,7 @@ function guestsByNode(input: NodesInput): Map<string, NodeRow['containers'][numb
   return found;
 }
 
-/** The fate of a container if its node dies. The daily look ahead does not know of a later pause, maintenance or error. */
+/** A guest's outcome if its node fails, adjusted for a pause, maintenance or error since the daily check. */
 function outcomeOf(name: string, { state, observation, fates, now }: NodesInput): NodeFailureOutcome | null {
   if (fates !== undefined) return fates.get(name) ?? null;
   const fate = state.ahead?.ifNodeDies?.[name] ?? null;
@@ -101,10 +101,10 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
   const view = observation.clusters[cluster];
   const seen = view?.via == null ? undefined : view.nodes.find((candidate) => candidate.name === node);
   const when = (is: boolean): number => (is ? observation.at : 0);
-  // Without quorum a node is only known by its own answer.
+  // Without quorum, only a node's own response shows its state.
   const own =
     view?.via === null ? view.endpoints.find((endpoint) => endpoint.ok && endpoint.node === node) : undefined;
-  // Another runner may have written the state after this one's last look. The newest answer counts.
+  // Another host may have written the state since this host's last poll. The newest response wins.
   const answered = Math.max(
     state.lastSeenOnline[place] ?? 0,
     when(own !== undefined || (seen !== undefined && showsSignOfLife(seen))),
@@ -147,7 +147,7 @@ function rowOf(input: NodesInput, cluster: string, node: string, containers: Nod
   return { ...row, detail: detailOf(row, input, own?.quorate === false) };
 }
 
-/** Combines the reads of the node's fences. */
+/** Combines the power readings of the node's fences. */
 function powerOf(reads: readonly FenceStatus[]): NodeRow['power'] {
   const against = fenceContradiction(reads);
   const read = findOffReading(reads) ?? reads.find(({ power }) => power === 'on') ?? reads[0];
@@ -197,7 +197,7 @@ function isShutDown({ nodeStops }: State, { cluster, node }: Pick<NodeRow, 'clus
   return stop !== undefined && stop.downAt !== null && stop.backAt === null;
 }
 
-/** The prediction: `if it dies: dns and web move by themselves; db waits for you; wiki and 2 other guests stay down`. */
+/** Predicts which guests fail over automatically, wait for an operator, or stay down if the node fails. */
 function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'others'>): string {
   const of = (...fates: readonly (NodeFailureOutcome | null)[]): string[] =>
     containers.filter((guest) => fates.includes(guest.ifNodeDies)).map(({ container }) => container);
@@ -219,7 +219,7 @@ function nodeFailureText({ containers, others }: Pick<NodeRow, 'containers' | 'o
   ].join('; ')}${of('by-hand', 'blocked').length === 0 ? '' : ' (`proxwarden doctor` says why)'}`;
 }
 
-/** Name, state, power, last answer and detail of each node. */
+/** Name, state, power, last response and detail of each node. */
 export function nodeCells(rows: readonly NodeRow[], now: number): string[][] {
   const clusters = new Set(rows.map(({ cluster }) => cluster)).size;
   return rows.map(({ cluster, node, state, power, lastAnswerAt, detail }) => [

@@ -1,4 +1,4 @@
-/** The table of `check`, `status` and the demo: one line per container. Pure. */
+/** The table of `check`, `status` and the demo: one line per guest. Pure. */
 import { maintenanceGate } from '../../decide/suspensions.ts';
 import { remainingText } from '../../decide/times/estimates.ts';
 import { failoversWithinDay } from '../../decide/limits.ts';
@@ -25,11 +25,11 @@ export interface StatusRow {
   readonly latencyMs: number | null;
   /** Epoch ms; may be in the past. null: there was no failover. */
   readonly cooldownUntil: number | null;
-  /** How many automatic failovers the container had within 24 hours. */
+  /** The number of automatic failovers of the guest within 24 hours. */
   readonly failoversWithinDay: number;
-  /** The reason of its maintenance; null: neither the container nor its node is in maintenance. */
+  /** The maintenance reason; null if neither the guest nor its node is in maintenance. */
   readonly maintenance: string | null;
-  /** The error for which ProxWarden leaves the container alone until `ack`. */
+  /** The error that keeps the guest in the error state until `ack`. */
   readonly error: GuestState['error'];
   readonly detail: string;
 }
@@ -40,7 +40,7 @@ interface BrakesInput {
   readonly now: number;
 }
 
-/** The facts about every container, for a table or JSON. */
+/** One row per guest, for a table or JSON. */
 export function statusRows(
   inventory: Inventory,
   state: State,
@@ -71,7 +71,7 @@ export function statusRows(
     });
 }
 
-/** Containers that were failed over and that the inventory no longer names, by the state alone. */
+/** Guests that were failed over and have since left the inventory. Only the state knows them. */
 export function leftInventory(
   inventory: Pick<Inventory, 'guests'>,
   state: State,
@@ -125,7 +125,7 @@ function detailOf(guest: ProtectedGuest, op: Operation | undefined, input: Brake
   ].join('; ');
 }
 
-/** The container answers, but its failover goes on until the copy is backed up. */
+/** The guest passes its checks, but its failover continues until the copy is backed up. */
 function answerText({ data: { verifiedAt } }: Operation, { verdict }: GuestState, now: number): string {
   return verifiedAt === null || verdict?.kind !== 'healthy'
     ? ''
@@ -151,7 +151,7 @@ function cooldownUntil({ failover }: ProtectedGuest, { lastFailoverAt }: GuestSt
   return lastFailoverAt === null ? null : lastFailoverAt + failover.cooldownMs;
 }
 
-/** Sums up the rows: `3 of 4 containers healthy; not: web (unhealthy 3/3)`. */
+/** Summarizes the rows: how many guests are healthy, and which are not. */
 export function healthText(rows: readonly StatusRow[]): string {
   const others = rows.filter((r) => r.verdict !== 'healthy');
   const named = others.map((r) => `${r.container} (${r.verdict} ${r.failures})`).join(', ');
@@ -177,7 +177,7 @@ export function statusTable(rows: readonly StatusRow[], width: number): string {
       r.failures,
       r.where,
       r.latencyMs === null ? '-' : `${r.latencyMs} ms`,
-      // The latency has a column of its own.
+      // Latency has a separate column.
       withoutLatency(r.detail),
     ]),
     width,

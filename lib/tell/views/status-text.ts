@@ -1,4 +1,4 @@
-/** Writes `status` in words: as a list, and as a screen that is drawn again and again. Pure. */
+/** Formats `status` as a list, and as a continuously redrawn screen. Pure. */
 import { guestNoun } from '../../model/cluster/guest-kind.ts';
 import type { StandbyOverview } from '../../decide/standby/overview.ts';
 import type { DrillHistory } from '../../model/copies/drill.ts';
@@ -14,7 +14,7 @@ import { statusTable, type StatusRow } from './status-table.ts';
 import { requiredActionLines, type RequiredAction } from './action-required.ts';
 import { wrapLines } from '../formats/wrap.ts';
 
-/** The rows without the reasons of a pause or maintenance, which are above the tables. */
+/** The rows without their error reasons, which are shown above the tables. */
 export function withoutReasons(rows: readonly StatusRow[]): StatusRow[] {
   return rows.map((row) =>
     row.error === null ? row : { ...row, detail: row.detail.replace(`: ${row.error.reason}`, '') },
@@ -24,21 +24,21 @@ export function withoutReasons(rows: readonly StatusRow[]): StatusRow[] {
 /** The output of `status --json`. Times are epoch ms. */
 export interface Status {
   readonly at: number;
-  /** When the last whole run was; null: there was none. */
+  /** The time of the last full run; null if there was none. */
   readonly lastRunAt: number | null;
-  /** When the services were last looked at: by a run, or by a quick look after it; before the first run by `check`; 0: never. */
+  /** When the services were last polled: by a run, by a quick poll, or (before the first run) by `check`; 0: never. */
   readonly lookedAt: number;
-  /** True when the last look is so old that things may have changed. */
+  /** True if the last poll is too old to rely on. */
   readonly stale: boolean;
-  /** Everything that waits for a person. */
+  /** Everything that requires operator action. */
   readonly needs: readonly RequiredAction[];
   readonly nodes: readonly NodeRow[];
   readonly containers: readonly StatusRow[];
   readonly leftInventory: readonly { readonly container: string; readonly text: string }[];
   readonly notCovered: readonly { readonly container: string; readonly text: string }[];
-  /** Containers that may go home again, since their home, `cluster/node`, is back. */
+  /** Guests that can fail back, because their home node (`cluster/node`) is online again. */
   readonly homeIsBack: readonly { readonly container: string; readonly home: string }[];
-  /** The results of the containers' last test restores (`drill`). */
+  /** The results of the guests' last test restores (`drill`). */
   readonly drilled: readonly (DrillHistory & { readonly container: string; readonly text: string })[];
   /** Stopped copies that a failover can start. */
   readonly standbys: readonly (StandbyOverview & { readonly text: string })[];
@@ -68,7 +68,7 @@ export function statusNotes(status: Status): string[] {
       : [
           `nothing more is moved by itself for now: ${counted(limits.withinHour, 'failover')} within the hour (limits.failoversPerHour)`,
         ]),
-    // A running operation is shown beside its container, and nobody has to know of a clean-up.
+    // A running operation is shown in its guest's row, and a successful reconcile needs no mention.
     ...operations
       .filter((op) => op.status !== 'running' && !(op.kind === 'reconcile' && op.status === 'done'))
       .map((op) => `${op.id}  ${op.kind} ${op.container}: ${op.status}`),
@@ -83,7 +83,7 @@ function homeNotes(back: Status['homeIsBack']): string[] {
   });
 }
 
-/** Notes about standbys. Those that are in order share one line. */
+/** Notes about standbys. Those without problems share one line. */
 function standbyNotes(standbys: Status['standbys'], now: number): string[] {
   const well = standbys.flatMap(({ ready, notes }) => (ready === null || notes.length > 0 ? [] : [ready]));
   const oldest = Math.min(...well.map(({ backupAt }) => backupAt));
@@ -120,7 +120,10 @@ export interface StatusScreen {
   readonly body: readonly string[];
 }
 
-/** The lines of the screen, broken at `columns`. Nodes come first, since they explain the rest, unless they would fill half of `rows`. */
+/**
+ * The lines of the screen, wrapped at `columns`. Nodes come first, because they explain the guests' state, unless they
+ * would fill half of `rows`.
+ */
 export function statusScreen(
   status: Status,
   { columns, rows }: { readonly columns: number; readonly rows: number },
