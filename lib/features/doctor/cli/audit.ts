@@ -1,4 +1,4 @@
-/** `proxwarden audit`: says of every node what would come back if it failed now. */
+/** `proxwarden audit`: reports for every node which guests would recover if it failed now. */
 import type { Invocation } from '../../../cli/command.ts';
 import { runDiagnosis } from './diagnose.ts';
 import { diagnoseProposed } from './diagnose-proposed.ts';

@@ -1,4 +1,4 @@
-/** Looks as closely as `doctor` once a day during check-and-failover, so that people hear of lost protection before they need it. */
+/** Runs the `doctor` checks once a day during check-and-failover, to report lost protection before it is needed. */
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { releaseBackups } from '../../../act/backup/release.ts';
 import { earlyWarnings } from '../decide/early-warnings.ts';
@@ -10,29 +10,30 @@ import type { Session } from '../../../cli/session.ts';
 import { reportTrialWeek } from './trial-week.ts';
 
 const DAY_MS = 86_400_000;
-/** After this time, an impossible look is tried again. */
+/** The delay before a daily check that could not run is retried. */
 const RETRY_MS = 3_600_000;
 
 /**
- * Returns the state, with new findings if a look was due. The first look comes a day after the first run, which spreads those
- * of many installations. While failures are being counted or an operation runs, the cluster gets no other questions.
+ * Returns the state, with new findings if a check was due. The first check runs a day after the first run, which
+ * spreads the checks of many installations over the day. While failures are being counted or an operation is running,
+ * no extra requests go to the cluster.
  */
 export async function runDailyCheck(session: Session, result: RunResult): Promise<RunResult['state']> {
   const { inventory, state, runtime, invocation, reporter } = session;
   const { ahead } = result.state;
   const now = runtime.clock.now();
   const isDue = ahead !== null && Math.abs(now - ahead.at) >= DAY_MS;
-  // People have been told of a broken inventory already, and it is no reason to release a backup.
+  // A broken inventory has already been reported, and it is no reason to release a backup.
   if (!isDue || inventory.standIn !== undefined || !isQuietRun(result)) return result.state;
   try {
     const input = { inventory, stateDir: state.dir, cluster: undefined, only: undefined };
     const { facts, diagnosis } = await runDiagnosis(input, invocation);
     const found = earlyWarnings(inventory, result.state, {
       findings: diagnosis.findings,
-      // People are told of brakes in another way, and everything else goes on meanwhile.
+      // Suspensions are reported separately, and everything else continues during one.
       consequences: withoutSuspensions(inventory, facts, diagnosis.consequences),
     });
-    // Nobody can predict the fate of a container that is down, so earlier findings stay meanwhile.
+    // No prediction is possible for a guest that is down, so earlier findings are kept until it recovers.
     if (result.decisions.some(({ verdict }) => verdict.kind === 'unhealthy'))
       found.push(...ahead.found.filter(({ key }) => found.every((candidate) => candidate.key !== key)));
     const known = new Set(ahead.found.map(({ key }) => key));

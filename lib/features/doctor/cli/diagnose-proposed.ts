@@ -1,6 +1,6 @@
 /**
- * Shows the effect of another version of the inventory, such as a pull request's. That version is only data: nothing from it is
- * run, and only hosts that the present one names are asked, with the present token.
+ * Shows the effect of a proposed inventory, such as a pull request's. The proposal is treated as data: nothing in it is
+ * executed, and requests go only to hosts that the current inventory names, with the current token.
  */
 import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
 import type { DoctorFacts } from '../decide/facts.ts';
@@ -10,7 +10,7 @@ import type { ProbeResult } from '../../../model/cluster/observation.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { runDiagnosis, type DiagnosisInput } from './diagnose.ts';
 
-/** `inventory`: the present one. Containers of clusters that it does not know are left out. */
+/** `inventory` is the current inventory. Guests of clusters that it does not define are omitted. */
 export async function diagnoseProposed(
   proposed: Inventory,
   { inventory, ...input }: DiagnosisInput,
@@ -32,7 +32,7 @@ export async function diagnoseProposed(
   return { facts, diagnosis: diagnose(hypothetical, facts, input.only) };
 }
 
-/** The other version's containers, without programs and addresses to ask, in clusters that are reached as now. */
+/** The proposed guests, without their checks and hooks, combined with the current cluster connections. */
 function readOnlyVariant(now: Inventory, proposed: Inventory): Inventory {
   const guests = Object.values(proposed.guests)
     .filter(({ cluster }) => Object.hasOwn(now.clusters, cluster))
@@ -47,7 +47,7 @@ function pickGuests({ guests }: Inventory, subset: Inventory): Record<string, Pr
   return Object.fromEntries(Object.entries(guests).filter(([name]) => Object.hasOwn(subset.guests, name)));
 }
 
-/** A good answer for a check that is not asked, since present failures don't matter for predictions. */
+/** A passing result for a check that is not run, since current failures don't affect predictions. */
 function assumedPass({ label }: ProbeSpec): ProbeResult {
   return { probe: label, ok: true, answered: true, latencyMs: null, reason: 'not asked', attempts: 0 };
 }

@@ -1,4 +1,4 @@
-/** Looks at everything that a failover needs, for `doctor` and `report`. Reads only. */
+/** Inspects everything that a failover needs, for `doctor` and `report`. Read-only. */
 import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
 import type { DoctorFacts } from '../decide/facts.ts';
 import { messageOf, ProxwardenError } from '../../../util/errors.ts';
@@ -15,11 +15,11 @@ import { connectCluster } from '../../../cli/connect.ts';
 
 export interface DiagnosisInput {
   readonly inventory: Inventory;
-  /** The state folder. An unreadable state is a finding, and counts as empty. */
+  /** The state directory. An unreadable state produces a finding and is treated as empty. */
   readonly stateDir: string;
   /** `--cluster`. */
   readonly cluster: string | undefined;
-  /** Only these containers; undefined: all. */
+  /** Check only these guests; undefined: all guests. */
   readonly only: ReadonlySet<string> | undefined;
 }
 

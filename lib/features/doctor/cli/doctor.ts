@@ -32,7 +32,7 @@ export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promi
       : doctorReport(diagnosis, io.tty ? io.columns : Infinity, facts.at),
   );
   if (diagnosis.blind) return EXIT.failed;
-  // A set-up may alert through cron mail, CI or this very exit code, so a missing target must not fail it.
+  // A set-up may alert through cron mail, CI or this exit code, so a missing notification target is no failure.
   return diagnosis.findings.some((f) => f.level !== 'note' && f.id !== 'notify-none')
     ? EXIT.unhealthy
     : EXIT.ok;

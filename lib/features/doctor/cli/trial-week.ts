@@ -1,4 +1,4 @@
-/** Tells people once, after a week of only watching, what ProxWarden would have done. */
+/** Reports once, after a week of monitoring only, what ProxWarden would have done. */
 import { readRegularFile } from '../../../util/read-file.ts';
 import { withAutoEnabled } from '../../../inventory/edit-auto.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
@@ -9,7 +9,7 @@ import { recordedEvents } from '../../../cli/event-log.ts';
 import type { Session } from '../../../cli/session.ts';
 
 const WEEK_MS = 7 * 86_400_000;
-/** The state's key: since when it has been watching, and later that people have been told. */
+/** The key in the state. Its value is the time when monitoring started, and `REPORTED` once the report is sent. */
 const TRIAL_KEY = 'trial';
 const REPORTED = 'told';
 
@@ -17,12 +17,12 @@ type TrialContext = Pick<Session, 'inventory' | 'state' | 'reporter'> & {
   readonly runtime: Pick<Session['runtime'], 'clock'>;
 };
 
-/** The protected containers that ProxWarden never moves by itself. */
+/** The protected guests that ProxWarden never fails over automatically. */
 export function manualFailoverGuests({ guests }: Pick<Inventory, 'guests'>): ProtectedGuest[] {
   return Object.values(guests).filter(({ mode, failover }) => mode === 'protect' && !failover.auto);
 }
 
-/** Names of containers whose test restore has passed, and whose own entry has no `auto`. Throws StateError. */
+/** Names of the guests that passed a test restore and whose own entry does not set `auto`. Throws StateError. */
 export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: string): ReadonlySet<string> {
   const drilled = readDrillResults(stateDir);
   const passed = guests.filter(({ name }) => drilled[name]?.passed != null);
@@ -35,7 +35,7 @@ export function eligibleForAuto(guests: readonly ProtectedGuest[], stateDir: str
   );
 }
 
-/** Checks once a day whether to tell people. Returns the changed state. Throws StateError and LockedError. */
+/** Checks once a day whether the report is due. Returns the updated state. Throws StateError and LockedError. */
 export async function reportTrialWeek(
   { inventory, runtime, state, reporter }: TrialContext,
   before: State,

@@ -1,9 +1,9 @@
-/** Finds the addresses that fall silent when a node dies. Pure. */
+/** Finds the addresses that stop responding when a node fails. Pure. */
 import type { DoctorFacts } from './facts.ts';
 import { isLoopback } from '../../../util/address.ts';
 import { hostIn } from '../../../util/url.ts';
 
-/** Addresses that fall silent with a node: its own, and those of its containers. */
+/** The node's own addresses and those of its guests. */
 export function addressesOnNode(facts: DoctorFacts, cluster: string, node: string): ReadonlySet<string> {
   const view = facts.observation.clusters[cluster];
   const own = facts.clusters[cluster]?.nodes.find((n) => n.name === node)?.ip ?? null;

@@ -1,4 +1,7 @@
-/** Finds the cheapest way to lose less: a backup job that runs more often, if that disturbs nobody and there is room. Pure. */
+/**
+ * Finds the cheapest way to reduce data loss: running a backup job more often, if that interrupts no guest and the
+ * storage has enough free space. Pure.
+ */
 import type { RetentionPolicy } from '../../../model/inventory/inventory.ts';
 import type { BackupJob } from '../../../model/cluster/storage.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
@@ -12,9 +15,9 @@ import { maxRetainedCount, retentionPolicyOf, retentionFor, retentionText } from
 import { longestScheduleGap, runsOfWeek } from './schedule.ts';
 
 const HOUR_MS = 3_600_000;
-/** Possible hours between two runs, the best first. Each divides a day. */
+/** Candidate intervals in hours, best first. Each divides a day evenly. */
 const INTERVAL_HOURS = [1, 2, 4, 6, 12];
-/** The share of its time that a node may spend on backups, and the share of a storage's free room that they may take. */
+/** The maximum share of a node's time, and of a storage's free space, that backups may use. */
 const [BUSY, ROOM] = [1 / 10, 1 / 4];
 
 export function checkBackupFrequency({ clusters }: DoctorContext): DoctorFinding[] {
@@ -37,7 +40,7 @@ export function checkBackupFrequency({ clusters }: DoctorContext): DoctorFinding
   );
 }
 
-/** The containers of a job whose failovers look for their backups where the job writes them. */
+/** The job's guests whose failovers restore from the storage that the job writes to. */
 function guestsOf({ containers, name }: ClusterContext, { guests, storage }: BackupJob): string[] {
   return containers.flatMap(({ guest, at, isProtected }) =>
     isProtected &&
@@ -50,21 +53,21 @@ function guestsOf({ containers, name }: ClusterContext, { guests, storage }: Bac
 }
 
 interface ScheduleProposal {
-  /** The present time between two backups. */
+  /** The current interval between backups. */
   readonly gapMs: number;
   readonly hours: number;
   readonly schedule: string;
-  /** The job's new retention; null: the job removes nothing, but a backup server does. */
+  /** The job's new retention; null: a backup server does the pruning, not the job. */
   readonly keep: RetentionPolicy | null;
   readonly isServer: boolean;
   /** How long the nodes are busy in each run. */
   readonly busyMs: number;
-  /** The room that the backups take in the end, and the free room now. */
+  /** The space that the backups will eventually use, and the current free space. */
   readonly bytes: number;
   readonly free: number;
 }
 
-/** The most frequent schedule that costs little; null: there is none, or its cost is not known. */
+/** The most frequent schedule with a low cost; null: there is none, or the cost is unknown. */
 function proposeSchedule(cluster: ClusterContext, job: BackupJob): ScheduleProposal | null {
   const { facts, view } = cluster;
   const leftOut = exclusionsForJob(cluster, job)?.all ?? [];
@@ -76,7 +79,7 @@ function proposeSchedule(cluster: ClusterContext, job: BackupJob): SchedulePropo
   if (!job.enabled || saved === null || gapMs == null || runs == null || storage === undefined) return null;
   const isServer = storage.type === 'pbs';
   const before = retentionPolicyOf(job.retention ?? {});
-  // Another job, or a backup by hand, prunes by its own rules, and would leave only the last hours.
+  // Another job or a manual backup prunes by its own rules, and would keep only the last few hours.
   const isOnlyJob = !(facts.jobs ?? []).some(
     (other) =>
       other !== job && other.storage === job.storage && other.guests.some((g) => job.guests.includes(g)),
@@ -95,7 +98,7 @@ function proposeSchedule(cluster: ClusterContext, job: BackupJob): SchedulePropo
   for (const hours of INTERVAL_HOURS) {
     const everyMs = hours * HOUR_MS;
     const keep = before === null ? null : retentionFor(before, runs, everyMs);
-    // Today's runs have to be among the new ones. Otherwise the kept backups would be from other hours than now.
+    // The new schedule must include the current run times, or the retained backups would be from different hours.
     const fits = runs.every((minute) => (minute - (runs[0] ?? 0)) % (hours * 60) === 0);
     if (!fits || everyMs * 2 > gapMs || busyMs > everyMs * BUSY || (before !== null && keep === null))
       continue;
@@ -109,7 +112,7 @@ function proposeSchedule(cluster: ClusterContext, job: BackupJob): SchedulePropo
   return null;
 }
 
-/** The last backup of each guest of the job; null: a guest was stopped or suspended for it, or nobody knows. */
+/** The last backup of each guest of the job; null: a backup stopped or suspended a guest, or that is unknown. */
 function lastBackupResults(
   view: ClusterContext['view'],
   all: readonly LastBackupResult[],
@@ -127,13 +130,13 @@ function lastBackupResults(
   return saved.length === job.guests.length ? saved : null;
 }
 
-/** The new schedule. It includes today's runs. */
+/** The new schedule, which includes the current run times. */
 function scheduleOf([first = 0]: readonly number[], hours: number): string {
   const minute = String(first % 60).padStart(2, '0');
   return hours === 1 ? `*:${minute}` : `${Math.floor((first % 1440) / 60) % hours}/${hours}:${minute}`;
 }
 
-/** `leftOut`: guests that the job has to leave out, because it would also back up standbys and test copies every hour. */
+/** `leftOut`: vmids that the job must exclude, or it would also back up standbys and test copies every hour. */
 function advice(
   { id, storage }: BackupJob,
   step: ScheduleProposal,

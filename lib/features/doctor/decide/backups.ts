@@ -1,4 +1,4 @@
-/** Checks whether there is a usable backup, and a job that goes on making them. Pure. */
+/** Checks that each guest has a usable backup, and a job that keeps creating new ones. Pure. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { BackupJob, Retention } from '../../../model/cluster/storage.ts';
 import { noBackupsAdvice } from './empty-list-advice.ts';
@@ -25,7 +25,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         (s) => s.storage === backup.storage && s.node === guestContext.at?.node && !s.shared,
       );
       const passed = checkPassthroughDisks(guestContext, about);
-      // The advice to back it up would copy those disks.
+      // The usual advice, to back up the guest, would copy the passthrough disks.
       if (passed.length > 0 && guestContext.backups.length === 0)
         return passed.map((found) => ({
           ...found,
@@ -101,7 +101,7 @@ function checkNewestBackup(
   ];
 }
 
-/** Paths that backups leave out. A dead node can't be read any more, so its containers come back without them. */
+/** Reports paths excluded from backups. A failed node is unreadable, so its containers recover without them. */
 function checkExcludedPaths(
   { view }: ClusterContext,
   { guest, at }: GuestContext,
@@ -119,7 +119,7 @@ function checkExcludedPaths(
   ];
 }
 
-/** Backups with problems that a list does not show. */
+/** Reports backups with problems that the backup list does not show. */
 function checkDamagedBackups(
   { guest: { name }, backups, choice }: GuestContext,
   about: Subject,
@@ -244,7 +244,7 @@ function checkRetention(
   ];
 }
 
-/** The smallest number of backups that are kept; null: all are, or no rule is set. */
+/** The minimum number of backups retained; null: all are retained, or no rule is set. */
 function retainedCount(rules: Retention): number | null {
   if (rules['keep-all'] === 1) return null;
   const counts = Object.entries(rules).flatMap(([name, count]) => (name === 'keep-all' ? [] : [count]));

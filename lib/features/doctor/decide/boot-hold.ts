@@ -3,7 +3,7 @@ import { listed } from '../../../util/text.ts';
 import type { DoctorFinding, FindingId, Subject } from './facts.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 
-/** All of them are notes: failovers and exit codes don't depend on the hold. */
+/** These are all notes: failovers and exit codes don't depend on the boot hold. */
 export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold-unverified', 'boot-qdevice'];
 
 const RISK =
@@ -29,7 +29,7 @@ function startsAtBoot({ view }: ClusterContext, { isProtected, guest, detail }: 
   return isClustered && isProtected && guest.failover.autostart !== 'proxwarden' && detail?.onboot !== false;
 }
 
-/** Undefined: no root shell has looked. */
+/** Undefined: not checked through a root shell. */
 function hasBootHold({ facts }: ClusterContext, node: string | undefined): boolean | undefined {
   return facts.shells?.find((shell) => shell.node === node)?.hasHold;
 }

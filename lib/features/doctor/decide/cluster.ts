@@ -1,4 +1,4 @@
-/** Checks each cluster as a whole: versions, clocks, nodes. For its votes see votes.ts. Pure. */
+/** Checks each cluster as a whole: versions, clocks, nodes. For quorum see votes.ts. Pure. */
 import { guestLabel, guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { roleInView } from '../../../model/copies/guest-role.ts';
 import { formatDuration } from '../../../util/units.ts';
@@ -10,12 +10,12 @@ import type { DoctorFinding, Subject } from './facts.ts';
 import { groupByNode, finding, type ClusterContext, type DoctorContext } from './context.ts';
 import { listed } from '../../../util/text.ts';
 
-/** From this difference on, comparisons of the runner's time with times in names and lists can go wrong. */
+/** From this offset on, comparing the ProxWarden host's time with timestamps in names and lists is unreliable. */
 const CLOCK_WARN_MS = 5_000;
-/** A backup that seems to be made further in the future than this is not used (backups/choose.ts). */
+/** A backup whose timestamp is further in the future than this is not used (backups/choose.ts). */
 const CLOCK_FAIL_MS = 60_000;
 const OLDEST_SUPPORTED_MAJOR = 8;
-/** The newest version that has been measured: 9.1. */
+/** The newest Proxmox VE version on which measurements were taken. */
 const NEWEST_TESTED_VERSION = [9, 1] as const;
 
 export function checkClusters(context: DoctorContext): DoctorFinding[] {
@@ -34,7 +34,7 @@ export function checkClusters(context: DoctorContext): DoctorFinding[] {
   });
 }
 
-/** Guests that were made since the inventory was written. */
+/** Reports guests that were created after the inventory was written. */
 function checkUnlistedGuests(
   { name, view }: ClusterContext,
   { inventory }: DoctorContext,
@@ -66,7 +66,7 @@ function checkVisibility(
   context: DoctorContext,
   about: Subject,
 ): DoctorFinding[] {
-  // In these cases another finding, about the token or the endpoints, says what is wrong.
+  // In these cases a finding about the token or the endpoints already explains the problem.
   if (facts.credentialProblem !== null || facts.endpoints.every((e) => !e.ok)) return [];
   const why = context.facts.observation.clusters[name]?.problems ?? [];
   return [
@@ -195,7 +195,7 @@ function checkNodes(
 
 function checkLimits({ name, containers }: ClusterContext, { inventory }: DoctorContext): DoctorFinding[] {
   const { failoversPerHour } = inventory.limits;
-  // All other containers of a dead node count as one.
+  // All other guests of a failed node count as one failover.
   const oneByOne = containers.filter(
     ({ isProtected, guest: { failover } }) => isProtected && failover.auto && requiredLevel(failover) === 1,
   );

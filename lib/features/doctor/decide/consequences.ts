@@ -1,7 +1,7 @@
 /**
- * Predicts what would happen to each container if its node died, its service hung or the network split. `decide` itself judges
- * supposed observations. Where it blocks, the suggested remedies are tried on the same observation, until it goes on or no
- * command of a person helps. Pure.
+ * Predicts what would happen to each guest if its node failed, its service hung or the network were partitioned, by
+ * running `decide` on simulated observations. When a decision is blocked, the suggested fixes are applied to the same
+ * observation until the failover proceeds or no operator command helps. Pure.
  */
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { assess, decide } from '../../../decide/decide.ts';
@@ -29,50 +29,56 @@ export type FailureScenario = 'node-dies' | 'service-dies' | 'node-cut-off' | 'r
 export interface Consequence {
   readonly cluster: string;
   readonly event: FailureScenario;
-  /** The node that dies or is cut off; for other events, the container's node. */
+  /** The node that fails or is cut off; for other events, the guest's node. */
   readonly node: string;
   /** The node is not in a cluster. */
   readonly standalone: boolean;
-  /** The node is down already, so this is about its containers now. */
+  /** The node is already down, so this describes the current situation of its guests. */
   readonly isDown: boolean;
   /** Other nodes of its cluster that are offline now. */
   readonly offline: readonly string[];
-  /** The step that makes the cluster's QDevice vote again; null: there is none, or it votes. */
+  /** The step that restores the QDevice's vote; null: the cluster has no QDevice, or it is voting. */
   readonly voteAgain: string | null;
   readonly container: string;
   /**
-   * `automatic`: it is failed over. `by-hand`: it is failed over after the `commands`. `nothing`: nothing needs to be done, or
-   * nothing may be. `blocked`: no command helps.
+   * `automatic`: the guest is failed over. `by-hand`: it is failed over once an operator runs `commands`. `nothing`: no
+   * action is needed or allowed. `blocked`: no command helps.
    */
   readonly outcome: 'automatic' | 'by-hand' | 'nothing' | 'blocked';
-  /** All its checks ask the API. If no other node reaches its node, nobody can ask them, though the service may answer. */
+  /**
+   * All of the guest's checks use the API. They can't run when no other node reaches the guest's node, even though the
+   * service may be responding.
+   */
   readonly askedByApi: boolean;
-  /** The container is first started or restarted on its own node. */
+  /** The guest is first started or restarted on its own node. */
   readonly restarts: boolean;
   readonly decision: Decision;
-  /** The action in the end; null: there is none. */
+  /** The final action; null: there is none. */
   readonly action: FailoverAction | null;
-  /** The copy is started on the cluster's word alone (P1), so after a partition the original runs on beside it. */
+  /**
+   * The copy starts only because the cluster reports the node offline (P1). After a network partition the original
+   * keeps running beside it (split-brain).
+   */
   readonly twoCopies: boolean;
-  /** The commands to type, in this order. */
+  /** The commands to run, in order. */
   readonly commands: readonly string[];
   /** One of the commands confirms that the node is powered off. */
   readonly needsConfirmation: boolean;
-  /** The gate that blocks: the first one, or the last one that no command opens. */
+  /** The blocking gate: the first one, or the last one, which no command can satisfy. */
   readonly stuck: Gate | null;
-  /** The reason behind `stuck`, or one that no gate knows: a dependency that fails with the node, or a failed drill. */
+  /** The cause of `stuck`, or one that no gate covers: a dependency that fails with the node, or a failed drill. */
   readonly cause?:
     | { readonly kind: 'dependency' | 'drill'; readonly text: string; readonly fix: string }
     | undefined;
   /** The guests that must recover first, since they provide a dependency. */
   readonly after?: readonly string[];
   /**
-   * When the container is back after the death of its node; absent: it isn't, nothing has been measured, or this is about
-   * another event.
+   * The guest's recovery time after its node fails; absent: it does not recover, there are no measurements, or the
+   * event is not a node failure.
    */
   readonly back?: RecoveryTime;
   /**
-   * The most data, as milliseconds of work, that is lost when the node dies; absent: the container isn't back, or no backup is
+   * The maximum data loss when the node fails, in milliseconds; absent: the guest does not recover, or no backup is
    * scheduled.
    */
   readonly worstLossMs?: number;
@@ -81,15 +87,15 @@ export interface Consequence {
 const UNLIMITED = 100_000;
 
 /**
- * The consequences by cluster and event, in the containers' order. Containers that are nowhere, or never acted on, are left out.
- * Those that somebody has stopped have only one: they stay off when their node dies.
+ * The consequences by cluster and event, in guest order. Guests that can't be located, or are never acted on, are
+ * omitted. A manually stopped guest has only one consequence: it stays stopped when its node fails.
  */
 export function predictConsequences(
   inventory: Inventory,
   facts: DoctorFacts,
   only?: ReadonlySet<string>,
 ): readonly Consequence[] {
-  // The limits on simultaneous failovers have a finding of their own, so each container is judged without them.
+  // The limits on simultaneous failovers have a separate finding, so each guest is evaluated without them.
   const unlimited = {
     ...inventory,
     limits: {
@@ -121,7 +127,7 @@ export function predictConsequences(
         ...predictNodeFailure(unlimited, facts, { cluster, node }, (reduced, supposed) =>
           simulateDecisions(reduced, facts, 'node-dies', node, of(node), supposed),
         ),
-        // The death changes nothing for them, so the decision is today's.
+        // The node failure changes nothing for stopped guests, so the current decision applies.
         ...(stopped.length === 0
           ? []
           : simulateDecisions(unlimited, facts, 'node-dies', node, stopped, facts)),
@@ -155,7 +161,7 @@ export function predictConsequences(
   return withDataLoss(inventory, facts, withRecoveryTimes(inventory, facts, found));
 }
 
-/** The consequences without people's brakes. `found`: those with them. */
+/** The consequences as they would be without operators' suspensions. `found`: the consequences with them. */
 export function withoutSuspensions(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -183,7 +189,7 @@ function serviceFailureConsequence(
   guest: ProtectedGuest,
   node: string,
 ): Consequence {
-  // A container that fails alone doesn't compete with the others, and says nothing about the runner's network.
+  // A guest that fails alone doesn't compete with the others, and implies nothing about this host's network.
   const alone = { ...inventory, guests: { [guest.name]: guest } };
   const after = (restarted: boolean): Consequence => {
     const [found] = simulateDecisions(
@@ -203,7 +209,7 @@ function serviceFailureConsequence(
   return restarts ? { ...after(true), restarts } : first;
 }
 
-/** Decides on all containers together, as a run does, since they compete for the same memory. */
+/** Decides on all guests together, as a real run does, since they compete for the same memory. */
 function simulateDecisions(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -222,7 +228,7 @@ function simulateDecisions(
     busy: new Map(),
     pendingCopies: [],
   });
-  // Each container takes room that later ones can't have, even if a person moves it.
+  // Each guest uses capacity that later guests can't have, even if it is failed over manually.
   const taken = decisions.flatMap(({ action }) => (action === null ? [] : [plannedCopyOf(action)]));
   const found = new Map<string, Consequence>();
   const asked = new Map(guests.map((guest) => [guest.name, guest]));
@@ -244,8 +250,8 @@ function simulateDecisions(
       askedByApi: guest.checks.length > 0 && guest.checks.every((check) => 'container' in check),
       restarts: false,
     };
-    // If a node's death leaves no quorum, it looks like trouble of the runner, and the obstacles of a failover by hand say
-    // more.
+    // A node failure that costs quorum looks like a problem of the ProxWarden host. In that case the obstacles to a
+    // manual failover are more informative.
     const stands =
       isGuestStoppedManually(decision.verdict) ||
       (decision.kind !== 'blocked' && (event !== 'node-dies' || decision.kind === 'failover'));

@@ -1,4 +1,4 @@
-/** The common input of `doctor`'s checks: the facts, the containers to check, and where they are. Pure. */
+/** The common input of `doctor`'s checks: the facts, the guests to check, and their locations. Pure. */
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { Cluster, Inventory, Target } from '../../../model/inventory/inventory.ts';
@@ -34,23 +34,23 @@ export interface ClusterContext {
   readonly facts: ClusterFacts;
   /** null: there is no quorate view. */
   readonly view: ClusterView | null;
-  /** Protected and observed containers. */
+  /** Protected and observed guests. */
   readonly containers: readonly GuestContext[];
 }
 
 export interface GuestContext extends Assessment {
   /** The current copy, when it is in this cluster. */
   readonly at: Copy | null;
-  /** Null: nothing says where the container belongs. */
+  /** Null: the guest's home node is unknown. */
   readonly home: Target | null;
   readonly detail: GuestDetail | null;
-  /** The container's backups as a failover would see them, newest first. */
+  /** The guest's backups as a failover would see them, newest first. */
   readonly backups: readonly BackupView[];
   readonly choice: BackupChoice | null;
   readonly isProtected: boolean;
 }
 
-/** Prepares the checks for the containers in `only`, or for all, in clusters that have been asked. */
+/** Builds the context for the guests in `only`, or for all guests, in the clusters that were queried. */
 export function buildDoctorContext(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -90,7 +90,6 @@ export function buildDoctorContext(
   return { inventory, facts, clusters };
 }
 
-/** Makes a finding about one subject. */
 export function finding(
   id: FindingId,
   subject: Subject,
@@ -101,7 +100,7 @@ export function finding(
   return { ...subject, id, level: FINDINGS[id][0], text, fix, commands };
 }
 
-/** Groups containers by their node. Those that are nowhere are left out. */
+/** Guests without a current copy are omitted. */
 export function groupByNode<T extends { readonly at: Copy | null }>(looks: readonly T[]): Map<string, T[]> {
   const found = new Map<string, T[]>();
   for (const context of looks) if (context.at !== null) addTo(found, context.at.node, context);

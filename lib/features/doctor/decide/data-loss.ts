@@ -1,4 +1,4 @@
-/** Estimates how much may be lost when a node dies: all work since the last backup of its scheduled job. Pure. */
+/** Estimates the data loss when a node fails: everything written since the last scheduled backup. Pure. */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { BackupJob } from '../../../model/cluster/storage.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
@@ -6,7 +6,10 @@ import type { Consequence } from './consequences.ts';
 import type { DoctorFacts } from './facts.ts';
 import { longestScheduleGap } from './schedule.ts';
 
-/** The longest time between two backups on that storage, milliseconds; null: none is scheduled, or the schedule is not understood. */
+/**
+ * The longest interval between backups to that storage, in milliseconds; null: no backup is scheduled, or the schedule
+ * can't be parsed.
+ */
 export function longestBackupInterval(
   jobs: readonly BackupJob[],
   vmid: number,
@@ -16,11 +19,11 @@ export function longestBackupInterval(
     .filter((job) => job.enabled && job.storage === storage && job.guests.includes(vmid))
     .map((job) => (job.schedule === null ? null : longestScheduleGap(job.schedule)));
   const known = gaps.filter((gap) => gap !== null);
-  // Several jobs together save the container at least as often as the most frequent one.
+  // Several jobs together back up the guest at least as often as the most frequent one.
   return known.length === 0 ? null : Math.min(...known);
 }
 
-/** Adds the largest loss to consequences in which a backup is restored after the death of a node. */
+/** Adds the maximum data loss to the consequences that restore a backup after a node failure. */
 export function withDataLoss(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -33,7 +36,7 @@ export function withDataLoss(
       return consequence;
     const { storage } = guestForCluster(guest, from.cluster).backup;
     const gap = longestBackupInterval(facts.clusters[from.cluster]?.jobs ?? [], from.vmid, storage);
-    // If a job has failed, or is late, the present gap may be longer already.
+    // If a job has failed or is late, the current gap may already be longer.
     return gap === null ? consequence : { ...consequence, worstLossMs: Math.max(gap, facts.at - backupAt) };
   });
 }

@@ -8,11 +8,11 @@ import type { ClusterFacts } from './facts.ts';
 
 export interface Dependency {
   readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'canary' | 'notification';
-  /** Null: it belongs to no cluster. */
+  /** Null: the dependency belongs to no cluster. */
   readonly cluster: string | null;
   /** The endpoint's URL, the fenced node, the storage, the canary's label or the notification target; otherwise empty. */
   readonly name: string;
-  /** Its name or address; empty: it is the ProxWarden host, or the inventory does not show it. */
+  /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
   readonly host: string;
 }
 

@@ -19,7 +19,7 @@ export function checkDependencies({ inventory, facts, clusters }: DoctorContext)
       );
       return [
         ...needed
-          // One name server or gateway usually takes all endpoints with it.
+          // A failed name server or gateway usually makes all endpoints unreachable.
           .filter(
             (loss) => loss.kind !== 'endpoint' || loss === needed.find(({ kind }) => kind === 'endpoint'),
           )

@@ -1,4 +1,4 @@
-/** Runs all checks, and makes a line for every subject, with its problems. Pure. */
+/** Runs all checks, and builds one line per subject with its findings. Pure. */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { formatDuration, formatSize, formatSpan } from '../../../util/units.ts';
 import { copyName } from '../../../decide/copies/names.ts';
@@ -48,7 +48,7 @@ export interface Diagnosis {
   readonly consequences: readonly Consequence[];
   /** What the consequences rely on and could not be checked. */
   readonly notVerified: readonly NotVerified[];
-  /** No cluster could be seen. */
+  /** No cluster could be observed. */
   readonly blind: boolean;
 }
 
@@ -116,7 +116,7 @@ function guestTypeOf({ clusters }: DoctorContext, { cluster, kind, name }: Subje
 
 type Line = Subject & { readonly summary: string; readonly seen: boolean };
 
-/** All checked subjects, in the order of reading, and any other subject with a finding. */
+/** All checked subjects in display order, and any other subject that has a finding. */
 function subjectLines(context: DoctorContext, findings: readonly DoctorFinding[]): Line[] {
   const { runner } = context.facts;
   const lines: Line[] = [

@@ -1,4 +1,4 @@
-/** Checks test restores: may they be made, what were their results, and are there remains. Pure. */
+/** Checks test restores: the required privileges, the results, and leftover copies. Pure. */
 import { guestLabel, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import { roleInView } from '../../../model/copies/guest-role.ts';
 import { DRILL_POOL } from '../../../model/cluster/roles.ts';
@@ -19,7 +19,7 @@ export function checkDrills(context: DoctorContext): DoctorFinding[] {
   ]);
 }
 
-/** Whether the token may name the network cards of copies in their own pool; also true if its rights have not been read. */
+/** Whether the token may configure the NICs of copies in the drill pool; also true if its privileges are unread. */
 export function mayCreateTestCopies({ facts: { privileges } }: Pick<ClusterContext, 'facts'>): boolean {
   return (
     privileges === null ||
@@ -27,7 +27,7 @@ export function mayCreateTestCopies({ facts: { privileges } }: Pick<ClusterConte
   );
 }
 
-/** Checks the rights for test copies, which are made in a pool of their own, where the token may name network cards. */
+/** Checks the privileges for test copies, which are created in a dedicated pool where the token may configure NICs. */
 function checkDrillPrivileges(cluster: ClusterContext): DoctorFinding[] {
   const { name, containers, facts } = cluster;
   const { tokenId } = facts;
@@ -66,8 +66,8 @@ function checkFailedDrills(
 }
 
 /**
- * Finds test copies that no test here knows. After a lost state, a runner can't tell at once whether another one is testing
- * with them.
+ * Finds test copies that belong to no drill known here. After losing its state, a ProxWarden host can't immediately
+ * determine whether another host is using them.
  */
 function checkUnknownTestCopies({ name, view }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   if (view === null) return [];
@@ -86,8 +86,8 @@ function checkUnknownTestCopies({ name, view }: ClusterContext, { facts }: Docto
 }
 
 /**
- * Remains of a test or a standby whose restore was cut short. Only the vmid says what the copy was for, and its disk has its
- * full size.
+ * Finds leftovers of an interrupted restore of a test copy or standby. Only the vmid shows the copy's purpose, and its
+ * disk is allocated at full size.
  */
 function checkInterruptedRestores({ name, view }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   if (view === null) return [];

@@ -1,6 +1,6 @@
 /**
- * Finds problems that would keep containers from being failed over if their node died now, though all is well today. Of
- * everything that `doctor` finds, people are told of these without asking. Pure.
+ * Finds problems that would prevent currently healthy guests from failing over if their node failed now. These are the
+ * only `doctor` findings that trigger a notification. Pure.
  */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -29,7 +29,7 @@ const EXPIRY_FINDINGS: readonly FindingId[] = [
   'backup-directory-shared',
 ];
 
-/** Makes one entry for each problem, however many containers it concerns. */
+/** Creates one entry per problem, however many guests it affects. */
 export function earlyWarnings(
   { guests }: Pick<Inventory, 'guests'>,
   { containers: known }: Pick<State, 'containers'>,
@@ -38,11 +38,11 @@ export function earlyWarnings(
   const groups = new Map<Cause, Consequence[]>();
   for (const consequence of consequences) {
     const { event, outcome, container, decision } = consequence;
-    // If a container is down, or stopped by hand, people are told of that already.
+    // A guest that is down or manually stopped has already been reported.
     if (known[container]?.verdict?.kind !== 'healthy') continue;
     if (event !== 'node-dies' || outcome === 'automatic') continue;
     if (guests[container]?.failover.auto !== true) continue;
-    // A failed drill has a warning of its own.
+    // A failed drill has a separate warning.
     if (consequence.cause?.kind === 'drill') continue;
     const gate = failedGateOf(consequence);
     const isSkipped =
@@ -58,7 +58,7 @@ export function earlyWarnings(
   ];
 }
 
-/** The certificates of a cluster end on one day, so they make one entry. */
+/** The certificates of a cluster expire on the same day, so they share one entry. */
 function expiryWarnings(findings: Diagnosis['findings']): EarlyWarning[] {
   const groups = groupBy(
     findings.filter(({ id }) => EXPIRY_FINDINGS.includes(id)),
@@ -86,9 +86,9 @@ function groupText(
   const title = `${names} would not be failed over if ${ones.length > 1 ? 'their nodes' : 'its node'} died now`;
   const cause = ones[0]?.cause;
   if (cause !== undefined) return { title, text: `${cause.text} → ${cause.fix}` };
-  // The cluster could not do without one node more, usually since another one is down already.
+  // The cluster can't afford to lose another node, usually because one is already down.
   const down = listed(findings.flatMap(({ id, name }) => (id === 'node-offline' ? [name] : [])));
-  // When the last node dies, nothing is left that could report it.
+  // When the last node fails, no node is left to report the failure.
   const noQuorum =
     ones.every(({ stuck }) => stuck?.gate === 'quorum') || (gate === 'inconclusive' && down !== '');
   if (!noQuorum) return { title, text: reasonOf(ones) };
@@ -110,7 +110,7 @@ function reasonOf(ones: readonly Consequence[]): string {
   const [first] = ones;
   if (first === undefined) return '';
   const gate = failedGateOf(first);
-  // Today nothing has to be lost, since there is time for a new backup.
+  // Data loss is still avoidable, since there is time for a new backup.
   const flip =
     gate?.gate === 'backup'
       ? `\`proxwarden backup ${first.container}\`, and see why no job makes them`

@@ -1,6 +1,6 @@
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 
-/** Advice for a storage that lists no backup of a container. A backup server shows nobody the backups of its other users. */
+/** Advice for a storage that lists no backup of a guest. A backup server hides the backups of its other users. */
 export function noBackupsAdvice(view: Pick<ClusterView, 'storages'> | null | undefined, id: string): string {
   const make = 'make one, or correct backup.storage';
   return view?.storages.some(({ storage, type }) => storage === id && type === 'pbs') === true

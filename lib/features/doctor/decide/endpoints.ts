@@ -1,4 +1,4 @@
-/** Checks the API endpoints: do they answer, for this cluster, with an accepted certificate. Pure. */
+/** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
 import { formatDuration } from '../../../util/units.ts';
 import type { Tls } from '../../../model/inventory/references.ts';
 import type { CertificateFacts, EndpointFacts, DoctorFinding, Subject } from './facts.ts';
@@ -9,11 +9,11 @@ import { listed } from '../../../util/text.ts';
 
 const DAY_MS = 86_400_000;
 /**
- * Proxmox VE renews its certificates by itself two weeks before their end. If one has less time left than this, the renewal has
- * failed.
+ * Proxmox VE renews its certificates automatically two weeks before they expire. If less time than this is left, the
+ * renewal has failed.
  */
 const RENEWAL_OVERDUE_MS = 10 * DAY_MS;
-/** If the certificate itself is pinned, people have to be told before the renewal. */
+/** If the certificate itself is pinned, the warning must come before the renewal. */
 const PINNED_WARNING_MS = 30 * DAY_MS;
 
 export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
@@ -90,8 +90,8 @@ function checkResponse(
 }
 
 /**
- * Whether the endpoint belongs to a dead node, which has a finding of its own. If it names no address of a node, it may belong
- * to any silent one.
+ * Whether the endpoint belongs to a failed node, which has a separate finding. An endpoint that matches no node's
+ * address may belong to any offline node.
  */
 function isOfFailedNode(
   context: DoctorContext,
@@ -104,7 +104,7 @@ function isOfFailedNode(
   return facts.endpoints.filter(({ ok }) => !ok).length <= down.length;
 }
 
-/** Whether the endpoints could share a pinned certificate. Every node has one of its own. */
+/** Whether the endpoints could share a pinned certificate. Every node has its own certificate. */
 function couldShareCertificate({ config, facts }: ClusterContext): boolean {
   const { tls } = config;
   if (tls.kind !== 'fingerprint') return false;
@@ -199,12 +199,12 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
   ];
 }
 
-/** Reports a missing second endpoint: when the only one dies with its node, nobody can be asked. */
+/** Reports a missing second endpoint: when the only one fails with its node, the cluster can't be queried. */
 function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
   const { facts, view, config } = cluster;
   if (view === null || view.standalone) return [];
   const known = new Set(facts.endpoints.map((e) => e.node));
-  // A silent endpoint may belong to the node that seems to have none.
+  // An endpoint that does not respond may belong to the node that seems to have none.
   if (facts.endpoints.some((e) => !e.ok)) return [];
   const without = facts.nodes.filter((n) => !known.has(n.name));
   if (without.length === 0) return [];

@@ -1,4 +1,4 @@
-/** The input and output of `doctor`. Plain, read-only. Times are epoch milliseconds. */
+/** The input and output of `doctor`, as plain read-only data. Times are epoch milliseconds. */
 import type { Replica } from '../../../model/cluster/replication.ts';
 import type { VoteFacts } from '../../../decide/nodes/quorum-without.ts';
 import type { BackupDirectory } from './shared-backup-directory.ts';
@@ -12,13 +12,13 @@ import type { State } from '../../../model/state/state.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { BackupJob, StorageDefinition } from '../../../model/cluster/storage.ts';
 
-/** The result of a guest's last backup, by its log. */
+/** The result of a guest's last backup, parsed from the task log. */
 export interface LastBackupResult {
   readonly vmid: number;
   readonly node: string;
   /** The mode of the backup: `snapshot`, `suspend` or `stop`. */
   readonly mode: string;
-  /** The guest ran when the backup began. One that did not was not disturbed. */
+  /** The guest was running when the backup started. A stopped guest was not interrupted. */
   readonly ran: boolean;
   readonly ms: number;
   /** For a container's archive: its file name, and its size before compression. */
@@ -27,19 +27,19 @@ export interface LastBackupResult {
   readonly bytes: number | null;
 }
 
-/** The certificate that an endpoint shows. */
+/** The certificate that an endpoint presents. */
 export interface CertificateFacts {
   /** SHA-256, upper case with colons. */
   readonly fingerprint: string;
   readonly expires: number;
-  /** The names for which the system's roots vouch for it. */
+  /** The names for which the certificate is valid according to the system's root CAs. */
   readonly vouchedNames?: readonly string[] | undefined;
 }
 
 export interface EndpointFacts {
   readonly endpoint: string;
   readonly ok: boolean;
-  /** The node that it is. */
+  /** The node that serves this endpoint. */
   readonly node: string | null;
   readonly failure: 'auth' | 'tls' | 'network' | 'other' | null;
   readonly error: string | null;
@@ -50,7 +50,7 @@ export interface EndpointFacts {
 export interface NodeFacts {
   readonly name: string;
   readonly ip: string | null;
-  /** The node's clock minus the runner's, accurate to a second; null: it could not be read. */
+  /** The node's clock minus the ProxWarden host's, accurate to a second; null: it could not be read. */
   readonly clockOffsetMs: number | null;
   readonly version: string | null;
 }
@@ -64,7 +64,7 @@ export interface ClusterFacts extends VoteFacts {
   readonly token: { readonly expires: number | null; readonly separated: boolean } | null;
   readonly endpoints: readonly EndpointFacts[];
   readonly nodes: readonly NodeFacts[];
-  /** Privileges by path; true: they hold for the paths below it as well. Null: not read. */
+  /** Privileges by path; true: the privilege propagates to the paths below. Null: not read. */
   readonly privileges: Readonly<Record<string, Readonly<Record<string, boolean>>>> | null;
   /** The zone of each vnet that the token sees; null or undefined: not read. */
   readonly vnets?: ReadonlyMap<string, string> | null | undefined;
@@ -72,9 +72,9 @@ export interface ClusterFacts extends VoteFacts {
   readonly storages: readonly StorageDefinition[] | null;
   /** The newest backup of each guest on each node; undefined: not read. */
   readonly saved?: readonly LastBackupResult[] | undefined;
-  /** Where backups go; null or undefined: not read, which is only needed beside another cluster. */
+  /** The backup directories; null or undefined: not read. Needed only if there is more than one cluster. */
   readonly directories?: readonly BackupDirectory[] | null | undefined;
-  /** Whether a root shell works, by node that answers; null: nothing needs one. */
+  /** Whether a root shell works, for each responding node; null: nothing needs one. */
   readonly shells:
     | readonly {
         readonly node: string;
@@ -85,15 +85,18 @@ export interface ClusterFacts extends VoteFacts {
         /** Absent: not verified. */ readonly hasHold?: boolean;
       }[]
     | null;
-  /** By node: settings with which its plugs switch it on by themselves after a power cut. Only read in clusters of one or two nodes. */
+  /**
+   * By node: the plug settings that power it on automatically after a power cut. Read only for clusters of one or two
+   * nodes.
+   */
   readonly waking?: Readonly<Record<string, readonly string[]>> | undefined;
   /** vmids with a storage replication job; null: not read. */
   readonly replicated: readonly number[] | null;
   /** The replicas of each source node that has responded. */
   readonly replicas?: Readonly<Record<string, readonly Replica[]>> | undefined;
-  /** The tags that the token may set; undefined: nobody needs to know, null: not read. */
+  /** The tags that the token may set; undefined: not needed, null: not read. */
   readonly tags?: TagAccess | null | undefined;
-  /** Parts that could not be read, in sentences. */
+  /** A message for each part that could not be read. */
   readonly unread: readonly string[];
 }
 
@@ -102,27 +105,27 @@ export interface HostFacts {
   /** MAC addresses, upper case, with colons. */
   readonly macs: readonly string[];
   readonly stateDir: string;
-  /** Why the state folder can't be used; null: it can. */
+  /** Why the state directory can't be used; null: it is usable. */
   readonly stateProblem: string | null;
-  /** How well the state folder's file system suits it, and the file system's name (null: not known). */
+  /** How suitable the state directory's file system is, and its type (null: unknown). */
   readonly stateFs: FileSystemSupport & { readonly type: string | null };
 }
 
 export interface DoctorFacts {
   readonly at: number;
   readonly runner: HostFacts;
-  /** A full observation: details, backups and fences of all containers and nodes. */
+  /** A full observation: details, backups and fences of all guests and nodes. */
   readonly observation: Observation;
   readonly state: State;
-  /** The results of the containers' last tests; undefined: not read. */
+  /** The results of each guest's last drills; undefined: not read. */
   readonly drilled?: Readonly<Record<string, DrillHistory>> | undefined;
-  /** Journals of failovers and of tests, from which times are estimated; undefined: not read. */
+  /** Journals of failovers and drills, used to estimate durations; undefined: not read. */
   readonly journals?: readonly Operation[] | undefined;
-  /** vmids of copies that are being tested now, or made for a test; undefined: not read. */
+  /** vmids of test copies that are being created or tested now; undefined: not read. */
   readonly drilling?: readonly number[] | undefined;
   /** The record of standbys; undefined: not read. */
   readonly standbys?: StandbyRecord | undefined;
-  /** Where the dependencies of a failover may live; undefined: not read. */
+  /** Network data for locating the dependencies of a failover; undefined: not read. */
   readonly network?: NetworkFacts | undefined;
   readonly clusters: Readonly<Record<string, ClusterFacts>>;
 }
@@ -140,12 +143,12 @@ export type SubjectKind =
   | 'node'
   | 'container';
 
-/** The subject of a finding. `cluster` null: the runner as a whole. */
+/** The subject of a finding. `cluster` is null for subjects that concern the ProxWarden host as a whole. */
 export interface Subject {
   readonly cluster: string | null;
   readonly kind: SubjectKind;
   readonly name: string;
-  /** Only for a virtual machine. Its `kind` is `container`, for all programs that read this. */
+  /** Set only for a VM. Its `kind` stays `container`, for compatibility with programs that read this. */
   readonly type?: 'qemu';
 }
 
@@ -155,15 +158,15 @@ export interface DoctorFinding extends Subject {
   readonly level: FindingLevel;
   /** The finding, in one sentence. */
   readonly text: string;
-  /** The step for a person; null: nothing can or need be done. */
+  /** What the operator should do; null: no action is possible or needed. */
   readonly fix: string | null;
-  /** The commands to type for that, on a node unless they begin with `proxwarden`. */
+  /** The commands for the fix. They run on a node unless they start with `proxwarden`. */
   readonly commands: readonly string[];
-  /** Errors that the commands may give, and what helps then. */
+  /** Errors that the commands may report, and how to resolve them. */
   readonly troubles?: readonly string[] | undefined;
 }
 
-/** All possible findings: how bad each one is, unless the check itself knows better, and its meaning. */
+/** All possible findings, each with its default severity (a check may override it) and its meaning. */
 export const FINDINGS = {
   'state-unusable': ['fail', 'the state folder cannot be read or written'],
   'state-unsafe': ['fail', 'the state folder is on a file system that is known not to hold it safely'],

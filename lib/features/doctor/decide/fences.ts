@@ -1,4 +1,4 @@
-/** Checks fences: is there one where it is needed, does it answer, does it tell the truth. Pure. */
+/** Checks that fences exist where they are needed, respond, and report the correct power state. Pure. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { requiredLevel } from '../../../decide/proof/proof.ts';
 import { lowestEpochOf } from '../../../decide/copies/next-copy.ts';
@@ -11,7 +11,7 @@ import { groupByNode, finding, type ClusterContext, type DoctorContext } from '.
 import { listed } from '../../../util/text.ts';
 import { addTo } from '../../../util/lists.ts';
 
-/** If a lower level of proof is enough, a dead node needs no fence. */
+/** If a lower proof level is accepted, a failed node needs no fence. */
 const FENCE_LEVEL = 2;
 
 export function checkFences(context: DoctorContext): DoctorFinding[] {
@@ -58,7 +58,7 @@ function checkPowerStates(
           ];
     const reads = view?.fences.filter((f) => f.node === name && f.driver !== 'manual') ?? [];
     return reads.flatMap((read) => {
-      // A fence under suspicion has a finding of its own.
+      // A suspect fence has a separate finding.
       if (read.power === 'unknown' && !waitsForRehearsal(facts.state, `${cluster}/${name}`))
         return [
           finding(
@@ -85,8 +85,8 @@ function checkPowerStates(
 }
 
 /**
- * Finds plugs that switch a node on by themselves. If it then boots alone, it starts containers from its old configs that have
- * moved since.
+ * Finds plugs that power a node on automatically. If the node then boots alone, its outdated configs make it start
+ * guests that have since moved.
  */
 function checkAutoPowerOn({ name: cluster, facts }: ClusterContext): DoctorFinding[] {
   return Object.entries(facts.waking ?? {}).flatMap(([node, settings]) =>
@@ -103,7 +103,7 @@ function checkAutoPowerOn({ name: cluster, facts }: ClusterContext): DoctorFindi
   );
 }
 
-/** Nodes without a fence, on which containers are only moved when the node is proven off. */
+/** Reports nodes that have no fence, but whose guests fail over only when the node is proven off. */
 function checkMissingFences({ name: cluster, config, view, containers }: ClusterContext): DoctorFinding[] {
   if (view?.standalone === true) return [];
   const needingFence = containers.filter(
@@ -151,7 +151,7 @@ function checkMissingFences({ name: cluster, config, view, containers }: Cluster
   });
 }
 
-/** Other people's guests that a fence takes down as well, even if the node was only cut off. */
+/** Reports unprotected guests that fencing would also power off, even if the node was only cut off. */
 function checkUnprotectedGuests(
   { name: cluster, config, view }: ClusterContext,
   { inventory }: DoctorContext,
@@ -160,7 +160,7 @@ function checkUnprotectedGuests(
   return Object.entries(config.nodes).flatMap(([node, { fence }]) => {
     if (!fence.some(switchesPower)) return [];
     const here = view?.guests.filter((g) => g.node === node && !g.template) ?? [];
-    // The vmid of a standby that has taken over says nothing, but its line does.
+    // A standby that has taken over can't be identified by its vmid, only by its lineage.
     const copies = (view?.lineages ?? []).filter(
       (copy) => copy.node === node && inventory.guests[copy.line.container]?.mode === 'protect',
     );
@@ -183,8 +183,8 @@ function checkUnprotectedGuests(
 }
 
 /**
- * Fences that have never been seen to work: their “off” may come from another machine's plug. (If votes are lowered after it,
- * that is more than a note: votes.ts.)
+ * Reports fences that have never been verified: their “off” may come from another machine's plug. If votes are lowered
+ * after fencing, this is more serious than a note (votes.ts).
  */
 function checkUntestedFences(
   { name, config, view, containers }: ClusterContext,
@@ -210,13 +210,13 @@ function checkUntestedFences(
         'rehearse it some evening: the guests are shut down first, and started again afterwards',
         [`proxwarden rehearse ${first}`],
       ),
-      // In a pair, an untried plug is not switched automatically.
+      // In a pair, an unverified plug is not switched automatically.
       level: config.pair === undefined ? 'note' : 'warn',
     },
   ];
 }
 
-/** Fences with which another node has gone down. Their “off” proves nothing any more. */
+/** Reports suspect fences, such as one that took another node down. Their “off” no longer proves anything. */
 function checkSuspectFences({ name, config }: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   return Object.entries(config.nodes).flatMap(([node, { fence }]) =>
     fence.some(switchesPower) && waitsForRehearsal(facts.state, `${name}/${node}`)

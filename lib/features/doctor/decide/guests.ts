@@ -1,4 +1,7 @@
-/** Checks each container: does it exist, does it answer, could ProxWarden act on it, would its original stay down. Pure. */
+/**
+ * Checks that each guest exists, passes its checks and can be acted on, and that its original would stay stopped after
+ * a failover. Pure.
+ */
 import { guestLabel, isHaSidOf, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import { formatAgo } from '../../../util/units.ts';
 import { probesPass } from '../../../decide/health/verdict.ts';
@@ -25,7 +28,7 @@ export function checkGuests(context: DoctorContext): DoctorFinding[] {
             ...checkCondition(cluster, guest, context, about),
             ...checkHealth(guest, context, about),
             ...(guest.isProtected ? checkNativeAlternatives(cluster, guest, about) : []),
-            // Another finding says that HA manages the container, and what to do.
+            // A separate finding reports that HA manages the guest, and what to do.
             ...(guest.isProtected && activeHaEntry(cluster, guest.at) === undefined
               ? checkNodeReturn(cluster, guest, context.facts.state, about)
               : []),
@@ -154,7 +157,7 @@ function checkCondition(
   return found;
 }
 
-/** The entry with which the HA manager keeps the container running. */
+/** The HA entry that keeps the guest running. */
 function activeHaEntry({ view }: ClusterContext, at: GuestContext['at']): HaEntry | undefined {
   const entry = view?.ha.find((e) => isHaSidOf(e.sid, at?.vmid ?? 0));
   return isHaStartRequested(entry) ? entry : undefined;
@@ -197,10 +200,10 @@ function checkHealth(
         'name a port of it in checks, or install qemu-guest-agent in it and write agent: ping',
       ),
     );
-  // In a lab all addresses are on this machine, and none of them outlives its container.
+  // In a lab all addresses are on this machine, and none of them outlives its guest.
   if (!isProtected || detail === null || detail.ips.every(isLoopback)) return found;
   const hosts = guest.checks.map((spec) => probeHost(spec)).filter((host) => isIpAddress(host));
-  // The container may have an address of the other family that its config doesn't show (SLAAC, DHCP).
+  // The guest may have an address of the other IP family that its config doesn't show (SLAAC, DHCP).
   const known = (host: string): boolean =>
     isLoopback(host) || detail.ips.some((ip) => ip.includes(':') === host.includes(':'));
   const foreignHosts = [...new Set(hosts.filter((host) => !detail.ips.includes(host) && known(host)))];
@@ -216,12 +219,12 @@ function checkHealth(
   return found;
 }
 
-/** Whether the host is an address. Names are not resolved, since their addresses can change. */
+/** Host names are not resolved, since their addresses can change. */
 function isIpAddress(host: string): boolean {
   return /^\d+\.\d+\.\d+\.\d+$/.test(host) || host.includes(':') || isLoopback(host);
 }
 
-/** Cases in which Proxmox VE itself would do better. */
+/** Reports cases in which Proxmox VE's built-in features would protect the guest better. */
 function checkNativeAlternatives(
   { facts, view }: ClusterContext,
   { at, detail }: GuestContext,

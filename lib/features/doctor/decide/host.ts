@@ -1,4 +1,4 @@
-/** Checks the machine that ProxWarden runs on, and the canaries that tell its own trouble from the cluster's. Pure. */
+/** Checks the ProxWarden host, and the canaries that distinguish its own network problems from the cluster's. Pure. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { isPublic } from '../../../util/address.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
@@ -41,7 +41,7 @@ export function checkHost(context: DoctorContext): DoctorFinding[] {
   return found;
 }
 
-/** Reports how well the state folder's file system suits it. */
+/** Reports whether the file system is suitable for the state directory. */
 function checkStateFilesystem(context: DoctorContext, about: Subject): DoctorFinding[] {
   const { facts } = context;
   const { stateDir, stateFs } = facts.runner;
@@ -149,7 +149,7 @@ function checkHostLocation({ clusters, facts }: DoctorContext, about: Subject): 
   for (const cluster of clusters) {
     const node = cluster.facts.nodes.find((n) => n.ip !== null && addresses.includes(n.ip));
     const hosts = new Set(cluster.containers.filter((c) => c.isProtected).map((c) => c.at?.node));
-    // If all nodes share the state, the other runners go on.
+    // If all nodes share the state, the other ProxWarden hosts continue.
     if (node !== undefined && hosts.has(node.name) && stateFs.kind !== 'cluster')
       found.push(
         finding(
@@ -246,12 +246,15 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
   });
 }
 
-/** The address of a canary's name, if it has answered. */
+/** The address that a canary's host name resolved to, if the canary has responded. */
 function addressOf(spec: ProbeSpec, { facts }: DoctorContext): string {
   return facts.observation.canaries.find(({ probe }) => probe === spec.label)?.address ?? probeHost(spec);
 }
 
-/** Canaries that fall silent together with a node: if fewer than half are left, its death looks like trouble of the runner. */
+/**
+ * Reports canaries that fail together with a node. If fewer than half remain, the node failure looks like a problem of
+ * the ProxWarden host.
+ */
 function checkCanariesOnNodes(
   cluster: ClusterContext,
   { facts }: DoctorContext,
@@ -262,7 +265,7 @@ function checkCanariesOnNodes(
   const guests = new Set(cluster.containers.flatMap(({ detail }) => detail?.ips ?? []));
   return cluster.facts.nodes.flatMap(({ name }) => {
     const addresses = addressesOnNode(facts, cluster.name, name);
-    // By the cluster's own word, a guest goes down with this node, so it does not count as a canary.
+    // The cluster itself reports that such a guest fails with this node, so the guest does not count as a canary.
     const counting = canaries.filter(
       (spec) => !addresses.has(probeHost(spec)) || !guests.has(probeHost(spec)),
     );

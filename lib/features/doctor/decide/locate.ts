@@ -25,7 +25,7 @@ export interface NetworkFacts {
 
 /** A dependency that is unavailable while `machine` is down. */
 export interface Loss extends Dependency {
-  /** What the machine is to the dependency. */
+  /** The machine's role for the dependency. */
   readonly role: 'provider' | 'name-server' | 'gateway';
   readonly machine: Machine;
 }
@@ -71,7 +71,7 @@ export function lossesWhile(
   const machines: readonly Machine[] = [...nodes, ...guests];
   const failed = machines.filter(isDown);
   const down = (identity: Identity, role: Loss['role']): Cause | null => {
-    // In a large fleet, the failed machines alone rule out nearly everything.
+    // In a large fleet, searching the failed machines first rules out nearly everything.
     const machine = locate(failed, identity) === null ? null : locate(machines, identity);
     return machine !== null && isDown(machine) ? { role, machine } : null;
   };

@@ -1,4 +1,4 @@
-/** Finds the commands with which a person makes a blocked failover go on, by trying them on a supposed observation. Pure. */
+/** Finds the commands that unblock a failover, by trying them on a simulated observation. Pure. */
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Decision, FailoverRequest } from '../../../model/decision.ts';
 import { decide } from '../../../decide/decide.ts';
@@ -15,7 +15,7 @@ export type ManualOutcome = Pick<
   'outcome' | 'decision' | 'action' | 'twoCopies' | 'commands' | 'needsConfirmation' | 'stuck'
 >;
 
-/** The commands until the failover goes on: a word that the node is off, the failover by hand, an accepted loss. */
+/** The commands that let the failover proceed: confirming the node is off, a manual failover, accepting a loss. */
 export function findManualSteps(
   { inventory, neighbours, pendingCopies }: Pick<DecideInput, 'inventory' | 'neighbours' | 'pendingCopies'>,
   facts: DoctorFacts,
@@ -25,14 +25,14 @@ export function findManualSteps(
   first: Decision,
 ): ManualOutcome {
   const cluster = first.current?.cluster ?? guest.cluster;
-  // Decides on a single container at a time, as people type commands. To judge all others again for each would take hours in a
-  // large fleet.
+  // Decide on one guest at a time, as an operator's commands do. Re-evaluating all other guests for each one would take
+  // hours in a large fleet.
   const alone = { ...inventory, guests: { [guest.name]: guest } };
   let { observation } = supposed;
   let request: FailoverRequest | undefined;
   let confirmed = false;
   let decision = first;
-  // Each round opens one gate, and a person can open three.
+  // Each round satisfies one gate, and an operator can satisfy at most three.
   for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
     const failedGate = decision.gates.find((g) => !g.ok);
     if (
@@ -87,7 +87,7 @@ function manualFailoverCommand(name: string, { backup }: FailoverRequest): strin
   return `proxwarden failover ${name}${loss}`;
 }
 
-/** Whether the decision only relies on the other nodes' view of a dead one. */
+/** Whether the decision relies only on the other nodes reporting the failed node offline. */
 export function reliesOnOfflineStatus(decision: Decision): boolean {
   return (
     decision.action !== null &&

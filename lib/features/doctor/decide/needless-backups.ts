@@ -1,19 +1,19 @@
-/** Finds copies that a backup job over all guests backs up needlessly: waiting standbys, and copies that tests make. Pure. */
+/** Finds copies that a job over all guests backs up needlessly: idle standbys and test copies. Pure. */
 import { drillVmid } from '../../../model/copies/drill.ts';
 import { preferredStandbyVmids, standbyVmids } from '../../../model/copies/standby.ts';
 import type { BackupJob } from '../../../model/cluster/storage.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface JobExclusions {
-  /** All guests that the job should leave out, including those that it already leaves out. */
+  /** All vmids that the job should exclude, including those that it already excludes. */
   readonly all: readonly number[];
   /** The standbys that the job backs up now. */
   readonly standbys: readonly number[];
 }
 
 /**
- * Null for a job that names its guests or their pool. A standby that has taken over keeps its vmid and is the container now. So
- * it has to be in the job, even if the job left it out while it waited.
+ * Returns null for a job that selects guests by vmid or pool. A standby that has taken over keeps its vmid and is now
+ * the current copy, so the job must include it even if it was excluded while idle.
  */
 export function exclusionsForJob(
   { containers }: ClusterContext,
@@ -24,7 +24,7 @@ export function exclusionsForJob(
     at !== null && standbyVmids(guest.vmid).includes(at.vmid) ? [at.vmid] : [],
   );
   const standbys = containers
-    // Where nobody knows which copy is the current one, it may be any of them.
+    // If the current copy is unknown, any of the standby vmids may be the current copy.
     .filter(({ guest, at }) => guest.standby !== undefined && at !== null)
     .flatMap(({ guest }) => preferredStandbyVmids(guest).slice(0, 2))
     .filter((vmid) => !inService.includes(vmid));

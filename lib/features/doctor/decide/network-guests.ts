@@ -1,4 +1,7 @@
-/** Finds a guest that is the router or the name server of the house: everything that needs it is silent until it is back. Pure. */
+/**
+ * Finds guests that are the site's router or name server. Everything that depends on such a guest is unreachable until
+ * it recovers. Pure.
+ */
 import { isIP } from 'node:net';
 import { isLoopback, isPublic } from '../../../util/address.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
@@ -10,7 +13,7 @@ import { hostOfChannel, hostsOfFence } from './dependencies.ts';
 import type { DoctorFinding } from './facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
 
-/** A canary that is a guest counts as such a guest, since people usually name their gateway and name server as canaries. */
+/** A guest used as a canary is assumed to be one, since the gateway and the name server are the usual canaries. */
 export function checkNetworkGuests({ clusters, inventory }: DoctorContext): DoctorFinding[] {
   const reported = inventory.notify.to.map(({ via }) => hostOfChannel(via));
   const losesNotifications =

@@ -1,6 +1,6 @@
 /**
- * Predicts the failure of a node together with everything on it. A dependency in a protected guest is available again once that
- * guest has recovered, so the guests that need it are decided on again. Pure.
+ * Predicts the failure of a node together with everything on it. A dependency in a protected guest is available again
+ * once that guest has recovered, so the guests that need it are then re-evaluated. Pure.
  */
 import type { Inventory, Target } from '../../../model/inventory/inventory.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
@@ -13,7 +13,7 @@ import { simulateLosses } from './without-dependencies.ts';
 
 const RANK = { blocked: 0, nothing: 0, 'by-hand': 1, automatic: 2 } as const;
 
-/** The dependencies that fail with a node and that Proxmox VE's own HA does not restart, which it can't without quorum. */
+/** The dependencies that fail with a node and that Proxmox VE's HA does not restart. Without quorum, HA can't. */
 export function lossesWithNode(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -71,7 +71,7 @@ function withCauses(
   const isWorse = (all: readonly Consequence[], index: number): boolean =>
     RANK[all[index]?.outcome ?? 'automatic'] < RANK[intact[index]?.outcome ?? 'blocked'];
   if (!found.some((_, index) => isWorse(found, index))) return [...found];
-  // Some losses only count together, such as all endpoints, so each is tried with those before it.
+  // Some losses matter only in combination, such as all endpoints, so each is tried with those before it.
   const steps = lost.map((loss, index) => ({ loss, result: predict(lost.slice(0, index + 1)) }));
   return found.map((consequence, index) => {
     const loss = steps.find(({ result }) => result[index]?.outcome === consequence.outcome)?.loss;
@@ -99,7 +99,7 @@ function afterRecoveryOf(
   };
 }
 
-/** `decide` does not know about drills. A guest that failed its last one would be restored, and not work. */
+/** `decide` does not consider drills. A guest that failed its last drill would be restored, but would not work. */
 function withDrillResult(consequence: Consequence, { drilled, at }: DoctorFacts): Consequence {
   const { container, action } = consequence;
   const history = drilled?.[container];

@@ -1,6 +1,6 @@
 /**
- * Checks what each container's original does when a dead node is back: would it start beside its copy, and for how long at
- * most. Pure.
+ * Checks whether each guest's original would start beside its copy when a failed node recovers, and for how long both
+ * could run. Pure.
  */
 import { guestCommand } from '../../../model/cluster/guest-kind.ts';
 import { formatDuration } from '../../../util/units.ts';
@@ -33,7 +33,7 @@ function checkOriginalAutostart(
   if (view === null || at === null || config.pair !== undefined) return [];
   const { failover, nodes } = guest;
   if (view.standalone && nodes.every(({ cluster }) => cluster === view.cluster)) return [];
-  // Without its config nothing can start the original. storages-and-targets.ts says whether the config can be moved.
+  // Without its config the original can't start. storages-and-targets.ts checks whether the config can be moved.
   if (failover.identity === 'same-vmid') return [];
   const obstacle = autostartBlockObstacle(guest, view, at);
   if (obstacle === null || failover.autostart === 'proxwarden') return [];
@@ -57,7 +57,7 @@ function checkOriginalAutostart(
   ];
 }
 
-/** Containers that count as dead on the other nodes' word alone. */
+/** Reports guests that fail over only because the other nodes report their node offline. */
 function checkPartitionRisk(
   { view }: ClusterContext,
   { guest, at, detail }: GuestContext,
@@ -90,7 +90,7 @@ function checkManagedAutostart({ guest, detail }: GuestContext, about: Subject):
   ];
 }
 
-/** An onboot that a failover has turned off, but did not turn on again. */
+/** Reports an onboot setting that a failover turned off and did not turn on again. */
 function checkLostOnboot(
   { guest: { name }, at, detail }: GuestContext,
   state: State,
@@ -108,7 +108,7 @@ function checkLostOnboot(
   ];
 }
 
-/** The text for a container's line. */
+/** The text for a guest's line. */
 export function exposureText(found: readonly Exposure[], node: string, hasBootRisk: boolean): string {
   const texts = found.map(({ when, ms }) =>
     when === 'returns'

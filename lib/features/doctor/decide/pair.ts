@@ -1,4 +1,4 @@
-/** Checks a pair of stand-alone nodes, and supposes what its witness would report. Pure. */
+/** Checks a pair of stand-alone nodes, and simulates what its witness would report. Pure. */
 import {
   isPaired,
   memberKey,
@@ -13,7 +13,7 @@ import type { Cluster } from '../../../model/inventory/inventory.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from './facts.ts';
 
-/** Completes the supposed view of a node that has failed. */
+/** Completes the simulated view of a failed node. */
 export function withSimulatedWitness(
   view: ClusterView,
   cluster: Cluster | undefined,

@@ -6,7 +6,7 @@ import type { DoctorFinding, Subject } from './facts.ts';
 
 const STORAGE_CLASS = '0x01';
 
-/** By the beginning of the PCI class code: the class with its subclass, or the class alone. */
+/** Keyed by PCI class code prefix: the class with its subclass, or the class alone. */
 const CLASS_NAMES: Readonly<Record<string, string>> = {
   [STORAGE_CLASS]: 'a storage controller',
   '0x02': 'a network controller',

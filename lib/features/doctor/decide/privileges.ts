@@ -1,4 +1,4 @@
-/** Checks the token: is it accepted, until when, and does it have what a failover needs, path by path. Pure. */
+/** Checks that the token is accepted, when it expires, and that it has the privileges needed on each path. Pure. */
 import {
   isDeletedFromCopy,
   isHostUsbDevice,
@@ -19,7 +19,7 @@ import { groupBy } from '../../../util/lists.ts';
 const GUEST_PURPOSE = 'see, back up, stop and copy guests';
 const EXPIRY_WARNING_MS = 30 * 86_400_000;
 
-/** Privileges that ProxWarden does not need, but that a thief would want most. */
+/** Privileges that ProxWarden does not need, and that would do the most damage if the token were stolen. */
 const DANGEROUS_PRIVILEGES = [
   'Permissions.Modify',
   'User.Modify',
@@ -38,14 +38,14 @@ interface RequiredPrivileges {
   readonly path: string;
   readonly role: Role;
   readonly privileges: readonly string[];
-  /** The path at which the role is to be given: the path itself or one above it. */
+  /** The path on which to grant the role: `path` or one of its parents. */
   readonly grantAt: string;
   readonly purpose: string;
-  /** The steps for a person, if `init --rights` does not grant the privileges. */
+  /** The manual steps, if `init --rights` does not grant the privileges. */
   readonly byHand?: Pick<DoctorFinding, 'fix' | 'commands'>;
 }
 
-/** Before 9.0, the privilege to ask guest agents allows anything in their machines, so nobody gets it without being asked. */
+/** Before 9.0, the privilege to query guest agents allows anything in their VMs, so it is never granted unasked. */
 const AGENT_PRIVILEGES_BEFORE_9 = {
   privileges: ['VM.Monitor'],
   byHand: {
@@ -127,12 +127,12 @@ function checkMissingPrivileges(cluster: ClusterContext, about: Subject): Doctor
   });
 }
 
-/** The command that gives a cluster's token everything that it lacks. */
+/** The command that grants a cluster's token all missing privileges. */
 export function grantPrivilegesCommand({ name, isOnly }: Pick<ClusterContext, 'name' | 'isOnly'>): string {
   return `proxwarden init --rights${isOnly ? '' : ` --cluster ${name}`}`;
 }
 
-/** The privileges that the inventory's containers, storages and nodes need. */
+/** The privileges that the inventory's guests, storages and nodes need. */
 function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
   const { view, facts } = cluster;
   const guarded = cluster.containers.filter((c) => c.isProtected);
@@ -184,7 +184,7 @@ function requiredPrivileges(cluster: ClusterContext): RequiredPrivileges[] {
         ...need(`/vms/${vmid}`, 'ProxWardenVm', 'ask its guest agent', '/vms', ['VM.GuestAgent.Audit']),
         ...(Number.parseInt(view?.version ?? '', 10) < 9 ? AGENT_PRIVILEGES_BEFORE_9 : {}),
       });
-    // A copy's vmid is in no pool and has no entry of its own, so only privileges that /vms passes on count.
+    // A copy's vmid is in no pool and has no ACL entry, so only privileges propagated from /vms apply.
     const next = `/vms/${nextVmid(guest, at ?? guest, (at?.epoch ?? 0) + 1)}`;
     if (isProtected) found.push(need(next, 'ProxWarden', GUEST_PURPOSE, '/vms'));
     const { vm, devices = [] } = backups[0]?.archived?.config ?? {};

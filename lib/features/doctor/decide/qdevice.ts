@@ -1,6 +1,6 @@
 /**
- * Describes how a small machine becomes a cluster's third vote, a QDevice: the commands in their order, and what helps when
- * they fail. Pure.
+ * Describes how to set up a small machine as a cluster's QDevice: the commands in order, and troubleshooting hints.
+ * Pure.
  */
 import { listed } from '../../../util/text.ts';
 import type { ClusterFacts } from './facts.ts';
@@ -9,7 +9,7 @@ import { deviceVotes } from '../../../decide/nodes/quorum-without.ts';
 export interface QDeviceRecipe {
   readonly fix: string;
   readonly commands: readonly string[];
-  /** Errors that the commands may give, and what helps then. */
+  /** Errors that the commands may report, and how to resolve them. */
   readonly troubles: readonly string[];
 }
 
@@ -21,17 +21,17 @@ export interface QDeviceInput {
 
 export const RESTART_QDEVICE = 'systemctl restart corosync-qdevice';
 
-/** The step that makes an existing QDevice vote again; null: there is none, or it votes. */
+/** The step that restores an existing QDevice's vote; null: there is no QDevice, or it is voting. */
 export function qdeviceFix({ qdevice, deaf = [] }: Pick<ClusterFacts, 'qdevice' | 'deaf'>): string | null {
   if (deaf.length > 0) return `type \`${RESTART_QDEVICE}\` on ${listed(deaf)}`;
   const isLost = qdevice !== null && qdevice !== 'unread' && !deviceVotes(qdevice.state);
   return isLost ? 'bring the QDevice back (`proxwarden doctor` shows how)' : null;
 }
 
-/** The beginning of guests' MAC addresses, unless somebody has chosen another one (Proxmox VE 8.1 and later). */
+/** The default prefix of guests' MAC addresses (Proxmox VE 8.1 and later). */
 const GUEST_MAC_PREFIX = 'BC:24:11:';
 
-/** The steps for these nodes. They use the machine that runs ProxWarden, unless that goes down with one of the nodes. */
+/** The steps for these nodes. They use the ProxWarden host as the QDevice, unless it fails with one of the nodes. */
 export function qdeviceRecipe({ nodes, runner }: QDeviceInput): QDeviceRecipe {
   const { addresses, macs } = runner;
   const names = nodes.map(({ name }) => name);
@@ -58,7 +58,7 @@ export function qdeviceRecipe({ nodes, runner }: QDeviceInput): QDeviceRecipe {
   };
 }
 
-/** Chooses the address that has most in common with a node's, since the nodes reach that network. */
+/** Chooses the address that shares the longest prefix with a node's, since the nodes can reach that network. */
 function nearestAddress(addresses: readonly string[], node: string): string | null {
   const common = (address: string): number => {
     let length = 0;

@@ -1,17 +1,17 @@
-/** Estimates when the containers of a dead node are back: one after the other, as the limits allow. Pure. */
+/** Estimates when the guests of a failed node recover, queued as the limits require. Pure. */
 import type { Limits } from '../../../model/inventory/inventory.ts';
 import type { RecoveryEstimate } from '../../../decide/times/estimates.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** A container in the queue. Times are milliseconds since the node's death, or since a person has given the word. */
+/** A guest in the queue. Times are milliseconds since the node failed, or since the operator's confirmation. */
 export interface QueuedFailover {
   readonly container: string;
-  /** A person's request is not counted for the limits: it begins as soon as there is room for its restore. */
+  /** A manual request does not count toward the limits. It starts as soon as a restore slot is free. */
   readonly manual: boolean;
   /**
-   * The container is moved on the cluster's word alone (P1). Containers of a node that is proven off count as one, whatever the
-   * limits are.
+   * The guest fails over only because the cluster reports its node offline (P1). The guests of a node that is proven
+   * off count as one failover, whatever the limits are.
    */
   readonly alone: boolean;
   readonly noticedMs: number;
@@ -28,7 +28,7 @@ interface RunningFailover extends Pick<QueuedFailover, 'target' | 'storage' | 'a
   readonly until: number;
 }
 
-/** By container, when it answers; without those that the limits never allow. `turns`: in the order of the decisions. */
+/** The time at which each guest responds, omitting guests that the limits never allow. `turns`: in decision order. */
 export function estimateRecoveryTimes(
   turns: readonly QueuedFailover[],
   limits: Limits,
@@ -39,7 +39,7 @@ export function estimateRecoveryTimes(
   for (const turn of turns) {
     const { container, manual, alone, noticedMs, target, storage, way } = turn;
     if (never && !manual) continue;
-    // No container overtakes another, so nobody is told too short a time.
+    // No guest overtakes another, so no estimate is too short.
     let at = Math.max(noticedMs, begun.at(-1)?.at ?? 0);
     for (
       let next = nextSlotAt(turn, at, begun, limits);
@@ -53,7 +53,7 @@ export function estimateRecoveryTimes(
   return found;
 }
 
-/** `at` if nothing keeps the failover from beginning then; else a later time at which that has changed. */
+/** Returns `at` if the failover can start then, otherwise a later time at which the current obstacle is gone. */
 function nextSlotAt(
   turn: QueuedFailover,
   at: number,
@@ -62,7 +62,7 @@ function nextSlotAt(
 ): number {
   const { manual, alone, everyMs, target, storage, way } = turn;
   const counted = manual || !alone ? at : nextAllowedByLimitsAt(at, everyMs, begun, limits);
-  // The start of a standby takes nobody's place.
+  // Starting a standby needs no restore slot.
   if (way.restoreMs === 0) return Math.max(at, counted);
   const { restoresPerNode, restoresPerStorage } = limits;
   const restoring = begun.filter((failover) => at < failover.until);
@@ -76,7 +76,7 @@ function nextSlotAt(
   );
 }
 
-/** The same for the limits on failovers in a run and in an hour. */
+/** Like `nextSlotAt`, for the limits on failovers per run and per hour. */
 function nextAllowedByLimitsAt(
   at: number,
   everyMs: number,

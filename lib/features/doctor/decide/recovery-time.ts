@@ -1,4 +1,4 @@
-/** Estimates how long after its node's death a container is back, from times that were measured here. Pure. */
+/** Estimates each guest's recovery time after a node failure, from durations measured in this installation. Pure. */
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { hasOnlyStatusCheck } from '../../../model/inventory/status-only-check.ts';
 import { measuredIntervalMs } from '../../../decide/health/poll-rate.ts';
@@ -9,13 +9,16 @@ import type { DoctorFacts } from './facts.ts';
 import { addTo } from '../../../util/lists.ts';
 
 export interface RecoveryTime {
-  /** Milliseconds since the death; if the failover waits for a person, since their word. */
+  /** Milliseconds since the node failed; for a manual failover, since the operator's confirmation. */
   readonly ms: number;
-  /** false: nobody has ever seen an answer, but the container is up by then. */
+  /** False: the time until the service responds has never been measured, so `ms` ends when the guest is running. */
   readonly answers: boolean;
 }
 
-/** Adds the times to consequences of a node's death. All containers of a node are counted together, since they wait for each other. */
+/**
+ * Adds recovery times to the consequences of a node failure. All guests of a node are estimated together, since they
+ * share a queue.
+ */
 export function withRecoveryTimes(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -23,11 +26,11 @@ export function withRecoveryTimes(
 ): readonly Consequence[] {
   const times = createEstimator(facts.journals ?? []);
   const sizes = new Map(facts.observation.backups.map(({ volid, size }) => [volid, size]));
-  // As long as all is well, the services are asked between the runs, and a run starts as soon as one is silent.
+  // While all guests are healthy, services are polled between runs, and a run starts as soon as one stops responding.
   const pollIntervalMs = facts.state.everyMs ?? measuredIntervalMs(facts.state.recentRuns) ?? 0;
   const turns = new Map<string, QueuedFailover[]>();
   const estimates = new Map<Consequence, QueuedFailover['way']>();
-  // A failover that waits for a person begins when they give their word.
+  // A manual failover starts when the operator confirms it.
   const keyOf = ({ cluster, node, outcome }: Consequence): string => `${cluster}/${node} ${outcome}`;
   const priorityOf = ({ container }: Consequence): number => inventory.guests[container]?.priority ?? 0;
   for (const consequence of found.toSorted((a, b) => priorityOf(a) - priorityOf(b))) {
@@ -73,7 +76,7 @@ export function withRecoveryTimes(
   });
 }
 
-/** When the death is noticed: the first look after it comes within one interval, and then the node has its time to come back. */
+/** The time to detect a node failure: the next poll comes within one interval, followed by the node's grace period. */
 function detectionMs({ failureThreshold, nodeGraceMs }: ProtectedGuest, everyMs: number): number {
   return Math.max(failureThreshold * everyMs, everyMs + nodeGraceMs);
 }

@@ -1,4 +1,4 @@
-/** Finds problems that would make each container's restore fail, on each node that it may go to. Pure. */
+/** Finds problems that would make each guest's restore fail, on each of its target nodes. Pure. */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../model/cluster/guest-kind.ts';
 import { diskUsedBy, memoryUsedBy } from '../../../model/cluster/guest-lookup.ts';
@@ -19,7 +19,7 @@ import { isNodeOnline } from '../../../model/cluster/node-online.ts';
 export function checkRestores(context: DoctorContext): DoctorFinding[] {
   return context.clusters.flatMap((cluster) =>
     cluster.containers
-      // Templates have a finding of their own.
+      // Templates have a separate finding.
       .filter((guest) => guest.isProtected && guest.at !== null && guest.detail?.template !== true)
       .flatMap((guest) => {
         const about: Subject = { cluster: cluster.name, kind: 'container', name: guest.guest.name };
@@ -32,18 +32,17 @@ export function checkRestores(context: DoctorContext): DoctorFinding[] {
   );
 }
 
-/** The config in the backup that would be used, and the present one, which the next backup will have. */
+/** The config in the backup that would be used, and the current config, which the next backup will contain. */
 export function configsOf({ choice, backups, detail }: GuestContext): ArchivedConfig[] {
   const backup = (choice?.chosen ?? backups[0])?.archived?.config;
   return [...(backup === undefined ? [] : [backup]), ...(detail === null ? [] : [detail.config])];
 }
 
-/** Removes repeated issues. */
 function uniqueIssues(issues: readonly RestoreIssue[]): RestoreIssue[] {
   return [...new Map(issues.map((issue) => [issue.what, issue])).values()];
 }
 
-/** The entry with the vmid of today's copy, since the messages are about that copy. */
+/** The inventory entry with the vmid of the current copy, since the messages are about that copy. */
 function withCurrentVmid({ guest, at }: GuestContext): GuestContext['guest'] & Pick<GuestRef, 'type'> {
   return { ...guest, ...storedKind(at ?? {}), vmid: at?.vmid ?? guest.vmid };
 }
@@ -56,7 +55,7 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
   );
 }
 
-/** Issues of single nodes. If some nodes can take the container, those that can't are only a warning. */
+/** Reports issues of individual target nodes. They are only warnings if another node can take the guest. */
 function checkTargetIssues(
   { clusters }: DoctorContext,
   context: GuestContext,
@@ -117,7 +116,7 @@ function checkTargetIssues(
   );
 }
 
-/** Makes a finding from an issue. A loss without a remedy is accepted by the inventory, or can't be avoided. */
+/** A loss without a fix is either accepted in the inventory or unavoidable. */
 function issueFinding(issue: RestoreIssue, text: string, fatal: boolean, about: Subject): DoctorFinding {
   if (issue.severity === 'tight') return finding('restore-tight', about, text, issue.fix);
   if (issue.severity === 'loses')

@@ -1,4 +1,4 @@
-/** Plans the new retention of a backup job that runs more often, so that no period that it covers today is lost. Pure. */
+/** Plans the retention for a backup job that will run more often, so that it still covers the same periods. Pure. */
 import type { RetentionPolicy } from '../../../model/inventory/inventory.ts';
 import type { Retention } from '../../../model/cluster/storage.ts';
 import { retainingRules } from '../../../decide/backups/prune.ts';
@@ -6,7 +6,7 @@ import { retainingRules } from '../../../decide/backups/prune.ts';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WEEK_MS = 7 * DAY_MS;
-/** People who keep more backups than this by number need no advice from us. */
+/** No advice is given for a job that keeps more backups than this by count. */
 const MAX_ADVISED_COUNT = 100;
 
 /** The retention as numbers; null: the job keeps all, or has no rule. */
@@ -23,12 +23,12 @@ export function retentionPolicyOf(rules: Retention): RetentionPolicy | null {
   return rules['keep-all'] === 1 || maxRetainedCount(keep) === 0 ? null : keep;
 }
 
-/** The largest number of backups that are kept of a guest. */
+/** The maximum number of backups retained per guest. */
 export function maxRetainedCount(keep: RetentionPolicy): number {
   return keep.last + keep.hourly + keep.daily + keep.weekly + keep.monthly + keep.yearly;
 }
 
-/** Writes the retention: `keep-hourly=24,keep-daily=7`. */
+/** Formats the retention, for example `keep-hourly=24,keep-daily=7`. */
 export function retentionText(keep: RetentionPolicy): string {
   return (['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const)
     .flatMap((rule) => (keep[rule] === 0 ? [] : [`keep-${rule}=${keep[rule]}`]))
@@ -36,10 +36,10 @@ export function retentionText(keep: RetentionPolicy): string {
 }
 
 /**
- * The retention for a run every `everyMs`, in place of `runs` (minutes of the week). With a nightly job `keep-last: 7` means a
- * week, and with an hourly one it would mean seven hours. So a rule that counts runs today counts hours, days or weeks in the
- * new retention, by the time between the old runs. Every run of the last day is kept as well. Null: there would be too many
- * backups to suggest it.
+ * The retention for a job that runs every `everyMs` instead of at `runs` (minutes of the week). `keep-last: 7` covers a
+ * week with a nightly job, but only seven hours with an hourly one. A rule that counts runs is therefore converted to
+ * hours, days or weeks, depending on the old interval. Every run of the last day is kept as well. Returns null if that
+ * would keep too many backups.
  */
 export function retentionFor(
   keep: RetentionPolicy,
@@ -65,7 +65,7 @@ export function retentionFor(
 
 const EMPTY_POLICY: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 
-/** The time from the newest to the oldest kept backup, milliseconds, on the day of the week on which it is longest. */
+/** The longest time between the newest and the oldest retained backup at any point of the week, in milliseconds. */
 function retentionSpanMs(keep: RetentionPolicy, runs: readonly number[]): number {
   const weeks =
     Math.ceil(maxRetainedCount(keep) / new Set(runs.map((minute) => Math.floor(minute / 1440))).size) + 2;

@@ -42,7 +42,7 @@ export function longestScheduleGap(schedule: string): number | null {
   return Math.max(overnight, longestStep(minutes)) * MINUTE_MS;
 }
 
-/** The runs in each week, as minutes since Monday began in local time, in order; null: the event is invalid, or the weeks differ. */
+/** The weekly runs, as sorted minutes since Monday 00:00 local time; null: the event is invalid, or weeks differ. */
 export function runsOfWeek(schedule: string): readonly number[] | null {
   const event = parseEvent(schedule);
   if (event === null || event.date !== null || event.isUtc) return null;

@@ -11,7 +11,7 @@ import { listed } from '../../../util/text.ts';
 export interface BackupDirectory {
   readonly cluster: string;
   readonly storage: StorageDefinition;
-  /** The guests whose backups go there. */
+  /** The guests that are backed up to this storage. */
   readonly guests: readonly { readonly vmid: number; readonly type: GuestKind }[];
   /** The ids of the jobs that write there. */
   readonly jobs: readonly string[];
@@ -34,7 +34,7 @@ export function conflictsOf(own: BackupDirectory, all: readonly BackupDirectory[
   });
 }
 
-/** One server may have several names, and one share several mount points. Then the content decides, if there is any. */
+/** One server may have several names, and one share several mount points. The content, if any, decides then. */
 function isSameDirectory(a: BackupDirectory, b: BackupDirectory): boolean {
   const [location, other] = [a.storage.location, b.storage.location];
   const isSamePath = location.directory === other.directory;
@@ -51,7 +51,7 @@ export function conflictText({ cluster }: BackupDirectory, conflicts: readonly D
   return `${clusters} use the same backup directory and the same vmids (${listed(vmids, 10)}). Proxmox VE prunes by vmid, so they delete each other's backups`;
 }
 
-/** The id of the storage that a cluster gets for itself. */
+/** The id of a cluster's dedicated storage. */
 export function dedicatedStorageId({
   cluster,
   storage,
@@ -77,7 +77,7 @@ export function addStorageCommands(storage: StorageDefinition, id: string, name:
   return [`pvesm add pbs ${id} ${options.join(' ')} --password`];
 }
 
-/** The command that creates the namespace `name` on a Proxmox Backup Server. Proxmox VE creates a directory by itself. */
+/** The command that creates the namespace `name` on a Proxmox Backup Server. Directories are created automatically. */
 export function createNamespaceCommands({ location }: StorageDefinition, name: string): string[] {
   const { server = '', pbs, directory } = location;
   if (pbs === undefined) return [];
@@ -90,7 +90,7 @@ export function createNamespaceCommands({ location }: StorageDefinition, name: s
   ];
 }
 
-/** Below the present namespace, so that the privileges on that one apply. */
+/** Nested in the current namespace, so that its privileges apply. */
 function namespaceOf(directory: string, name: string): string {
   return [...directory.split('/').slice(1), name].join('/');
 }

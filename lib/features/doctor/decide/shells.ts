@@ -1,11 +1,14 @@
-/** Checks root shells on the nodes, if something needs them: a failover with the same vmid, a restore by pct, ending an orphan. Pure. */
+/**
+ * Checks root shells on the nodes if they are needed: for a same-vmid failover, a restore with pct, or stopping an
+ * orphan. Pure.
+ */
 import type { Cluster, ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { configMoveObstacles } from '../../../decide/copies/same-vmid.ts';
 import type { DoctorFinding } from './facts.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 import { listed } from '../../../util/text.ts';
 
-/** Settings that need a root shell on some node of the cluster: `failover.identity: same-vmid (web)`; empty: there are none. */
+/** The settings that need a root shell on some node of the cluster, such as `failover.identity: same-vmid (web)`. */
 function shellUses(cluster: Cluster, guests: readonly ProtectedGuest[]): string[] {
   const ours = guests.filter((c) => c.cluster === cluster.name && c.mode === 'protect');
   const use = (what: string, users: readonly ProtectedGuest[]): string[] =>
@@ -34,8 +37,8 @@ export function checkShells(context: DoctorContext): DoctorFinding[] {
 }
 
 /**
- * Nodes without a working root shell. Moving a config needs a shell on any node; a restore by pct and lxc-stop need one on that
- * very node.
+ * Reports nodes without a working root shell. Moving a config needs a shell on any node; a restore with pct, and
+ * lxc-stop, need one on the node concerned.
  */
 function checkShellAccess(
   { name, config, facts }: ClusterContext,

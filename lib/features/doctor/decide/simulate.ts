@@ -1,6 +1,6 @@
 /**
- * Makes supposed observations: the real one, changed as if a node died, a service hung or the network split. The usual
- * functions decide on them. Pure.
+ * Builds simulated observations: the real one, changed as if a node had failed, a service hung or the network were
+ * partitioned. The regular decision functions then run on them. Pure.
  */
 import { checkedAddresses } from '../../../decide/canaries.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
@@ -26,20 +26,20 @@ export interface Simulation {
   readonly state: State;
 }
 
-/** The current copy of each container; null: it can't be seen. */
+/** The current copy of each guest; null: it is not visible. */
 export function currentCopies(inventory: Inventory, facts: DoctorFacts): ReadonlyMap<string, Copy | null> {
   return new Map(
     assess(inventory, facts.observation, facts.state).map((a) => [a.guest.name, a.copies.current]),
   );
 }
 
-/** Nodes that are down already, as the others say. */
+/** The nodes that the other nodes already report as down. */
 export function offlineNodes(view: ClusterView | undefined): string[] {
   if (view?.leftAlone !== undefined) return [view.leftAlone.other];
   return view?.nodes.flatMap(({ name, online }) => (online ? [] : [name])) ?? [];
 }
 
-/** The node is off: it and everything on it are silent, and the others call it offline, if they still have quorum. */
+/** The node is off. It and its guests don't respond, and the other nodes report it offline if they keep quorum. */
 export function simulateNodeFailure(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -72,12 +72,12 @@ export function simulateNodeFailure(
   if (failed !== undefined && failed !== view)
     observation.clusters[cluster] = withSimulatedWitness(failed, inventory.clusters[cluster], facts);
   dropLocalBackups(observation, facts.observation, cluster);
-  // The runs that counted the failures have not seen the node either.
+  // The runs that counted the failures got no response from the node either.
   state.silent[`${cluster}/${node}`] = { since: facts.at - MIN_OFFLINE_MS, at: facts.at };
   return { observation, state };
 }
 
-/** The node's corosync link is cut. It runs on, and the runner still reaches it and its services. */
+/** The node's corosync link is cut. The node keeps running, and ProxWarden still reaches it and its services. */
 export function simulateNodePartition(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -103,7 +103,7 @@ export function simulateNodePartition(
   return { observation, state: withFailuresCounted(inventory, facts, () => true) };
 }
 
-/** The runner reaches nothing at all, or only nodes without quorum. */
+/** The ProxWarden host reaches nothing at all, or only nodes without quorum. */
 export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts): Simulation {
   const observation = simulateObservation(
     inventory,
@@ -116,14 +116,14 @@ export function simulateHostPartition(inventory: Inventory, facts: DoctorFacts):
   return { observation, state: withFailuresCounted(inventory, facts, () => true) };
 }
 
-/** The container runs on a living node, but its service does not answer. `restarted`: a restart has been tried. */
+/** The guest runs on an online node, but its service does not respond. `restarted`: a restart has been tried. */
 export function simulateServiceFailure(
   inventory: Inventory,
   facts: DoctorFacts,
   guest: ProtectedGuest,
   restarted: boolean,
 ): Simulation {
-  // Whether the container's service can hang. Without a check of the service, nobody notices.
+  // A hung service goes undetected unless the guest has a service check.
   const hung = (name: string): boolean => name === guest.name && !hasOnlyStatusCheck(guest);
   const observation = simulateObservation(inventory, facts, hung, () => false);
   const at = currentCopies(inventory, facts).get(guest.name);
@@ -138,7 +138,7 @@ export function simulateServiceFailure(
   return { observation, state };
 }
 
-/** Copies the observation with fresh times, and silences the services of `failing` and some canaries. */
+/** Copies the observation with fresh timestamps, and fails the checks of the `failing` guests and of lost canaries. */
 function simulateObservation(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -174,12 +174,12 @@ export function asUnresponsive(probe: ProbeResult): ProbeResult {
   return { ...probe, ok: false, answered: false, latencyMs: null, reason: 'no answer' };
 }
 
-/** Makes a silent service answer. `doctor` has a finding of its own for it, and here looks at other events. */
+/** Makes a failing check pass. The real failure has a separate finding, and the simulation is about other events. */
 function asPassing(probe: ProbeResult): ProbeResult {
   return { ...probe, ok: true, answered: true, reason: 'answers' };
 }
 
-/** The state when the failures have been counted, with the identities that the containers' configs show. */
+/** The state after the failures have been counted, with the identities that the guests' configs show. */
 function withFailuresCounted(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -188,7 +188,7 @@ function withFailuresCounted(
   const state = structuredClone(facts.state);
   for (const { cluster, nodes } of Object.values(facts.observation.clusters))
     for (const { name, online } of nodes) if (online) state.lastSeenOnline[`${cluster}/${name}`] = facts.at;
-  // A node that has just come back has answered for long enough by then.
+  // By then, a node that has just recovered has been responding for long enough.
   for (const entry of Object.values(state.returned ?? {})) entry.at = 0;
   for (const { guest, copies, verdict } of assess(inventory, facts.observation, facts.state)) {
     const record = (state.containers[guest.name] ??= emptyGuestState());

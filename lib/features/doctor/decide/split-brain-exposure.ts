@@ -1,41 +1,41 @@
 /**
- * Calculates how long two copies of a container could run together at most, for each kind of setup. The test of the
- * same name compares the figures with what the lab measures. Pure.
+ * Calculates the longest time for which two copies of a guest could run together, for each kind of setup. The test of
+ * the same name compares the figures with lab measurements. Pure.
  */
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { autostartBlockObstacle } from '../../../decide/proof/autostart-block.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
 
-/** Older reads prove nothing, so this is the time that a run needs to see that an original is back. */
+/** The time that a run needs to detect that an original is back, since older reads prove nothing. */
 const POLL_MS = 10_000;
 /**
- * A hard stop takes 1.9 s (PROXMOX.md, “Quorum” of the lab's times); a guard that has to be removed first takes a
- * moment more.
+ * A hard stop takes 1.9 s (PROXMOX.md, “Quorum” of the lab's times), and slightly longer if an autostart block has to
+ * be removed first.
  */
 const STOP_MS = 5_000;
-/** While all is well the clusters are read once a minute, however often the services are asked. */
+/** While all guests are healthy, the clusters are read once a minute, however often the services are polled. */
 const MIN_INTERVAL_MS = 60_000;
 
-/** How long a second copy runs until it is stopped: the next run sees it, and reconcile ends it. */
+/** How long a second copy can run: the next run detects it, and reconcile stops it. */
 export function reactionMs({ intervalMs }: Pick<ProtectedGuest, 'intervalMs'>): number {
   return Math.max(intervalMs, MIN_INTERVAL_MS) + POLL_MS + STOP_MS;
 }
 
 /**
- * A case in which two copies can run. `returns`: a dead node comes back and starts its original, which nothing
- * prevents. `cut-off`: a node that is alive was taken for dead (P1), and goes on running its original until it can be
- * reached again. `unseen`: a node of a pair is powered on while ProxWarden is down or can't reach it.
+ * A case in which two copies can run. `returns`: a failed node recovers, and nothing prevents it from starting its
+ * original. `cut-off`: a running node was considered failed (P1), and keeps running its original until it is reachable
+ * again. `unseen`: a node of a pair is powered on while ProxWarden is down or can't reach it.
  */
 export interface Exposure {
   readonly when: 'returns' | 'cut-off' | 'unseen';
-  /** For `cut-off`: counted from the moment that the node is back; nobody knows how long it is away. */
+  /** For `cut-off`, counted from when the node is reachable again, since the length of the partition is unknown. */
   readonly ms: number;
 }
 
 /**
- * All such cases for a container. `onboot`: as its config says. Empty: it never happens, unless somebody starts a
- * superseded copy by hand (then for `reactionMs`, guard or not).
+ * All such cases for a guest. `onboot` is the value in its config. Empty: two copies never run, unless someone starts a
+ * superseded copy manually. That lasts for `reactionMs`, with or without an autostart block.
  */
 export function splitBrainExposures(
   guest: ProtectedGuest,

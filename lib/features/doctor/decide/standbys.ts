@@ -1,6 +1,6 @@
 /**
- * Checks standbys: may they be made, are they fresh, is one left that only a person may delete, and which containers are worth
- * one. Pure.
+ * Checks standbys: the required privileges, their freshness, leftovers that only an operator may delete, and which
+ * guests would benefit from one. Pure.
  */
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import { standbyVmids } from '../../../model/copies/standby.ts';
@@ -19,7 +19,7 @@ import { heldAt } from '../../../model/cluster/privileges.ts';
 import { grantPrivilegesCommand } from './privileges.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 
-/** By then a new backup has been restored. */
+/** A new backup should have been restored to the standby within this time. */
 const FRESH_MS = 3 * 3_600_000;
 /** A restore that takes longer than this is worth a standby; a shorter one isn't. */
 const SLOW_RESTORE_MS = 120_000;
@@ -35,7 +35,7 @@ export function checkStandbys(context: DoctorContext): DoctorFinding[] {
   ]);
 }
 
-/** The token can't list the pool, but a member shows by the privileges that the token has on it. */
+/** The token can't list the pool, but the token's privileges on a guest reveal whether the guest is a member. */
 function checkPoolMembership({
   name: cluster,
   containers,
@@ -108,7 +108,7 @@ function checkFreshness(
     const about: Subject = { cluster, kind: 'container', name };
     const touched = row.others.flatMap((other) => {
       const there = view?.guests.find(({ vmid }) => vmid === other.vmid);
-      // The last refresh noted this, and the standby may be gone by now.
+      // This was recorded by the last refresh, and the standby may have been deleted since.
       const isGone = view !== null && view.cluster === other.cluster && there === undefined;
       return other.kept === null || isGone ? [] : [{ ...other, status: there?.status }];
     });
@@ -119,7 +119,7 @@ function checkFreshness(
       other.kept === null ? (barred(other) ?? []) : [],
     );
     const why = standbys.containers[name]?.problem ?? (row.ready === null ? unusable : null);
-    // A failover onto the standby looks like this. A new standby is made when the container has moved on.
+    // This is normal after a failover to the standby. A new standby is created once the guest has left that node.
     const runsThere =
       standby !== undefined && at?.cluster === standby.target.cluster && at.node === standby.target.node;
     return [
@@ -147,7 +147,7 @@ function checkFreshness(
   });
 }
 
-/** A job over all guests takes the time and the room of another backup for each standby. */
+/** A job over all guests spends the time and space of an extra backup on each standby. */
 function checkNeedlessBackups(cluster: ClusterContext): DoctorFinding[] {
   return (cluster.facts.jobs ?? []).flatMap((job) => {
     const copies = exclusionsForJob(cluster, job);
@@ -164,7 +164,7 @@ function checkNeedlessBackups(cluster: ClusterContext): DoctorFinding[] {
   });
 }
 
-/** Containers that are worth a standby, by the time that restores have taken here. Before the first restore nobody knows. */
+/** Suggests standbys based on measured restore times. Nothing is suggested before the first restore. */
 function suggestStandbys(cluster: ClusterContext, { facts }: DoctorContext): DoctorFinding[] {
   const { journals = [] } = facts;
   const isMeasured = journals.some(({ steps }) =>

@@ -1,4 +1,4 @@
-/** Checks the storages of backups, and the nodes that containers may go to. Pure. */
+/** Checks the backup storages and the guests' target nodes. Pure. */
 import type { Target } from '../../../model/inventory/inventory.ts';
 import { nextEpoch, nextVmid, freeVmidCount } from '../../../decide/copies/next-copy.ts';
 import { backupSpaceProblem } from '../../../decide/backups/fresh-backup.ts';
@@ -8,7 +8,7 @@ import { guestForCluster, targetLabel } from '../../../decide/copies/clusters-an
 import { counted, listed } from '../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from './context.ts';
 
-/** With fewer free vmids than this, people are warned before a move finds none. */
+/** Warn when fewer vmids than this are free, before a move runs out of them. */
 const VMIDS_LOW = 3;
 
 export function checkStoragesAndTargets(context: DoctorContext): DoctorFinding[] {
@@ -26,8 +26,8 @@ export function checkStoragesAndTargets(context: DoctorContext): DoctorFinding[]
 }
 
 /**
- * Reports homes that `nodes` doesn't name. With two nodes, only home is left after a failover. ProxWarden uses it all the same,
- * but readers of the inventory should see it there; with more nodes, others can be named.
+ * Reports home nodes that are missing from `nodes`. In a two-node cluster, the home node is the only target left after
+ * a failover. ProxWarden uses it anyway, but the inventory should show that. Larger clusters can list other nodes.
  */
 function checkUnlistedHomes({ name, view, containers }: ClusterContext): DoctorFinding[] {
   if (view?.nodes.length !== 2) return [];
@@ -51,14 +51,14 @@ function checkUnlistedHomes({ name, view, containers }: ClusterContext): DoctorF
   ];
 }
 
-/** A node that has to see a container's backups: its own node makes them, and others may restore them. */
+/** A node that needs access to a guest's backups: the guest's own node creates them, and others may restore them. */
 interface StorageUse {
   readonly storage: string;
   readonly node: string;
   readonly container: GuestContext;
 }
 
-/** Nodes in that cluster to which the container may go, if they exist and it isn't on them. Home is one of them, named or not. */
+/** The guest's existing target nodes in that cluster, except its current node. The home node is always a target. */
 export function usableTargets(
   { guest: { nodes }, at, home }: GuestContext,
   { name, view }: ClusterContext,
@@ -70,7 +70,7 @@ export function usableTargets(
   );
 }
 
-/** The uses by the cluster's own containers, and by those that may come from other clusters. */
+/** The uses by the cluster's own guests, and by guests that may fail over from other clusters. */
 function storageUses(cluster: ClusterContext, { clusters }: DoctorContext): StorageUse[] {
   return clusters
     .flatMap((context) => context.containers)
@@ -157,7 +157,7 @@ function checkContentType(
   ];
 }
 
-/** Reports a full storage. Neither the scheduled backup fits nor the one that a planned move makes. */
+/** Reports a storage that is too full for the scheduled backup and for the backup that a planned move creates. */
 function checkFreeSpace(
   about: Subject,
   { view, name }: ClusterContext,

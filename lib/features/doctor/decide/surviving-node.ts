@@ -1,9 +1,9 @@
-/** Finds out whether one of two nodes would go on alone if the other one died (`lowerVotes: after-fence`). Pure. */
+/** Determines whether one of two nodes would continue alone if the other failed (`lowerVotes: after-fence`). Pure. */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { SurvivingNode } from '../../../model/cluster/two-node.ts';
 import type { DoctorFacts } from './facts.ts';
 
-/** The view in which a run would go on once `other` is dead; null: without quorum it would do nothing. */
+/** The view with which a run would continue after `other` fails; null: the run would do nothing without quorum. */
 export function survivorWithout(
   { clusters }: Pick<Inventory, 'clusters'>,
   { clusters: facts, observation, runner }: Pick<DoctorFacts, 'clusters' | 'observation' | 'runner'>,

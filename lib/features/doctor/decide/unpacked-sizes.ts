@@ -1,4 +1,4 @@
-/** Lists the containers on ZFS of which it is unknown whether their data fits into their disks on another kind of storage. Pure. */
+/** Lists the containers on ZFS whose data may not fit into their disks on another storage type. Pure. */
 import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import { compressedVolumeIssues, decompressedVolumes } from '../../../decide/target/compressed-volumes.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';

@@ -1,4 +1,7 @@
-/** Checks who may go on when a node dies: quorum, the QDevice, and what Proxmox VE's own HA manager does without quorum. Pure. */
+/**
+ * Checks whether the cluster survives a node failure: quorum, the QDevice, and how Proxmox VE's HA manager reacts to
+ * losing quorum. Pure.
+ */
 import { listed } from '../../../util/text.ts';
 import type { DoctorFinding, Subject } from './facts.ts';
 import { finding, type ClusterContext, type DoctorContext } from './context.ts';
@@ -31,7 +34,7 @@ function checkQDevice(
   const stoppedFindings = deaf.map((node) =>
     qdeviceStoppedFinding({ cluster: name, kind: 'node', name: node }),
   );
-  // If no node asks the QDevice, nobody knows whether it would vote.
+  // If no node contacts the QDevice, it is unknown whether it would vote.
   const isAsked = view?.nodes.some((node) => node.online && !deaf.includes(node.name)) === true;
   if (qdevice === null || qdevice === 'unread' || deviceVotes(qdevice.state) || !isAsked)
     return stoppedFindings;
@@ -96,7 +99,7 @@ function checkQuorumMargin(cluster: ClusterContext, context: DoctorContext, abou
   const text = `when ${fatalNodes.join(' or ')} dies the rest has no quorum, and without quorum nothing can be restored`;
   const down = nodes.filter((n) => !n.online).map((n) => n.name);
   if (down.length > 0) return [finding('quorum-fragile', about, text, `bring ${listed(down)} back`)];
-  // The QDevice exists, and another finding says that it does not vote.
+  // The QDevice exists, and a separate finding reports that it does not vote.
   if (facts.qdevice !== null && facts.qdevice !== 'unread') return [finding('quorum-fragile', about, text)];
   if (nodes.length % 2 === 1)
     return [finding('quorum-fragile', about, text, 'give each node one vote', ['pvecm status'])];
@@ -110,7 +113,7 @@ function checkQuorumMargin(cluster: ClusterContext, context: DoctorContext, abou
   ];
 }
 
-/** Fences that have never been seen to work, where the votes are lowered after an “off”: it has to come from the right plug. */
+/** Reports unverified fences where votes are lowered after fencing: the “off” must come from the right plug. */
 function checkUntestedFences(
   { name: cluster, config }: ClusterContext,
   { facts }: DoctorContext,
@@ -130,8 +133,8 @@ function checkUntestedFences(
 }
 
 /**
- * Whether an HA entry has armed the node's watchdog: one that has gone, or one that keeps a guest down, as a guard does
- * (PROXMOX.md, “Keep a dead node’s container from starting”).
+ * Reports a watchdog that was armed by an HA entry that has since been removed, or that keeps a guest stopped as an
+ * autostart block does (PROXMOX.md, “Keep a dead node’s container from starting”).
  */
 function checkArmedWatchdog({ name: cluster, view }: ClusterContext, node: string): DoctorFinding[] {
   if (view === null || !nodesWithArmedWatchdog(view).includes(node)) return [];

@@ -1,4 +1,4 @@
-/** Supposes that a node has failed, and with it the dependencies that it provides. Pure. */
+/** Simulates the failure of a node together with the dependencies that it provides. Pure. */
 import type { ClusterView, Observation } from '../../../model/cluster/observation.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
@@ -9,7 +9,7 @@ import { viewWithoutQuorum } from './without-node.ts';
 
 const NO_RESPONSE = 'no response';
 
-/** `inventory` lacks the fences that are lost: `decide` counts on every configured fence, and the attempt would fail. */
+/** The returned `inventory` omits lost fences: `decide` relies on every configured fence, and fencing would fail. */
 export function simulateLosses(
   inventory: Inventory,
   facts: DoctorFacts,
@@ -52,7 +52,7 @@ function observationWithout(
 
 function viewWithout(view: ClusterView, inventory: Inventory, lost: readonly Dependency[]): ClusterView {
   const { cluster } = view;
-  // Without the ProxWarden host, nobody asks any endpoint.
+  // Without the ProxWarden host, no endpoint is queried.
   const isGone = (endpoint: string): boolean =>
     has(lost, 'host', null, '') || has(lost, 'endpoint', cluster, endpoint);
   const responding = view.endpoints.filter(({ ok }) => ok);

@@ -1,4 +1,4 @@
-/** Supposes what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
+/** Simulates what the other nodes of a cluster see when one is gone, and whether they still have quorum. Pure. */
 import { quorateWithout } from '../../../decide/nodes/quorum-without.ts';
 import { isArmed } from '../../../decide/nodes/watchdog.ts';
 import type { SurvivingNode } from '../../../model/cluster/two-node.ts';
@@ -6,7 +6,10 @@ import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { EMPTY_VIEW } from '../../../model/cluster/empty-view.ts';
 import type { ClusterFacts } from './facts.ts';
 
-/** The others' view once `node` is gone: quorate only with more than half of the votes. `alone`: the last of two nodes goes on. */
+/**
+ * The other nodes' view once `node` is gone. Quorum needs more than half of the votes. `alone`: the surviving node of
+ * two continues.
+ */
 export function viewWithoutNode(
   view: ClusterView,
   node: string,
@@ -40,7 +43,7 @@ export function viewWithoutNode(
       n.name === node ? { ...n, online: false, apiAnswers: false, netstat: null, memUsed: null } : n,
     ),
     details: view.details.filter((d) => d.node !== node),
-    // The node has been silent for as long as its watchdog needs.
+    // The node has been unreachable for long enough for its watchdog to fire.
     fences: view.fences.map((f) =>
       f.node === node && f.driver === 'ha-watchdog' && isArmed(view, node)
         ? { ...f, at, power: 'off', detail: 'its armed watchdog has had its time' }
@@ -54,7 +57,7 @@ export function viewWithoutNode(
   };
 }
 
-/** The view that an observation has of a cluster without a quorate endpoint. */
+/** The view of a cluster that has no quorate endpoint. */
 export function viewWithoutQuorum(
   view: ClusterView,
   why: string,

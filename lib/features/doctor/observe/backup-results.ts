@@ -1,4 +1,4 @@
-/** Finds out how the last backup of each guest went, from the logs of the newest tasks on each node. Reads only. */
+/** Reads the result of each guest's last backup from the logs of the newest tasks on each node. Read-only. */
 import type { LastBackupResult } from '../decide/facts.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';

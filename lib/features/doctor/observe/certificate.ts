@@ -1,9 +1,9 @@
-/** Reads the certificate that an endpoint shows, whoever signed it. Nothing is sent over that connection. */
+/** Reads the certificate that an endpoint presents, whoever signed it. Nothing is sent over that connection. */
 import type { CertificateFacts } from '../decide/facts.ts';
 import { FailedError } from '../../../util/errors.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 
-/** Null when there is no certificate to see. Rejects only when `signal` aborts. */
+/** Returns null if no certificate can be read. Rejects only when `signal` aborts. */
 export async function tryReadCertificate(
   endpoint: string,
   runtime: Pick<Runtime, 'certificate'>,

@@ -24,7 +24,7 @@ import { tryReadCertificate } from './certificate.ts';
 import { hostIn } from '../../../util/url.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
 
-/** A cluster's API, or why there is no token to ask it with. */
+/** A cluster's API, or the reason why there is no token for it. */
 export type ClusterAccess =
   | { readonly api: PveReads & GuestProbeApi; readonly tokenId: string }
   | { readonly problem: NonNullable<ClusterFacts['credentialProblem']> };
@@ -36,7 +36,7 @@ export interface ExamineInput {
   readonly drilling?: DoctorFacts['drilling'];
   readonly standbys?: DoctorFacts['standbys'];
   readonly journals?: DoctorFacts['journals'];
-  /** By cluster. Clusters without an entry are not looked at. */
+  /** By cluster. Clusters without an entry are skipped. */
   readonly access: ReadonlyMap<string, ClusterAccess>;
   readonly runner: HostFacts;
   readonly runtime: Runtime;
@@ -79,7 +79,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       if (cluster === undefined) return [];
       const deps = { api, cluster, runtime, signal };
       const view = (observation.clusters[name] ??= await clusterView(deps));
-      // Reads also the fences of living nodes: a plug that doesn't answer now won't do so when it is needed.
+      // Also read the fences of online nodes: a plug that doesn't respond now won't respond when it is needed.
       await addFences(view, Object.keys(cluster.nodes), state, deps);
       const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
       const wanted = new Map(selected.map((c) => [guestForCluster(c, name).backup.storage, c.vmid]));
@@ -118,7 +118,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
   };
 }
 
-/** The facts of a cluster that can't be asked. */
+/** The facts of a cluster that can't be queried. */
 const EMPTY_FACTS = {
   credentialProblem: null,
   tokenId: null,
@@ -173,7 +173,7 @@ async function clusterFacts(
     certificate,
   }));
   if (chosen === undefined) {
-    // The token is good but may not see the cluster. It may still see which rights it lacks.
+    // The token is valid but lacks access to the cluster. It may still be able to read its own privileges.
     const refused = endpoints.some((e) => e.failure === 'auth');
     return {
       ...EMPTY_FACTS,
@@ -184,7 +184,7 @@ async function clusterFacts(
   }
   api.useEndpoint(chosen.view.endpoint);
 
-  /** The result of `call`; null if that fails, with the reason noted. */
+  /** Returns the result of `call`. If the request fails, records the reason and returns null. */
   async function read<T>(what: string, call: Promise<T>): Promise<T | null> {
     try {
       return await call;
@@ -199,7 +199,7 @@ async function clusterFacts(
   const standalone = chosen.view.standalone;
   const [token, nodes, privileges, jobs, storages, votes, devices, replicated, tags, shells, waking, saved] =
     await Promise.all([
-      // Some tokens may not read their own entry. That is no finding.
+      // Some tokens may not read their own entry, which is not a finding.
       name === '' ? null : orNull(inspect.token(user, name, options), options),
       Promise.all(chosen.view.nodes.map((node) => nodeFacts(input, api, node, read))),
       read('privileges', inspect.privileges(options)),
@@ -290,7 +290,7 @@ async function nodeFacts(
     const before = runtime.clock.now();
     const time = await api.inspect.nodeTime(name, options);
     const after = runtime.clock.now();
-    // The node's time has whole seconds, so a difference smaller than a second and the call's own time says nothing.
+    // The node reports whole seconds, so an offset below one second plus the request's duration is meaningless.
     const [least, most] = [time - after, time + 1000 - before];
     return least > 0 ? least : Math.min(most, 0);
   };

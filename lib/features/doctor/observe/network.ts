@@ -1,4 +1,4 @@
-/** Reads where the dependencies of a failover may live: the routes to them, and the addresses of all running guests. */
+/** Reads the data that locates a failover's dependencies: the routes to them, and all running guests' addresses. */
 import pLimit from 'p-limit';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { ClusterView, GuestDetail, GuestView } from '../../../model/cluster/observation.ts';
@@ -31,7 +31,7 @@ export async function readRoutes(
   return Object.fromEntries(routes);
 }
 
-/** The one among `machines` that has this name or address; null: none is known to. */
+/** The machine in `machines` that has this host name or address; null: no match is known. */
 export async function machineAt<T extends Pick<Machine, 'addresses' | 'macs'>>(
   host: string,
   machines: readonly T[],
@@ -40,7 +40,7 @@ export async function machineAt<T extends Pick<Machine, 'addresses' | 'macs'>>(
   return locate(machines, identityOf(host, await runtime.route?.(host)));
 }
 
-/** The running guests of online nodes, without test copies. `unread`: a sentence about the configs that could not be read. */
+/** The running guests of online nodes, without test copies. `unread`: a message about unreadable configs. */
 export async function readRunningGuests(
   api: PveReads,
   view: ClusterView,

@@ -1,4 +1,7 @@
-/** Reads the QDevice as each node sees it. A node whose corosync-qdevice has ended says nothing about it, and goes without its vote. */
+/**
+ * Reads the QDevice status from each node. A node whose corosync-qdevice has exited reports no QDevice, and does not
+ * get its vote.
+ */
 import type { ClusterFacts } from '../decide/facts.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { EndpointView } from '../../../model/cluster/observation.ts';
@@ -7,7 +10,7 @@ import type { CallOptions } from '../../../pve/http/transport.ts';
 
 type QdeviceStatus = ClusterFacts['qdevice'];
 
-/** The QDevice by node, for nodes that answer. */
+/** The QDevice status of each responding node. */
 export async function readQdeviceByNode(
   { inspect }: Pick<PveReads, 'inspect'>,
   endpoints: readonly EndpointView[],
@@ -27,7 +30,7 @@ export async function readQdeviceByNode(
   return new Map(await Promise.all(seen));
 }
 
-/** Combines the answers of the nodes. A root shell knows about a QDevice even if no node can reach it. */
+/** Combines the nodes' responses. A root shell detects a QDevice even if no node can reach it. */
 export function summarizeQdevice(
   seen: ReadonlyMap<string, QdeviceStatus>,
   shells: ClusterFacts['shells'],

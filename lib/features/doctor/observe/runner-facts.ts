@@ -1,4 +1,4 @@
-/** The machine that ProxWarden runs on. */
+/** Collects facts about the ProxWarden host. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { HostFacts } from '../decide/facts.ts';
@@ -6,7 +6,7 @@ import { messageOf } from '../../../util/errors.ts';
 import { fileSystemSupportAt } from '../../../state/directory/location.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 
-/** Facts about this machine's user, and whether the state folder can be written (nothing is written). */
+/** Includes whether the state directory is writable, which is checked without writing. */
 export async function runnerFacts(stateDir: string, runtime: Pick<Runtime, 'machine'>): Promise<HostFacts> {
   const { addresses = [], macs = [] } = (await runtime.machine?.()) ?? {};
   return {
@@ -18,7 +18,7 @@ export async function runnerFacts(stateDir: string, runtime: Pick<Runtime, 'mach
   };
 }
 
-/** The folder is made when it is first needed. Until then the nearest existing parent counts. */
+/** The directory is created on first use. Until then its nearest existing parent is checked. */
 function stateProblem(dir: string): string | null {
   let nearest = resolve(dir);
   while (!existsSync(nearest) && dirname(nearest) !== nearest) nearest = dirname(nearest);

@@ -1,4 +1,4 @@
-/** Tries whether ProxWarden can get a root shell on the nodes. It only greets the shell. */
+/** Tests whether ProxWarden can open a root shell on the nodes. Only the shell's greeting is exchanged. */
 import type { ClusterFacts } from '../decide/facts.ts';
 import { HOLD_INSTALLED } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
@@ -13,7 +13,7 @@ interface ShellCheckInput {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Null: the inventory names no shell. */
+/** Null: the inventory configures no shell. */
 export async function checkRootShells({
   cluster,
   nodes,

@@ -1,13 +1,16 @@
 /**
- * Tries whether nodes really reach the storages of backups. The cluster's list goes on saying `available` for minutes after a
- * node has lost one; a listing through that node fails as a restore there would.
+ * Tests whether nodes can reach the backup storages. The cluster keeps reporting `available` for minutes after a node
+ * has lost a storage, whereas a listing through that node fails as a restore there would.
  */
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 
-/** Marks storages in the view as not active if they can't be listed. `vmid`: only its backups are listed, to keep answers small. */
+/**
+ * Marks storages in the view as inactive if they can't be listed. Only the backups of one vmid are listed, to keep
+ * responses small.
+ */
 export async function verifyStorageAccess(
   view: ClusterView,
   wanted: ReadonlyMap<string, number>,
