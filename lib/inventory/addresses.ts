@@ -1,4 +1,4 @@
-/** Parses hosts, ports and URLs as people write them. Each function returns undefined for text that isn't one. */
+/** Parses hosts, ports and URLs as users write them. Each function returns undefined for invalid text. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { hostIn } from '../util/url.ts';
 
@@ -16,7 +16,7 @@ export function parseHost(text: string): string | undefined {
     !/^[a-z0-9_]([a-z0-9_-]*[a-z0-9])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9])?)*\.?$/i.test(text)
   )
     return undefined;
-  // An address like `10.0.0.300` is mistyped, and no name.
+  // Text like `10.0.0.300` is a mistyped address, not a name.
   return /^[\d.]+$/.test(text) ? undefined : text;
 }
 
@@ -37,7 +37,7 @@ export function parseHostPort(text: string, defaultPort?: number): HostPort | un
   return host === undefined || port === undefined ? undefined : { host, port };
 }
 
-/** Writes `host:port`, with brackets where they are needed. */
+/** Formats `host:port`, with brackets where they are needed. */
 export function joinHostPort({ host, port }: HostPort): string {
   return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }

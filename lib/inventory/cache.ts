@@ -1,9 +1,9 @@
 /**
- * Remembers the inventory as the last command has put it together, so that a command that finds the very same files need not
- * parse and check them again: YAML and schema are half of the time that `status` takes. The memo is in the state folder, which
- * only its owner can write. It also records everything else that an inventory depends on (this program,
- * PROXWARDEN_ALLOWED_HOOKS, the files found on this machine). If anything differs, or the memo is damaged, the inventory is
- * loaded as if there were none.
+ * Caches the inventory that the last command assembled, so that a command that finds identical files need not parse and
+ * validate them again: YAML and schema take half of the run time of `status`. The cache is in the state directory,
+ * which only its owner can write. It also records everything else that an inventory depends on (this program,
+ * PROXWARDEN_ALLOWED_HOOKS, the files found on this host). If anything differs, or the cache is corrupt, the inventory
+ * is loaded without it.
  */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -16,9 +16,9 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 export interface InventoryCacheOptions {
   readonly env: Env;
-  /** The memo's file; null: there is none. */
+  /** The cache file; null: no cache. */
   readonly file: string | null;
-  /** Identifies the loading code; null: not known (running from sources), so nothing is remembered. */
+  /** Identifies the loading code; null: unknown (running from sources), so nothing is cached. */
   readonly build: string | null;
 }
 
@@ -30,14 +30,14 @@ interface CacheEntry {
 
 export interface OpenedInventory {
   readonly inventory: Inventory;
-  /** Remembers the inventory for the next command, if it was not remembered yet and this user has a state folder. */
+  /** Caches the inventory for the next command, if it is not cached yet and this user has a state directory. */
   readonly saveCache: () => void;
   /** The files that the inventory was read from, and their digest. */
   readonly folder: InventoryDirectory;
   readonly sourceDigest: string;
 }
 
-/** Opens the inventory of a folder, with the same result as loadInventory. Rejects with InventoryError. */
+/** Opens the inventory in a directory, with the same result as loadInventory. Rejects with InventoryError. */
 export async function openCachedInventory(
   dir: string,
   options: InventoryCacheOptions,
@@ -73,13 +73,16 @@ function digestOfSources({ root, sources }: InventoryDirectory): string {
   return hash.digest('hex');
 }
 
-/** Whether all programs are still there. They may have gone, or have become links that lead elsewhere. */
+/** Whether all file look-ups still have the same result. A program may have been removed, or replaced by a symlink. */
 function lookupsStillMatch(sought: readonly FileLookup[], root: string, env: Env): boolean {
   const finder = new FileFinder(root, allowedPrograms(env));
   return sought.every(({ kind, written, found }) => isDeepStrictEqual(finder[kind](written), found));
 }
 
-/** Whether the memo has this key. Then this very code made it from these very files, and its digest shows that it is unchanged. */
+/**
+ * Whether the cache entry has this key. If so, the same code built it from the same files, and its digest shows that it
+ * is intact.
+ */
 function hasKey(cached: unknown, key: string): cached is CacheEntry {
   return typeof cached === 'object' && cached !== null && 'key' in cached && cached.key === key;
 }

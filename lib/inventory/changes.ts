@@ -1,4 +1,4 @@
-/** Describes in words how a change of the inventory changes each container's protection, for a reviewer. Pure. */
+/** Describes, for a reviewer, how an inventory change affects each guest's protection. Pure. */
 import { formatDuration } from '../util/units.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
 import { getOwn } from '../util/lists.ts';
@@ -6,9 +6,9 @@ import { getOwn } from '../util/lists.ts';
 type ChangeKind = 'loses' | 'gains' | 'changes' | 'everything';
 
 export interface InventoryChange {
-  /** `everything`: the change is not about a single container. */
+  /** `everything`: the change is not specific to one guest. */
   readonly kind: ChangeKind;
-  /** The container, or the other subject of the change: `cluster home`, `limits`. */
+  /** The guest, or another subject of the change: `cluster home`, `limits`. */
   readonly subject: string;
   /** The old and the new state in one sentence. */
   readonly text: string;
@@ -16,11 +16,13 @@ export interface InventoryChange {
   readonly short?: string;
   /** Every setting that differs, `failover.proof: stopped → offline-accepted`. */
   readonly details: readonly string[];
-  /** Reasons why a reviewer should look twice; empty: there are none. */
+  /** Risks that a reviewer should consider; empty if there are none. */
   readonly risks: readonly string[];
 }
 
-/** An inventory, and a fingerprint of each of its programs, by the program's path relative to the folder. */
+/**
+ * An inventory, and a fingerprint of each of its programs, by the program's path relative to the inventory directory.
+ */
 export interface InventoryVersion {
   readonly inventory: Inventory;
   readonly programs: Readonly<Record<string, string>>;
@@ -72,7 +74,7 @@ export function protectionChanges(before: InventoryVersion, after: InventoryVers
   );
 }
 
-/** Names the protection that a container loses with the change. */
+/** Names the protection that a guest loses with the change. */
 function risksOf(old: ProtectedGuest | undefined, now: ProtectedGuest | undefined): string[] {
   if (now === undefined) return old === undefined ? [] : ['nothing looks after it any more'];
   const risks: string[] = [];
@@ -153,7 +155,7 @@ function globalChanges(before: InventoryVersion, after: InventoryVersion): Inven
   return changes;
 }
 
-/** The container with its nodes as in the file: `pve2, attic/pve9`. */
+/** The guest with its nodes as written in the file: `pve2, attic/pve9`. */
 function asWritten(guest: ProtectedGuest | undefined): object | undefined {
   if (guest === undefined) return undefined;
   const { cluster: home, nodes } = guest;
@@ -163,7 +165,10 @@ function asWritten(guest: ProtectedGuest | undefined): object | undefined {
   };
 }
 
-/** Removes the file and line, and makes the folder's paths relative, since checkouts are in different places. */
+/**
+ * Removes the file and line, and makes paths in the inventory directory relative, since checkouts are in different
+ * places.
+ */
 function withoutLocations(value: object | undefined, { inventory }: InventoryVersion): unknown {
   if (value === undefined) return undefined;
   const json = JSON.stringify({ ...value, file: undefined, line: undefined }, (_, item: unknown) =>
@@ -175,7 +180,7 @@ function withoutLocations(value: object | undefined, { inventory }: InventoryVer
   return copy;
 }
 
-/** Writes `a.b: old → new` for every leaf that differs. */
+/** Returns `a.b: old → new` for every leaf that differs. */
 function differences(old: unknown, now: unknown): string[] {
   const [before, after] = [flatten(old), flatten(now)];
   const keys = new Set([...before.keys(), ...after.keys()]);

@@ -1,4 +1,4 @@
-/** Puts the files together into clusters. Exactly one file of each cluster defines how its API is reached. */
+/** Assembles the clusters from the files. Exactly one file of each cluster defines how its API is reached. */
 import { closestMatch, type YamlPath } from './problems.ts';
 import { wasRejected, type ParsedFile } from './parsed-file.ts';
 import { sourceLocation, type ProblemCollector } from './problem-collector.ts';

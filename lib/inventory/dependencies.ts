@@ -1,4 +1,6 @@
-/** Checks `needs:`: each name must exist, and no circle may keep all of its containers from starting first. */
+/**
+ * Validates `needs:`: each name must exist, and there must be no cycle, since no guest in a cycle could start first.
+ */
 import type { ResolveContext } from './named-files.ts';
 import { validGuestEntries, entryPath, rawGuestEntries } from './entries.ts';
 import type { ParsedFile } from './parsed-file.ts';
@@ -9,7 +11,7 @@ interface Dependent {
   readonly needs: readonly string[];
 }
 
-/** Reports every name that no container has, and every circle once. */
+/** Reports every unknown guest name, and every cycle once. */
 export function checkDependencies(parts: readonly ParsedFile[], context: ResolveContext): void {
   const known = parts.flatMap(({ data }) => rawGuestEntries(data).map(({ name }) => name));
   const all = new Map<string, Dependent>();
@@ -45,12 +47,12 @@ export function checkDependencies(parts: readonly ParsedFile[], context: Resolve
 }
 
 interface Cycle extends Dependent {
-  /** The place of the last container's need that leads back to the first. */
+  /** The index of the last guest's `needs` entry that leads back to the first. */
   readonly index: number;
   readonly circle: readonly string[];
 }
 
-/** Follows the needs of `start`, and their needs. Containers in `seen` have been followed before. */
+/** Follows the needs of `start` transitively. Guests in `seen` have already been visited. */
 function* cyclesFrom(
   start: string,
   all: ReadonlyMap<string, Dependent>,

@@ -1,9 +1,9 @@
-/** Makes a fingerprint of the inventory's meaning. It is the same on every machine, however the files are written. */
+/** Computes a semantic fingerprint of the inventory. It is the same on every host, however the files are formatted. */
 import { createHash } from 'node:crypto';
 import { sep } from 'node:path';
 import type { Inventory } from '../model/inventory/inventory.ts';
 
-/** The SHA-256 (hexadecimal) of the resolved inventory. The places of its entries (file, line) don't count. */
+/** The SHA-256 (hexadecimal) of the resolved inventory. The locations of its entries (file, line) are ignored. */
 export function inventoryDigest(
   inventory: Pick<Inventory, 'dir' | 'clusters' | 'guests' | 'limits' | 'keepApart'>,
 ): string {

@@ -1,7 +1,7 @@
-/** Writes `auto: true` for one container into the text of its inventory file, and changes nothing else there. Pure. */
+/** Writes `auto: true` for one guest into the text of its inventory file, and changes nothing else. Pure. */
 import { isMap, isScalar, parseDocument, type YAMLMap } from 'yaml';
 
-/** The new text; null if the entry already has an `auto` of its own, or can't be changed like that (it is an alias). */
+/** The new text; null if the entry already sets `auto`, or can't be edited this way (it is an alias). */
 export function withAutoEnabled(text: string, guest: string): string | null {
   const document = parseDocument(text);
   const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';

@@ -1,7 +1,7 @@
-/** Writes a container's home into the text of its inventory file, and changes nothing else there. Pure. */
+/** Writes a guest's home node into the text of its inventory file, and changes nothing else. Pure. */
 import { isMap, isPair, isScalar, parseDocument, type YAMLMap } from 'yaml';
 
-/** The new text; null if this is impossible (the entry is an alias, or has no vmid of its own). */
+/** The new text; null if this is impossible (the entry is an alias, or does not set a vmid itself). */
 export function withHomeNode(text: string, guest: string, node: string): string | null {
   const document = parseDocument(text);
   const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';
@@ -26,7 +26,7 @@ function setHome(text: string, entry: YAMLMap, word: string): string | null {
   return `${text.slice(0, at)}${end?.[0] === '\r\n' ? '\r\n' : '\n'}${indent}home: ${word}${text.slice(at)}`;
 }
 
-/** Where the key begins, and its value's text. */
+/** The offset of the key, and the range of its value. */
 function rangeOf(entry: YAMLMap, key: string): { key: number; from: number; to: number } | null {
   const pair = entry.items.find((p) => isPair(p) && isScalar(p.key) && p.key.value === key);
   if (pair === undefined || !isScalar(pair.key) || !isScalar(pair.value)) return null;

@@ -6,7 +6,7 @@ import { isJsonMap, type Json, type JsonMap } from './yaml.ts';
 
 const GUEST_KEYS = ['containers', 'guests'] as const;
 
-/** All entries as written, including those that the schema refuses. A name that both keys have comes twice. */
+/** All entries as written, including those that the schema rejects. A name that is under both keys appears twice. */
 export function rawGuestEntries(
   data: JsonMap | undefined,
 ): { readonly name: string; readonly entry: Json; readonly path: YamlPath }[] {
@@ -32,7 +32,7 @@ export function entryPath({ input }: Pick<ParsedFile, 'input'>, name: string): r
   return [GUEST_KEYS.findLast((key) => Object.hasOwn(input[key] ?? {}, name)) ?? GUEST_KEYS[0], name];
 }
 
-/** Returns a function that tells whether a problem's path is in the entry of that name. */
+/** Returns a predicate for whether a problem's path is inside the entry of that name. */
 export function entryPathMatcher(name: string): (path: string) => boolean {
   const entries = GUEST_KEYS.map((key) => formatPath([key, name]));
   return (path) =>

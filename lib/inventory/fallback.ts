@@ -1,6 +1,6 @@
 /**
- * Builds a substitute inventory while the files are broken. A container stays protected if the files still say the same about
- * it as the last valid ones. All other known containers are only watched, and nothing is cleaned up.
+ * Builds a fallback inventory while the files are invalid. A guest stays protected if its definition is the same as in
+ * the last valid files. All other known guests are only monitored, and nothing is cleaned up.
  */
 import { createHash } from 'node:crypto';
 import { basename, isAbsolute, join } from 'node:path';
@@ -15,14 +15,14 @@ import { allowedPrograms, FileFinder, type LookupResult } from './programs.ts';
 import { RawInventoryIndex } from './raw-index.ts';
 import { readYaml, type JsonMap } from './yaml.ts';
 
-/** The remembered content of the last valid files. Secrets are references there. */
+/** The stored content of the last valid files. It contains only references to secrets. */
 export interface LastValid {
   readonly files: readonly { readonly file: string; readonly data: JsonMap }[];
   /** The programs' digests from `programDigests`. */
   readonly programs: Readonly<Record<string, string>>;
 }
 
-/** The content of valid files to remember. Comments are left out, since people may write anything there. */
+/** The content of valid files, for storage. Comments are dropped, since they may contain anything. */
 export function lastValidSnapshot({ sources }: InventoryDirectory, inventory: Inventory): LastValid {
   const files = sources.flatMap(({ file, text }) => {
     const { data } = readYaml(file, text);
@@ -36,13 +36,16 @@ interface FallbackInput {
   readonly folder: InventoryDirectory;
   readonly before: LastValid;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** The places where copies of a container are, or may be; null: not known. */
+  /** The nodes where copies of a guest are, or may be; null: unknown. */
   readonly placesOf: (guest: string) => readonly { readonly cluster: string; readonly node: string }[] | null;
 }
 
 const MAX_PROBLEMS = 3;
 
-/** Returns the inventory to use. Its `standIn` names the problems, and the containers for which nothing is done automatically. */
+/**
+ * Returns the inventory to use. Its `standIn` lists the problems, and the guests for which nothing is done
+ * automatically.
+ */
 export function buildFallbackInventory({ folder, before, env, placesOf }: FallbackInput): Inventory {
   const sources = before.files.map(({ file, data }) => ({ file, text: JSON.stringify(data) }));
   const old = assembleInventory(
@@ -63,7 +66,7 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
       return `its entry may be in ${unread.join(' or ')}, which can't be read`;
     if (currentIndex.entry(name) === null || currentIndex.entry(name) !== previousIndex.entry(name))
       return 'its entry, or a default that it uses, has changed since the inventory was last valid';
-    // A newer version may refuse an entry that was valid, and has left it out.
+    // A newer version may reject an entry that used to be valid, and would have dropped it.
     if (old.problems.length > 0) return "this version can't use the last valid inventory as it was";
     const clusters = [...new Set([cluster, ...nodes.map((target) => target.cluster)])];
     const changed = clusters.find(
@@ -94,7 +97,7 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
   };
   for (const last of Object.values(old.inventory.guests)) {
     const { name } = last;
-    // All files can be read, so somebody has removed the entry.
+    // All files are readable, so the entry was removed deliberately.
     if (!currentIndex.hasEntry(name) && unread.length === 0) continue;
     const why = whySuspended(last);
     const fresh = hasNoProblems(name) ? getOwn(now.inventory.guests, name) : undefined;
@@ -124,7 +127,7 @@ export function buildFallbackInventory({ folder, before, env, placesOf }: Fallba
   };
 }
 
-/** A finder that accepts programs with a known digest without looking for them again. */
+/** A finder that also accepts programs that it can't find. Their digests are checked separately. */
 class LenientFinder extends FileFinder {
   readonly #dir: string;
   constructor(root: string, allowed: readonly string[]) {
@@ -161,7 +164,7 @@ function unchangedProgramTest(
   };
 }
 
-/** The new checks of a changed entry. The container's identity and place stay as they were. */
+/** The new checks of a changed entry. The guest's identity and placement stay unchanged. */
 function checkSettingsOf({
   mode,
   checks,
@@ -170,7 +173,10 @@ function checkSettingsOf({
   return { mode, checks, require };
 }
 
-/** Whether the copies of two containers could have the same vmids. The vmids of a container's copies end alike (model/inventory/vmid-pool.ts). */
+/**
+ * Whether the copies of two guests could have the same vmids. The vmids of a guest's copies end in the same digits
+ * (model/inventory/vmid-pool.ts).
+ */
 function mayClash(guest: ProtectedGuest, other: ProtectedGuest): boolean {
   return guest.cluster === other.cluster && guest.vmid % 1_000_000 === other.vmid % 1_000_000;
 }

@@ -1,4 +1,4 @@
-/** Finds and reads the inventory's files: only ordinary, small files directly in the folder. */
+/** Finds and reads the inventory's files: only small, regular files directly in the directory. */
 import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
@@ -7,26 +7,26 @@ import type { InventoryProblem } from './problems.ts';
 
 const MAX_FILES = 200;
 const MAX_FILE_BYTES = 1024 ** 2;
-/** The limit for all files together, which allows thousands of containers. */
+/** The total size limit for all files, which allows thousands of guests. */
 const MAX_TOTAL_BYTES = 4 * 1024 ** 2;
 
 interface SourceFile {
-  /** The file's name for people. */
+  /** The file's name for display. */
   readonly file: string;
   readonly text: string;
 }
 
 export interface InventoryDirectory {
-  /** The real path of the folder. */
+  /** The real path of the directory. */
   readonly root: string;
   /** The files that can be read, and the problems of the others. */
   readonly sources: readonly SourceFile[];
   readonly problems: readonly InventoryProblem[];
-  /** The folder doesn't exist, or has no inventory file: nobody wants anything to be protected. */
+  /** The directory doesn't exist or has no inventory file, which means that nothing is to be protected. */
   readonly withdrawn?: boolean;
 }
 
-/** Reads the folder's files. Never throws for errors that a user can cause. */
+/** Reads the directory's files. Never throws for errors that a user can cause. */
 export function readInventoryDirectory(dir: string): InventoryDirectory {
   const problems: InventoryProblem[] = [];
   const sources: SourceFile[] = [];
@@ -83,9 +83,9 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
 }
 
 /**
- * Finds the folder, or a file in it, that every user of the machine can write, and the command that corrects this; null: there
- * is none. The inventory says which programs run here, and where secrets are sent. Files that have gone, or can't be looked at,
- * are skipped.
+ * Checks whether the directory or an inventory file in it is world-writable, and returns that path and the command that
+ * fixes it, or null. This matters because the inventory determines which programs run here and where secrets are sent.
+ * Files that have vanished or can't be examined are skipped.
  */
 export function findWorldWritable(root: string): { readonly path: string; readonly fix: string } | null {
   const names = trySyscall(() => readdirSync(root)) ?? [];

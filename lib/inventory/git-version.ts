@@ -1,4 +1,4 @@
-/** Reads another version of an inventory from git. */
+/** Reads another version of an inventory from a directory or from git. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -11,8 +11,8 @@ import { plainText } from '../util/text.ts';
 const GIT_TIMEOUT_MS = 30_000;
 
 /**
- * Reads another version of the inventory folder `dir`: a folder, or the state of `dir` in a git ref. `flag`: the flag that
- * names it. Throws InputError when it doesn't exist, and the errors of `read`.
+ * Reads another version of the inventory directory `dir`. `version` is a directory or a git ref; `flag` is the flag
+ * that named it. Throws InputError when it doesn't exist, and the errors of `read`.
  */
 export async function readInventoryVersion<T>(
   {
@@ -32,8 +32,8 @@ export async function readInventoryVersion<T>(
 }
 
 /**
- * Puts the inventory folder `dir` as it was in `ref` (`origin/main`) into a temporary folder while `work` runs. Nothing in the
- * repository is changed. Throws InputError when git has no such version.
+ * Extracts the inventory directory `dir` at `ref` (`origin/main`) into a temporary directory while `work` runs. The
+ * repository is not changed. Throws InputError when git has no such version.
  */
 async function withGitVersion<T>(
   { ref, flag, dir }: { readonly ref: string; readonly flag: string; readonly dir: string },
@@ -50,7 +50,7 @@ async function withGitVersion<T>(
       hint: `name a folder, or a branch, tag or commit: ${flag} origin/main`,
     });
   };
-  // git would take it for a flag.
+  // git would parse it as a flag.
   if (ref.startsWith('-')) throw new InputError(`${flag} ${plainText(ref)} is no version in git`);
   const [root = '', tree = ''] = (await $`git -C ${dir} rev-parse --show-toplevel ${ref}:./`).split('\n');
   const temporary = mkdtempSync(join(tmpdir(), 'proxwarden-version-'));
@@ -62,7 +62,7 @@ async function withGitVersion<T>(
     return work(folder);
   } catch (error) {
     if (!(error instanceof InventoryError)) throw error;
-    // Files are named as git does, since the temporary folder will be gone.
+    // Name the files in git's `ref:path` form, since the temporary directory will be deleted.
     const named = (file: string): string => file.replace(join(temporary, 'inventory'), `${plainText(ref)}:.`);
     throw new InventoryError(error.problems.map((problem) => ({ ...problem, file: named(problem.file) })));
   } finally {

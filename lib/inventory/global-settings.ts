@@ -34,7 +34,10 @@ export function resolveLimits(parts: readonly ParsedFile[], context: ResolveCont
   };
 }
 
-/** Finds the programs of hooks. Each list is checked once, so that a wrong default is one problem and not one per container. */
+/**
+ * Resolves the programs of hooks. Each list is checked once, so that a wrong default is one problem and not one per
+ * guest.
+ */
 export class HookLists {
   readonly #context: ResolveContext;
   readonly #resolved = new Map<string, readonly Hook[]>();
@@ -43,7 +46,7 @@ export class HookLists {
   constructor(parts: readonly ParsedFile[], context: ResolveContext) {
     this.#context = context;
     this.#global = { before: this.#findGlobal(parts, 'before'), after: this.#findGlobal(parts, 'after') };
-    // Defaults that every container overrides are checked too.
+    // Defaults that every guest overrides are checked too.
     for (const part of parts) {
       for (const when of HOOK_PHASES) {
         this.resolve(part, ['defaults', 'hooks', when], part.input.defaults?.hooks?.[when] ?? []);
@@ -51,7 +54,7 @@ export class HookLists {
     }
   }
 
-  /** The hooks for all containers without their own. */
+  /** The hooks for all guests that don't define any. */
   global(when: HookPhase): readonly Hook[] {
     return this.#global[when];
   }

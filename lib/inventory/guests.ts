@@ -1,4 +1,7 @@
-/** Resolves containers with everything that they inherit: built-in < global hooks < cluster defaults < file defaults < container. */
+/**
+ * Resolves guests with everything that they inherit: built-in < global hooks < cluster defaults < file defaults <
+ * guest.
+ */
 import { resolvePrograms } from './named-files.ts';
 import { validGuestEntries, entryPath } from './entries.ts';
 import type { ParsedFile } from './parsed-file.ts';
@@ -18,7 +21,7 @@ import { resolveBridges, resolveNodeStorages, resolveStandby, resolveTargets } f
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** All containers of all files, by name. */
+/** All guests of all files, by name. */
 export function resolveGuests(
   parts: readonly ParsedFile[],
   shared: GuestResolveContext,
@@ -30,7 +33,7 @@ export function resolveGuests(
       guests[name] = resolveGuest(part.input.cluster, name, input, part, shared);
     }
   }
-  // The vmids in other clusters can only be chosen when all containers have claimed their vmids at home.
+  // The vmids in other clusters can only be chosen after all guests have claimed their vmids in their home cluster.
   for (const part of parts)
     for (const [name, input] of Object.entries(validGuestEntries(part))) {
       const guest = guests[name];
@@ -51,7 +54,7 @@ export function resolveGuests(
   return guests;
 }
 
-/** Resolves the settings that differ in the other clusters of the container's targets. */
+/** Resolves the settings that differ in the other clusters of the guest's targets. */
 function resolveOtherClusters(
   { name, cluster, vmid, nodes, backup, failover }: ProtectedGuest,
   layers: readonly SettingsLayer[],
@@ -123,7 +126,7 @@ function resolveGuest(
     return value ?? '';
   };
   const intervalMs = get((s) => s.interval) ?? MINUTE_MS;
-  // With one run a minute, the failure count alone takes as long.
+  // With one run a minute, reaching the failure threshold alone takes that long.
   const hasShortInterval = intervalMs < MINUTE_MS;
   const guest: ProtectedGuest = {
     name,
@@ -200,7 +203,7 @@ function resolveGuest(
   if (guest.failover.identity === 'same-vmid') requireShell(cluster, layers, 'identity', shared);
   if (guest.failover.restoreVia === 'shell') requireShell(cluster, layers, 'restoreVia', shared);
   const standbySettings = mode === 'protect' ? resolveStandby(guest, layers, shared) : {};
-  // The owner of a standby wants the container back within a minute, so three looks are enough.
+  // A guest with a standby is expected to recover within a minute, so three polls are enough.
   const usesShortNodeGrace =
     standbySettings.standby !== undefined && hasShortInterval && get((s) => s.nodeGrace) === undefined;
   return { ...guest, ...standbySettings, ...(usesShortNodeGrace ? { nodeGraceMs: MINUTE_MS / 3 } : {}) };

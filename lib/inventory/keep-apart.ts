@@ -1,11 +1,11 @@
-/** Puts together the groups of containers that are kept apart, from all files, and checks the names in them. */
+/** Collects the `keepApart` groups from all files, and validates the guest names in them. */
 import type { ResolveContext } from './named-files.ts';
 import { rawGuestEntries } from './entries.ts';
 import type { ParsedFile } from './parsed-file.ts';
 import { closestMatch } from './problems.ts';
 import { sourceLocation } from './problem-collector.ts';
 
-/** Names by group. It reports a group that two files give, and a name that no container has. */
+/** Guest names by group. Reports groups that two files define, and unknown guest names. */
 export function resolveKeepApart(
   parts: readonly ParsedFile[],
   context: ResolveContext,

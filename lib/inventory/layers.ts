@@ -1,4 +1,4 @@
-/** Finds the source of a container's settings: its own entry, then the defaults of its file and of its cluster. */
+/** Finds the source of a guest's settings: its own entry, then the defaults of its file and of its cluster. */
 import type { ResolvedClusters } from './clusters.ts';
 import type { ResolveContext } from './named-files.ts';
 import { entryPath } from './entries.ts';
@@ -8,7 +8,7 @@ import type { HookLists } from './global-settings.ts';
 import type { GuestInput, Settings } from './schema/guest.ts';
 import type { VmidClaims } from './vmids.ts';
 
-/** A place that a setting may come from. The nearest one comes first. */
+/** A source of settings. Layers are ordered with the most specific first. */
 export interface SettingsLayer {
   readonly part: ParsedFile;
   readonly path: YamlPath;
@@ -42,7 +42,7 @@ export function settingsLayers(
   ];
 }
 
-/** The setting from the nearest place that has it. */
+/** The setting from the most specific layer that has it. */
 export function nearestSetting<T>(
   layers: readonly SettingsLayer[],
   pick: (settings: SettingsLayer['settings']) => T | undefined,

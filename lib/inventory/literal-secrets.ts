@@ -12,7 +12,7 @@ const WHOLE_TOKEN = new RegExp(`@[^\\s!@]{1,64}![^\\s=]{1,128}[=:]${UUID.source}
 const SECRET_KEY = /token|passw|secret|api-?_?key|authori[sz]ation/i;
 /** An option of a program: `--token UUID`, `--token=UUID`. */
 const SECRET_OPTION = new RegExp(`^-.*(${SECRET_KEY.source})`, 'i');
-/** A shorter value can't be told from ordinary words of a message. */
+/** A shorter value can't be distinguished from ordinary words in a message. */
 const MIN_SECRET_LENGTH = 6;
 
 /** Returns a finding for every text that is an API token, or a UUID where a secret belongs; keys included. */
@@ -35,7 +35,7 @@ function keyOf(path: YamlPath): string {
   return path.findLast((part) => typeof part === 'string') ?? '';
 }
 
-/** Returns the problems without the values that this file has in place of secrets, and without any UUID. */
+/** Returns the problems with this file's literal secrets and all UUIDs masked. */
 export function maskLiteralSecrets(
   problems: readonly InventoryProblem[],
   data: Json | undefined,

@@ -1,4 +1,4 @@
-/** Loads an inventory folder. Runs nothing, needs no network and reads no secret. */
+/** Loads an inventory directory. Runs nothing, needs no network and reads no secret. */
 import { resolveKeepApart } from './keep-apart.ts';
 import { resolveClusters } from './clusters.ts';
 import type { ResolveContext } from './named-files.ts';
@@ -26,14 +26,16 @@ export interface LoadOptions {
 }
 
 /**
- * Reads all `*.yaml` and `*.yml` directly in the folder (none that begin with a dot) and puts them together.
- * Throws InventoryError with every problem of every file.
+ * Reads all `*.yaml` and `*.yml` directly in the directory (except dotfiles) and assembles the inventory. Throws
+ * InventoryError with every problem of every file.
  */
 export function loadInventory(dir: string, options: LoadOptions = {}): Inventory {
   return loadInventoryDirectory(readInventoryDirectory(dir), options.env ?? {}).inventory;
 }
 
-/** Puts together a folder that has been read already. The finder notes what it looks for on this machine. Throws InventoryError. */
+/**
+ * Assembles a directory that has already been read, and records the file look-ups on this host. Throws InventoryError.
+ */
 export function loadInventoryDirectory(
   folder: InventoryDirectory,
   env: NonNullable<LoadOptions['env']>,
@@ -47,13 +49,13 @@ export function loadInventoryDirectory(
 /** A file as it was written. */
 export interface RawFile {
   readonly file: string;
-  /** Undefined: the file is no YAML, or empty. */
+  /** Undefined: the file is not valid YAML, or is empty. */
   readonly data: JsonMap | undefined;
   /** Problems with the YAML itself. */
   readonly problems: readonly InventoryProblem[];
 }
 
-/** Puts a folder together, whatever problems it has. Wrong parts are left out of the inventory. */
+/** Assembles an inventory regardless of its problems. Invalid parts are omitted. */
 export function assembleInventory(
   { root, sources, problems: readProblems }: InventoryDirectory,
   finder: FileFinder,
@@ -134,7 +136,7 @@ function warnAboutFences(
   }
 }
 
-/** Removes repeated problems: a wrong default appears once per container, but one line is enough. */
+/** Removes repeated problems: a wrong default appears once per guest, but one line is enough. */
 function unique(problems: readonly InventoryProblem[]): InventoryProblem[] {
   return [...new Map(problems.map((problem) => [formatProblem(problem), problem])).values()];
 }

@@ -15,7 +15,7 @@ export interface ResolveContext {
   readonly incomplete: boolean;
 }
 
-/** Resolves a secret's path. A relative one is inside the inventory folder. */
+/** Resolves a secret's path. A relative path must be inside the inventory directory. */
 export function resolveSecret(
   ref: SecretRef,
   part: ParsedFile,

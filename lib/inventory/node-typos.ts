@@ -1,8 +1,10 @@
-/** Finds names of nodes that look mistyped. Pure; these are only warnings, since an inventory need not list every node. */
+/**
+ * Finds node names that are probably typos. Pure; these are only warnings, since an inventory need not list every node.
+ */
 import type { Cluster, ProtectedGuest } from '../model/inventory/inventory.ts';
 import { closestMatch } from './problems.ts';
 
-/** Finds a node that only one container names, that is not listed, and whose name is almost that of a listed one. */
+/** Finds unlisted nodes that only one guest names, and whose names are close to that of a listed node. */
 export function nodeTypoWarnings(
   clusters: Readonly<Record<string, Pick<Cluster, 'nodes'>>>,
   guests: Readonly<Record<string, Pick<ProtectedGuest, 'name' | 'file' | 'line' | 'nodes'>>>,
@@ -12,7 +14,7 @@ export function nodeTypoWarnings(
   );
   const mentions = new Map<string, number>();
   for (const { key } of targets) mentions.set(key, (mentions.get(key) ?? 0) + 1);
-  // Names are counted first, since thousands of containers name the same few nodes.
+  // Names are counted first, since thousands of guests name the same few nodes.
   const mentionedOnce = targets.filter(({ key }) => mentions.get(key) === 1);
   return mentionedOnce.flatMap(({ guest: { name, file, line }, cluster, node }) => {
     const listed = Object.keys(clusters[cluster]?.nodes ?? {});

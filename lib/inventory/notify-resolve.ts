@@ -1,4 +1,4 @@
-/** Puts the `notify:` and `heartbeat:` of all files together, and finds their programs and secrets. */
+/** Merges the `notify:` and `heartbeat:` of all files, and resolves their programs and secrets. */
 import { resolveSecret, resolveTls, type ResolveContext } from './named-files.ts';
 import type { ParsedFile } from './parsed-file.ts';
 import type { YamlPath } from './problems.ts';
@@ -6,7 +6,7 @@ import { sourceLocation } from './problem-collector.ts';
 import type { MonitorEndpoint, SecretRef, Tls, UrlRef } from '../model/inventory/references.ts';
 import type { NotifyConfig, NotifyTarget, NotifyChannel } from '../model/inventory/notify.ts';
 
-/** Resolves who is told. It reports two entries of one name, and two files that differ in a shared setting. */
+/** Resolves the notification targets. Reports duplicate names, and files that disagree on a shared setting. */
 export function resolveNotify(parts: readonly ParsedFile[], context: ResolveContext): NotifyConfig {
   const to: NotifyTarget[] = [];
   const statusPage = sharedSetting('statusPage', parts, context);

@@ -24,7 +24,7 @@ export function withPairs(
       if (claimed.has(name)) return refuse(`${name} is already in a pair`, 'name each node once');
       claimed.add(name);
       const cluster = byName[name];
-      // A cluster whose file is broken has its own problem.
+      // A cluster whose file is invalid is reported separately.
       if (cluster === undefined && (incomplete || clusters.mainFiles.has(name))) return [];
       if (cluster === undefined)
         return refuse(`no file defines the cluster ${name}`, 'use the name under cluster: in its file');

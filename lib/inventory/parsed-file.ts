@@ -1,6 +1,6 @@
 /**
- * Checks one file against the schema. Wrong parts are reported and left out, so that the rest can still be checked against the
- * other files: people get all problems of all files at once.
+ * Validates one file against the schema. Invalid parts are reported and omitted, so that the rest can still be checked
+ * against the other files, and the user gets all problems of all files at once.
  */
 import { findLiteralSecrets } from './literal-secrets.ts';
 import { schemaFindings, toProblems, type SchemaFinding } from './schema-issues.ts';
@@ -19,7 +19,7 @@ export interface ParsedFile {
 }
 
 const MAX_ROUNDS = 200;
-/** With more findings than this the file is no inventory. Nobody would read them, and the rest isn't checked. */
+/** With more findings than this, the file is evidently not an inventory, and validation stops. */
 const MAX_FINDINGS = 1000;
 
 /** Checks a file's data; `part` is undefined when nothing of it can be used. */
@@ -46,7 +46,7 @@ export function parseInventoryFile(
     }
     const removed: YamlPath[] = [];
     for (const finding of found) {
-      // Two findings were in one list: the list is gone already, and its parent is not to blame.
+      // Two findings in one list: the list has already been removed, and its parent must stay.
       if (removed.some((removedPath) => removedPath.every((step, index) => step === finding.path[index])))
         continue;
       const path = removeInvalid(rest, finding);
@@ -96,7 +96,7 @@ function mapAt(data: JsonMap, path: YamlPath): JsonMap | undefined {
   return isJsonMap(value) ? value : undefined;
 }
 
-/** Whether something at, above or below the path was left out, so that its value can't be judged. */
+/** Whether something at, above or below the path was omitted as invalid, so that its value is unknown. */
 export function wasRejected(part: ParsedFile, path: YamlPath): boolean {
   return part.broken.some((removedPath) => {
     const shared = Math.min(removedPath.length, path.length);

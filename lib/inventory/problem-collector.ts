@@ -1,4 +1,4 @@
-/** Collects problems and warnings while the files are put together. */
+/** Collects problems and warnings while the files are assembled. */
 import { formatPath, type YamlPath, type InventoryProblem } from './problems.ts';
 import { wasRejected, type ParsedFile } from './parsed-file.ts';
 
@@ -12,7 +12,7 @@ export class ProblemCollector {
     this.problems.push({ file: part.file, ...place, path: formatPath(path), message, fix });
   }
 
-  /** Reports a missing value, but not if it was there and wrong, in any of the places where it may be given. */
+  /** Reports a missing value, unless it was present but invalid in any of the places where it may be set. */
   missing(
     part: ParsedFile,
     path: YamlPath,

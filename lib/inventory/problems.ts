@@ -3,9 +3,9 @@ import { InputError } from '../util/errors.ts';
 import { printable } from '../util/text.ts';
 
 export interface InventoryProblem {
-  /** The file (or folder), named as seen from the person's working directory. */
+  /** The file (or directory), as seen from the user's working directory. */
   readonly file: string;
-  /** From 1; 0 when the problem has no place inside the file. */
+  /** 1-based; 0 when the problem has no position inside the file. */
   readonly line: number;
   readonly col: number;
   /** `containers.dns.checks[0].tcp`; empty: the file as a whole. */
@@ -16,7 +16,7 @@ export interface InventoryProblem {
   readonly fix: string;
 }
 
-/** More lines than this help nobody; the rest is counted. */
+/** Problems beyond this limit are only counted. */
 const MAX_LINES = 500;
 
 /** The inventory can't be used. Carries all problems of all files; the message lists them one per line. Exit 2. */
@@ -52,7 +52,7 @@ export function quoteValue(text: string): string {
 
 export type YamlPath = readonly (string | number)[];
 
-/** Writes a path: `containers.dns.checks[0].tcp`. Keys that are no plain words are quoted. */
+/** Formats a path: `containers.dns.checks[0].tcp`. Keys that are not plain words are quoted. */
 export function formatPath(path: YamlPath): string {
   return path
     .map((part, index) => {

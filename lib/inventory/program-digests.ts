@@ -1,4 +1,7 @@
-/** Makes fingerprints of the programs that an inventory names, since a pull request could make the runner execute others. */
+/**
+ * Computes fingerprints of the programs that an inventory names, since a pull request could make the ProxWarden host
+ * execute different ones.
+ */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { relative } from 'node:path';
@@ -14,7 +17,7 @@ export function inventoryPrograms({ clusters, guests, notify }: Inventory): stri
   return [...paths];
 }
 
-/** The programs that are run for one container. */
+/** The programs that are run for one guest. */
 export function guestPrograms({ checks, hooks }: Pick<ProtectedGuest, 'checks' | 'hooks'>): string[] {
   return [...execPaths(checks), ...[...hooks.before, ...hooks.after].map(({ path }) => path)];
 }
@@ -23,7 +26,7 @@ export function execPaths(probes: readonly ProbeSpec[]): string[] {
   return probes.flatMap((probe) => (probe.kind === 'exec' ? [probe.path] : []));
 }
 
-/** The programs' SHA-256 by path, relative if the program is in the inventory folder. Runs nothing. */
+/** The programs' SHA-256 by path, relative if the program is in the inventory directory. Runs nothing. */
 export function programDigests(inventory: Inventory): Record<string, string> {
   return Object.fromEntries(
     inventoryPrograms(inventory).map((path) => [programName(path, inventory.dir), digestOfProgram(path)]),

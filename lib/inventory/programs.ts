@@ -1,23 +1,23 @@
 /**
- * Finds hooks, exec checks and CA files, but only inside the inventory folder, or where the runner's own configuration allows
- * them. A pull request must not be able to run other programs of the runner.
+ * Finds hooks, exec checks and CA files, but only inside the inventory directory, or where the ProxWarden host's
+ * configuration allows them. A pull request must not be able to run other programs on that host.
  */
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, normalize, relative, sep } from 'node:path';
 import { printable } from '../util/text.ts';
 import { errorCode } from './files.ts';
 
-/** The variable with which the runner's owner allows programs outside of the inventory folder: absolute paths separated by `:`. */
+/** The variable that allows programs outside the inventory directory on this host: absolute paths separated by `:`. */
 const ALLOWED_HOOKS = 'PROXWARDEN_ALLOWED_HOOKS';
 
-/** Absolute paths of the programs that the runner's owner allows. */
+/** Absolute paths of the programs that the host's administrator allows. */
 export function allowedPrograms(env: Readonly<Record<string, string | undefined>>): string[] {
   return (env[ALLOWED_HOOKS] ?? '').split(':').filter((path) => path !== '');
 }
 
 export type LookupResult = { readonly path: string } | { readonly message: string; readonly fix: string };
 
-/** A file that was looked for on this machine while an inventory was put together, and the result. */
+/** A file look-up on this host while an inventory was assembled, and its result. */
 export interface FileLookup {
   readonly kind: 'program' | 'place';
   readonly written: string;
@@ -25,8 +25,8 @@ export interface FileLookup {
 }
 
 /**
- * Finds the files that an inventory names, and notes the results: if one changes, the same inventory may mean something else
- * (cache.ts).
+ * Finds the files that an inventory names, and records the results: if one changes, the same inventory may mean
+ * something else (cache.ts).
  */
 export class FileFinder {
   readonly sought: FileLookup[] = [];
@@ -51,7 +51,7 @@ export class FileFinder {
   }
 }
 
-/** The absolute path of a program that may be run. `allowed`: absolute paths that the runner's owner allows. */
+/** The absolute path of a program that may be run. `allowed`: absolute paths that the host's administrator allows. */
 function findProgram(root: string, allowed: readonly string[], written: string): LookupResult {
   if (isAbsolute(written)) {
     if (!allowed.includes(normalize(written))) {
@@ -67,9 +67,9 @@ function findProgram(root: string, allowed: readonly string[], written: string):
 }
 
 /**
- * Why a program that was found when the inventory was loaded must not run now; null: it may. Meanwhile the program, or a folder
- * above it, may have become a link that leads out of the inventory, or every user of the machine may be able to write it. If it
- * doesn't exist any more, the caller finds out when it runs it.
+ * Why a program that was found when the inventory was loaded must not run now; null: it may run. Since then the program
+ * or a parent directory may have become a symlink that leads out of the inventory, or world-writable. If the program no
+ * longer exists, the caller finds out when running it.
  */
 export function whyUnsafeToRun(
   path: string,
@@ -81,7 +81,7 @@ export function whyUnsafeToRun(
       return `not run: since the inventory was read it has become a link to ${printable(real)}`;
     for (const each of [real, dirname(real)]) {
       const { mode } = statSync(each);
-      // In a folder with the sticky bit nobody can replace another user's file.
+      // In a directory with the sticky bit, users can't replace each other's files.
       if ((mode & 0o002) !== 0 && (each === real || (mode & 0o1000) === 0))
         return `not run: every user of this machine can change ${each === real ? 'it' : `the files of ${printable(each)}`}; chmod o-w ${printable(each)}`;
     }
@@ -92,7 +92,7 @@ export function whyUnsafeToRun(
   }
 }
 
-/** The absolute path of an existing file inside the folder, with symbolic links followed. */
+/** The absolute path of an existing file inside the directory, with symbolic links followed. */
 function findInside(root: string, written: string): LookupResult {
   let path: string;
   try {
@@ -118,8 +118,8 @@ function findInside(root: string, written: string): LookupResult {
 }
 
 /**
- * Like findInside, for files that are on the runner and not in git (a token, a CA). They may be missing where the inventory is
- * only validated, and are looked for when they are used.
+ * Like findInside, for files that are on the ProxWarden host and not in git (a token, a CA). They may be missing where
+ * the inventory is only validated, and must exist only when they are used.
  */
 export function resolveInside(root: string, written: string): LookupResult {
   const path = join(root, written);

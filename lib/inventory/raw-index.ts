@@ -1,11 +1,11 @@
-/** Tells whether broken files still say the same about a container as the last valid ones. Pure. */
+/** Determines whether invalid files still define a guest the same way as the last valid ones. Pure. */
 import { getOwn } from '../util/lists.ts';
 import { canonicalJson } from './digest.ts';
 import { entryPathMatcher, rawGuestEntries } from './entries.ts';
 import type { RawFile } from './load.ts';
 import { isJsonMap, type JsonMap } from './yaml.ts';
 
-/** Keys that decide how a cluster is reached and judged. Its nodes are compared one by one. */
+/** Keys that determine how a cluster is reached and assessed. Its nodes are compared individually. */
 const CLUSTER_KEYS = ['api', 'canaries', 'shell', 'orphans', 'lowerVotes'] as const;
 
 /** The entries of the files as they are written, by their subject. Files with the same content, such as a copy, count once. */
@@ -38,7 +38,7 @@ export class RawInventoryIndex {
       for (const { name, entry } of rawGuestEntries(data)) {
         const variants = this.#entries.get(name) ?? new Set();
         variants.add(`${canonicalJson(entry)}\n${inheritedText}`);
-        // A name that a file gives twice has two entries, but the parser shows only the first.
+        // A name that a file defines twice has two entries, but the parser returns only the first.
         if (names.has(name)) variants.add('?');
         this.#entries.set(name, variants);
       }
@@ -80,7 +80,7 @@ function distinct(values: readonly unknown[]): string {
     .join(' ');
 }
 
-/** Containers whose entries are ambiguous in YAML (a key is given twice); null: the whole file is. */
+/** Guests whose entries are ambiguous in YAML (a duplicate key); null: the whole file is ambiguous. */
 function ambiguousGuests({ data, problems }: RawFile): Set<string> | null {
   const within = rawGuestEntries(data).map(({ name }) => [name, entryPathMatcher(name)] as const);
   const found = problems.map(({ path }) => within.find(([, matchesPath]) => matchesPath(path))?.[0]);

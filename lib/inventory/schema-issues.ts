@@ -1,4 +1,4 @@
-/** Turns zod's issues into sentences with a place. They don't repeat values, except words of a fixed list. */
+/** Turns zod's issues into messages with a location. They never quote values, except words from a fixed list. */
 import type * as z from 'zod';
 import { closestMatch, formatPath, quoteValue, type YamlPath, type InventoryProblem } from './problems.ts';
 import type { JsonMap, YamlFile } from './yaml.ts';
@@ -21,7 +21,7 @@ export interface SchemaFinding {
 const MAX_KEYS = 2000;
 
 const TOP_LEVEL_HINT = 'write it at the top level of a file';
-/** Keys that people write in the wrong place. */
+/** Keys that users often write in the wrong place. */
 const MISPLACED_KEY_HINTS: Readonly<Record<string, string>> = {
   drill: 'write it beside failover, not in it',
   standby: 'write it beside failover, not in it',
@@ -43,7 +43,7 @@ export function toProblems(
   });
 }
 
-/** The first `most` findings behind zod's issues about `data`. */
+/** The first `limit` findings for zod's issues about `data`. */
 export function schemaFindings(issues: readonly Issue[], data: JsonMap, limit: number): SchemaFinding[] {
   const findings: SchemaFinding[] = [];
   for (const issue of issues) {

@@ -9,8 +9,8 @@ import type { SecretRef } from '../model/inventory/references.ts';
 const MAX_SECRET_BYTES = 4096;
 
 /**
- * Reads the secret that `ref` points to, without line ends behind it, and registers it for redaction. Throws InputError naming
- * the variable or file when it is missing, empty, of several lines, too large, or readable by others.
+ * Reads the secret that `ref` points to, strips trailing line breaks, and registers it for redaction. Throws InputError
+ * naming the variable or file when it is missing, empty, multi-line, too large, or readable by others.
  */
 export function readSecret(ref: SecretRef, env: Readonly<Record<string, string | undefined>>): string {
   const secret = ref.kind === 'env' ? fromEnvironment(ref.name, env) : fromFile(ref.path);

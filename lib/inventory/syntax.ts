@@ -1,4 +1,4 @@
-/** Describes errors in the YAML itself, in our own words. */
+/** Describes YAML syntax errors without using the parser's messages. */
 import type { YAMLError } from 'yaml';
 
 /**
@@ -57,7 +57,7 @@ export function findExcessiveNesting(text: string): number | undefined {
   return dashes?.index;
 }
 
-/** Characters that look like spaces but are none to YAML. They come from web pages and word processors. */
+/** Characters that resemble spaces but are not whitespace in YAML. They come from web pages and word processors. */
 const UNICODE_SPACES = '\\u00a0\\u1680\\u2000-\\u200a\\u202f\\u205f\\u3000';
 const UNICODE_SPACE = new RegExp(`[${UNICODE_SPACES}]`);
 /** Matches such a character where an ordinary space would have ended a key, a value or a line. */
@@ -75,7 +75,7 @@ export function isMisspaced(plain: string): boolean {
   return MISSPACED.test(plain);
 }
 
-/** Finds characters in broken YAML that a person can't see, or has copied by accident: their place, name and fix. */
+/** Finds invisible or accidentally pasted characters in invalid YAML, with their position, name and fix. */
 export function invisibleCharacterProblems(text: string): { offset: number; message: string; fix: string }[] {
   const causes = [];
   let start = 0;

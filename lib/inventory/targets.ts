@@ -1,4 +1,4 @@
-/** Resolves the `nodes:` of a container: the places where it may go. */
+/** Resolves a guest's `nodes:`, its possible failover targets. */
 import { closestMatch, type YamlPath } from './problems.ts';
 import type { ParsedFile } from './parsed-file.ts';
 import type { DiskStorages, ProtectedGuest, Target } from '../model/inventory/inventory.ts';
@@ -35,7 +35,7 @@ export function resolveTargets(
 }
 
 /**
- * Resolves where the container's standby is kept. An inherited setting counts only for containers that it fits; one that can
+ * Resolves where the guest's standby is kept. An inherited setting applies only to guests that it fits; one that can
  * never fit is reported where it is written.
  */
 export function resolveStandby(
@@ -120,7 +120,7 @@ function checkTarget(
 ): void {
   const known = clusters.mainFiles.get(target.cluster);
   if (known === undefined) {
-    // The container's own cluster is reported with its file, and other clusters may be in a file that can't be read.
+    // The guest's own cluster is reported with its file, and other clusters may be in a file that can't be read.
     if (context.incomplete || target.cluster === from.cluster) return;
     const names = [...clusters.mainFiles.keys()].toSorted();
     const suggestion = closestMatch(target.cluster, names);

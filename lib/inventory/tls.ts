@@ -61,7 +61,7 @@ export const tls = f
     return modes[0] ?? { kind: 'system' };
   });
 
-/** The same beside an address that may have no certificate. */
+/** The optional `tls` key, for an address that may not use TLS. */
 export const serverTls = tls
   .optional()
   .describe(

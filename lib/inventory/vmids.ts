@@ -9,13 +9,13 @@ import { ownShareFirst, derivedIndex, derivedVmids, POOL_STEP } from '../model/i
 import { addTo } from '../util/lists.ts';
 
 /**
- * In other clusters, copies get 10000101, 20000101, … so that they don't look like copies of a container there whose original
- * is 101, too.
+ * In other clusters, copies get 10000101, 20000101, … so that they aren't mistaken for copies of a guest there whose
+ * original is also 101.
  */
 const REMOTE_POOL_STEP = 10_000_000;
 /** How many such vmids there are for each original's vmid. */
 const REMOTE_STEPS = 99;
-/** A cluster never keeps more copies of a container than this: each leaves its disks there until somebody cleans up. */
+/** A cluster never keeps more copies of a guest than this: each leaves its disks there until they are cleaned up. */
 const MAX_REMOTE_POOL_SIZE = 33;
 const VMID_MAX = 999_999_999;
 
@@ -25,19 +25,19 @@ interface Claim {
 }
 
 /**
- * Knows which container holds which vmid of a cluster. Vmids that derive from an original's are not listed: one claim on the
- * original's vmid holds for all of them. If an inventory gives one of the first nine to another container, that is a conflict;
- * a later one simply belongs to that container.
+ * Tracks which guest has claimed which vmid in a cluster. Vmids derived from an original's are not listed: one claim on
+ * the original's vmid covers them all. If an inventory assigns one of the first nine to another guest, that is a
+ * conflict; a later one simply belongs to that guest.
  */
 export class VmidClaims {
   readonly #owners = new Map<string, Claim>();
   /** By cluster and original's vmid. */
   readonly #derived = new Map<string, Claim>();
-  /** By the vmid that they would derive from: all vmids that any file gives to a container. */
+  /** All vmids that any file assigns to a guest, by the vmid that they would derive from. */
   readonly #written = new Map<number, Set<number>>();
   /** By original vmid: the names of the guests, each in its own cluster, that have it. */
   readonly #sharers = new Map<number, string[]>();
-  /** By cluster and original's vmid: how many of the steps there belong to copies of some container. */
+  /** By cluster and original's vmid: how many REMOTE_POOL_STEP slots there are already assigned to copies. */
   readonly #steps = new Map<string, number>();
   readonly #report: ProblemCollector;
   constructor(report: ProblemCollector) {
@@ -70,7 +70,7 @@ export class VmidClaims {
     }
   }
 
-  /** Claims a container's vmids for copies: the given ones, or by default some that derive from its own vmid. */
+  /** Claims a guest's vmids for copies: the configured ones, or by default ones derived from its own vmid. */
   claimPool(
     part: ParsedFile,
     name: string,
@@ -104,7 +104,7 @@ export class VmidClaims {
       }
       return none;
     }
-    // A second container with the same vmid has been reported already, and its pool would only repeat that.
+    // A second guest with the same vmid has already been reported, and its pool would only repeat that.
     if (this.#owners.get(`${part.input.cluster}/${guest.vmid}`)?.owner !== name) return none;
     const vmids = derivedVmids(guest.vmid);
     const others = [...(this.#written.get(guest.vmid) ?? [])];
@@ -120,17 +120,17 @@ export class VmidClaims {
     return { vmids, ...this.#leftOut(guest.vmid, vmids) };
   }
 
-  /** Vmids that derive from an original's, but that some file gives to another container. */
+  /** Vmids that derive from an original's, but that some file assigns to another guest. */
   #leftOut(original: number, vmids: readonly number[]): Pick<ProtectedGuest['failover'], 'othersVmids'> {
     const others = [...(this.#written.get(original) ?? [])].filter((id) => !vmids.includes(id));
     return others.length === 0 ? {} : { othersVmids: others };
   }
 
   /**
-   * Claims the vmids that a container's copies may have in another cluster, in order of preference: its own, and then some that
-   * nobody there has claimed. Only the latter are claimed, since its own may belong to a stranger there, and is then skipped.
-   * Containers with the same vmid in clusters of their own get equal shares, whether they all move there or not, and take
-   * their common vmid last.
+   * Claims the vmids that a guest's copies may have in another cluster, in order of preference: its own, then some that
+   * are unclaimed there. Only the latter are claimed, since its own may belong to an unrelated guest there, and is then
+   * skipped. Guests that have the same vmid in separate clusters get equal shares, whether or not they all move there,
+   * and use their common vmid last.
    */
   claimInOtherCluster(
     cluster: string,
@@ -181,7 +181,7 @@ export class VmidClaims {
     this.#report.add(part, path, `vmid ${vmid} is already used by ${owner} in ${where}`, fix);
   }
 
-  /** Notes a vmid that a file gives to a container, if it could derive from another's vmid. */
+  /** Records a vmid that a file assigns to a guest, if it could derive from another guest's vmid. */
   #note(vmid: unknown): void {
     if (typeof vmid !== 'number' || derivedIndex(vmid) === null) return;
     const original = vmid % POOL_STEP;

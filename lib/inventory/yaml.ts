@@ -1,6 +1,6 @@
 /**
- * Turns YAML text into plain data, with the place of every value. It accepts only the part of YAML that an inventory needs:
- * mappings with text keys, lists and scalars; aliases within limits; no tags, no merge keys.
+ * Turns YAML text into plain data, with the position of every value. Accepts only the subset of YAML that an inventory
+ * needs: mappings with text keys, lists and scalars; aliases within limits; no tags, no merge keys.
  */
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Node, type Pair } from 'yaml';
 import { hasUnprintable, isReserved } from '../util/text.ts';
@@ -22,31 +22,31 @@ interface Position {
 }
 
 export interface YamlFile {
-  /** Undefined when there is no usable content (no YAML, or empty). */
+  /** Undefined when there is no usable content (invalid YAML, or empty). */
   readonly data: JsonMap | undefined;
   readonly problems: readonly InventoryProblem[];
-  /** The place of a scalar, of the key of a larger value, or of the nearest parent of a missing value. */
+  /** The position of a scalar, of the key of a larger value, or of the nearest parent of a missing value. */
   at(path: YamlPath): Position;
-  /** Place of the key itself. */
+  /** The position of the key itself. */
   keyAt(path: YamlPath): Position;
   /** How many values the file has, with aliases followed. */
   readonly nodes: number;
 }
 
-/** Aliases multiply values, so the limits hold for the file after they have been followed. */
+/** Aliases multiply values, so the limits apply to the file after alias expansion. */
 const MAX_ALIASES = 100;
-/** The limit of values in a whole inventory, which allows thousands of containers. */
+/** The maximum number of values in a whole inventory, which allows thousands of guests. */
 export const MAX_YAML_NODES = 250_000;
 const MAX_DEPTH = 32;
-/** After a single wrong bracket, the parser complains about everything behind it. */
+/** After a single wrong bracket, the parser reports errors for everything that follows. */
 const MAX_SYNTAX_PROBLEMS = 3;
 const MAX_PROBLEMS = 200;
 
 type ReportProblem = (offset: number, path: YamlPath, message: string, fix: string) => void;
 
-/** Reads one YAML document. Never throws: all of its errors are in `problems`. `most`: the largest number of values. */
+/** Reads one YAML document. Never throws: all errors are in `problems`. `maxNodes`: the maximum number of values. */
 export function readYaml(file: string, written: string, maxNodes = MAX_YAML_NODES): YamlFile {
-  // In YAML a single CR ends a line as well, but not for its parser.
+  // In YAML a lone CR also ends a line, but the parser does not treat it so.
   const text = written.replaceAll(/\r(?!\n)/g, '\n');
   const lines = new LineCounter();
   const problems: InventoryProblem[] = [];
@@ -108,7 +108,6 @@ function parse(text: string, lines: LineCounter, walker: Walker, report: ReportP
   return isJsonMap(data) ? data : undefined;
 }
 
-/** Narrows to a mapping. */
 export function isJsonMap(value: Json | undefined): value is JsonMap {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

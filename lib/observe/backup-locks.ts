@@ -1,4 +1,7 @@
-/** Finds guests that a backup has locked, and whether that backup is over: its lock stays when its node or the quorum is lost. */
+/**
+ * Finds guests with a backup lock, and whether that backup has ended: the lock remains if its node or the quorum is
+ * lost.
+ */
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { isLockedForBackup, mayBeBackupLock } from '../model/cluster/backup-lock.ts';
 import type { ClusterView, GuestDetail } from '../model/cluster/observation.ts';
@@ -15,7 +18,7 @@ export async function addBackupLocks(view: ClusterView, deps: ViewDeps): Promise
   view.backupLocks = found.filter((lock) => lock !== null);
 }
 
-/** Reads twice. A guest that is locked before and after a moment without any task has a lock that was left behind. */
+/** Reads the lock twice. If the guest is locked both before and after a moment without any task, the lock is stale. */
 async function readBackupLock(
   detail: GuestDetail,
   { api, signal }: ViewDeps,

@@ -1,4 +1,7 @@
-/** Lists the backups on a storage, through a living node that sees it, and reads the configs inside the newest ones. Reads only. */
+/**
+ * Lists the backups on a storage through an online node that has access to it, and reads the configs inside the newest
+ * ones. Read-only.
+ */
 import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
 import { parseDamageMark } from '../decide/backups/damaged.ts';
@@ -17,17 +20,19 @@ import { groupBy } from '../util/lists.ts';
 import { listed as inWords } from '../util/text.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
-/** Makes `Promise.any` go on to the next node. Each node's own error is kept beside it. */
+/** Makes `Promise.any` continue with the next node. Each node's actual error is recorded separately. */
 const LISTING_FAILED = new Error('no list');
-/** How many archives of a vmid are read at once, newest first, and how many at most while none of them is the container's. */
+/**
+ * How many archives of a vmid are read per batch, newest first, and the maximum to read while none matches the guest.
+ */
 const ARCHIVE_BATCH_SIZE = 10;
 const ARCHIVES_MAX = 50;
 const CONCURRENCY = 4;
 /** If a storage fails on this many nodes, it is not tried on the others. */
 const MAX_NODES_TRIED = 3;
 /**
- * How long a backup server with thousands of snapshots may take to list them. Nothing can be done without a backup, so
- * ProxWarden waits.
+ * How long a backup server with thousands of snapshots may take to list them. No failover is possible without a backup,
+ * so ProxWarden waits.
  */
 const SLOW_LISTING_TIMEOUT_MS = 60_000;
 /** The start of a task and the time of its backup come from the same clock, and may differ by this much. */
@@ -39,7 +44,7 @@ export interface BackupStorageInput {
   };
   readonly view: ClusterView;
   readonly storage: string;
-  /** By vmid, the MACs that the right backups have inside; none: not known. */
+  /** By vmid, the MACs that a matching backup contains; empty: unknown. */
   readonly wanted: ReadonlyMap<number, readonly string[]>;
   /** Backups that the state knows to be damaged, by archive. */
   readonly damaged: State['damagedBackups'];
@@ -50,7 +55,7 @@ export interface BackupStorageInput {
 
 export interface BackupStorageResult {
   readonly backups: BackupView[];
-  /** The node that gave the list; null: none did. */
+  /** The node that returned the list; null: none did. */
   readonly node: string | null;
   /** Why there is no list, in one sentence that names the nodes that were tried. */
   readonly problem: string | null;
@@ -93,7 +98,7 @@ export async function readBackupStorage(input: BackupStorageInput): Promise<Back
   }
 }
 
-/** How far (ms) the clocks of some nodes that answer are ahead of this machine's. */
+/** How far (ms) the clocks of some responding nodes are ahead of this host's. */
 async function readClockOffsets({ api, view, signal }: BackupStorageInput): Promise<number[]> {
   const responding = view.nodes.filter(({ name }) => apiResponds(view, name)).slice(0, MAX_NODES_TRIED);
   const clockOffsets = await Promise.all(
@@ -110,8 +115,8 @@ async function readClockOffsets({ api, view, signal }: BackupStorageInput): Prom
 }
 
 /**
- * Adds the paths that the nodes of the wanted guests leave out of every backup, since a fresh backup would lack them. If they
- * can't be read, they stay unknown.
+ * Adds the paths that the nodes of the wanted guests exclude from every backup, since a fresh backup would lack them.
+ * If they can't be read, they stay unknown.
  */
 async function addExcludedPaths({ api, view, storage, wanted, signal }: BackupStorageInput): Promise<void> {
   const homes = new Set(view.guests.filter((g) => wanted.has(g.vmid)).map((g) => g.node));
@@ -129,8 +134,8 @@ async function addExcludedPaths({ api, view, storage, wanted, signal }: BackupSt
 }
 
 /**
- * Lists a storage through the first of `nodes` that answers. `patient`: if all of them are slow, it waits for one. Throws
- * PveError with the answers of all nodes.
+ * Lists a storage through the first of `nodes` that responds. `patient`: if all of them are slow, wait longer for one.
+ * Throws PveError with the errors of all nodes.
  */
 export async function listBackupsViaNodes(
   api: Pick<PveReads, 'backups'>,
@@ -158,7 +163,7 @@ export async function listBackupsViaNodes(
     const found = await listVia(node);
     if (found !== null) return found;
     if (!patient || !isNoResponse(failures.get(node))) continue;
-    // A node hangs, or the storage is slow everywhere, so the first list that comes is taken.
+    // Either a node hangs or the storage is slow everywhere, so use the first list that arrives.
     const late = tried.map(
       async (lookup) =>
         (await listVia(lookup, { timeoutMs: SLOW_LISTING_TIMEOUT_MS })) ?? Promise.reject(LISTING_FAILED),
@@ -183,7 +188,7 @@ export async function listBackupsViaNodes(
   });
 }
 
-/** The nodes that answer and on which the storage is active, and why the others don't count. */
+/** The responding nodes on which the storage is active, and why the others don't qualify. */
 export function nodesWithStorage(view: ClusterView, storage: string): { nodes: string[]; others: string[] } {
   const nodes: string[] = [];
   const others: string[] = [];
@@ -198,8 +203,8 @@ export function nodesWithStorage(view: ClusterView, storage: string): { nodes: s
 }
 
 /**
- * Marks snapshots that a running vzdump on their container's node still writes. (A file is listed only when it is whole. Of a
- * silent node nothing is known, and a snapshot whose writer died has no manifest.)
+ * Marks snapshots that a running vzdump on their guest's node is still writing. (A backup file is listed only when it
+ * is complete. Nothing is known about an unresponsive node, and a snapshot whose writer failed has no manifest.)
  */
 async function markRunning(
   { api, view, signal }: BackupStorageInput,
@@ -214,7 +219,7 @@ async function markRunning(
   }
   return listed.map((backup) => {
     const guest = view.guests.find((g) => g.vmid === backup.vmid);
-    // A job of several guests doesn't say which one it is saving now, but that guest is locked.
+    // A job for several guests doesn't report which one it is backing up now, but that guest is locked.
     const locked = (d: { vmid: number; lock: string | null }): boolean =>
       d.vmid === backup.vmid && d.lock === 'backup';
     const task = (running.get(guest?.node ?? '') ?? []).find(
@@ -229,7 +234,7 @@ async function markRunning(
   });
 }
 
-/** The running backups, as a second opinion beside the manifest. Without an answer there is none. */
+/** The running backup tasks, as a cross-check for the manifest. Empty if the node does not respond. */
 async function runningBackupTasks(
   api: BackupStorageInput['api'],
   node: string,

@@ -1,6 +1,6 @@
 /**
- * Looks at a node that has booted without the other one of two. Without quorum it refuses connections to its API for about two
- * minutes (PROXMOX.md, “Quorum”), so root asks it. Reads only.
+ * Observes a node of a two-node cluster that has booted without its peer. Without quorum it refuses API connections for
+ * about two minutes (PROXMOX.md, “Quorum”), so it is queried through the root shell. Read-only.
  */
 import * as z from 'zod';
 import { missingPeerOf, powerReadingsOf, whyNotRegainQuorum } from '../decide/regain-quorum.ts';
@@ -18,14 +18,14 @@ import type { ObserveInput } from './input.ts';
 import { pingNode } from './node-ping.ts';
 import type { ViewDeps } from './view.ts';
 
-/** The shell's answer: `booted 1766000000`, `up 61`, `votes nodes`, a line each. */
+/** The shell's output: `booted 1766000000`, `up 61`, `votes nodes`, one per line. */
 const BootReply = z.object({
   booted: z.coerce.number().int().positive(),
   up: z.coerce.number().int().min(0),
   votes: z.enum(['nodes', 'two-node', 'device']),
 });
 
-/** Returns `blind` with the answers of such a node, if there is one; else `blind` as it is. */
+/** Returns `unreachableView` with what such a node reports, or unchanged if there is no such node. */
 export async function viewOfLoneBootedNode(
   unreachableView: ClusterView,
   deps: ShellReadDeps,
@@ -56,7 +56,7 @@ export async function viewOfLoneBootedNode(
   const at = { node: up.name, host: up.host };
   const [guests, boot] = await Promise.all([readAutostartGuests(deps, at), readBoot(deps, at)]);
   const before = known.quorum?.booted[up.name] ?? -Infinity;
-  // If the node has run since, its API may only be restarting, after an update or with a new certificate.
+  // If the node has not rebooted, its API may just be restarting, after an update or a certificate change.
   const hasBooted = boot === undefined || Math.abs(boot.booted * 1000 - before) > SAME_BOOT_MS;
   if (!hasBooted) return unreachableView;
   const alone = `${up.name} has booted and has no quorum without ${other.name}`;
@@ -100,16 +100,16 @@ async function readBoot(
 }
 
 /**
- * Watches the plugs when one of two nodes has gone on alone. It does so in every run, so that after a reboot ProxWarden knows
- * whether the other node has been off ever since. Then it also decides whether ProxWarden gives quorum again to the node that
- * has booted, and if not, why.
+ * Reads the plugs while one of two nodes is running alone. This happens in every run, so that after a reboot ProxWarden
+ * knows whether the other node has been off the whole time. After such a reboot, also decides whether to restore quorum
+ * on the booted node, and records the reason if not.
  */
 export async function addOtherNode(
   { inventory, state, runtime, focus }: ObserveInput,
   observation: Observation,
   deps: ReadonlyMap<string, ViewDeps>,
 ): Promise<void> {
-  // An operation needs fresh reads, and the next run looks again.
+  // Skip during an operation, which needs fresh reads. The next run polls the plugs again.
   if (focus !== undefined) return;
   await Promise.all(
     [...deps].map(async ([name, d]) => {
@@ -143,7 +143,7 @@ function lowerVotesNotice({ node, other, starts }: BootedAlone): string {
   return `${node} has booted and has no quorum without ${other}, which has been off since before: check-and-failover types \`pvecm expected 1\` on ${node}. It starts: ${listed(starts, 30) || 'nothing'}`;
 }
 
-/** Adds the power of nodes whose fences have not been read yet. */
+/** Adds the power state of nodes whose fences have not been read yet. */
 async function addPower(
   view: ClusterView,
   nodes: readonly string[],

@@ -1,4 +1,4 @@
-/** Reads the certificate that an HTTPS endpoint shows, by a TLS handshake that sends nothing else. */
+/** Reads the certificate of an HTTPS endpoint with a TLS handshake only; no request is sent. */
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { isIP } from 'node:net';
 import { abortReason, withDeadline, type Clock } from '../util/clock.ts';
@@ -12,8 +12,8 @@ import { hostIn } from '../util/url.ts';
 const HANDSHAKE_TIMEOUT_MS = 5000;
 
 /**
- * Shakes hands and hangs up. `ca`: PEM text of the authority to check against; default: the roots that Node comes with.
- * @throws FailedError with the reason when there is no TLS to speak to
+ * Performs the handshake and disconnects. `ca`: PEM text of the CA to verify against; default: Node's bundled roots.
+ * @throws FailedError with the reason when no TLS connection can be established
  */
 export async function readCertificate(
   endpoint: string,
@@ -42,7 +42,7 @@ function handshake(
   const options: ConnectionOptions = {
     host,
     port: Number(port === '' ? 443 : port),
-    // The certificate is checked below, and a person or the flags decide whether to trust it.
+    // The certificate is checked below, and the operator or the flags decide whether to trust it.
     rejectUnauthorized: false,
     ...(isIP(host) === 0 ? { servername: host } : {}),
     ...(ca === undefined ? {} : { ca }),
@@ -87,7 +87,7 @@ function peerCertificate(socket: TLSSocket): PeerCertificateInfo | null {
   };
 }
 
-/** The name as text, `CN=pve1.home.lan`. Characters that could harm a terminal are made harmless. */
+/** The subject or issuer name (`CN=pve1.home.lan`) as text, sanitized for terminal output. */
 function commonName(lines: string | undefined): string {
   const all = (lines ?? '').split('\n').map((line) => line.trim());
   const common = all.find((line) => line.startsWith('CN='));

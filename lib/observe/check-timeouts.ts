@@ -1,4 +1,4 @@
-/** Decides how long to wait for a service, or a canary, that does not answer. That depends on the purpose of the look. */
+/** Decides how long to wait for a service or canary that does not respond. That depends on the purpose of the poll. */
 import { onAbort } from '../util/abort.ts';
 import { abortReason } from '../util/clock.ts';
 import type { ProtectedGuest, Inventory } from '../model/inventory/inventory.ts';
@@ -11,10 +11,10 @@ import { PAUSE_BETWEEN_ATTEMPTS_MS } from './probe.ts';
 import { probeKey, type TimeoutCache } from './timeout-cache.ts';
 import { hostIn } from '../util/url.ts';
 
-/** A check with a longer timeout is asked anew by each look, since a remembered silence would be too old. */
+/** A check with a longer timeout is run in full by each poll, since a cached timeout would be too old. */
 const MAX_CACHED_TIMEOUT_MS = 5_000;
 
-/** The node of the container's current copy, when these views say that all of it is silent; else null. */
+/** The node of the guest's current copy, if these views show it offline and not responding at all; otherwise null. */
 export function failedNodeOf(
   { name, cluster, vmid }: ProtectedGuest,
   views: readonly ClusterView[],
@@ -30,8 +30,8 @@ export function failedNodeOf(
 }
 
 /**
- * Asks as the check says, but only until `dead` names the container's node: then the container counts as silent, too. For looks
- * that only inform. Rejects when `signal` aborts.
+ * Runs the check as configured, but stops when `dead` resolves to the guest's node: the guest then counts as not
+ * responding, too. For informational polls only. Rejects when `signal` aborts.
  */
 export async function probeUnlessNodeFailed(
   spec: ProbeSpec,
@@ -65,8 +65,8 @@ export async function probeUnlessNodeFailed(
 const NODE_FAILED = new Error('its node is dead');
 
 /**
- * Asks for a look that an action depends on. A silence counts after the full time of an attempt, and is then not waited for
- * again as long as it lasts. `key`: the owner of the check.
+ * Runs a check for a poll that an action depends on. A timeout counts only after a full-length attempt, and is not
+ * waited for again while the target stays unresponsive. `key`: the owner of the check.
  */
 export async function probeWithTimeoutCache(
   spec: ProbeSpec,
@@ -94,12 +94,14 @@ export function prestartChecks(
   silences: TimeoutCache,
 ): void {
   for (const spec of checks)
-    // The code that waits for the answer later gets the error.
+    // The code that awaits the result later receives the error.
     if (isCacheable(spec))
       probeWithTimeoutCache(spec, name, { runtime, signal: undefined, silences }).catch(() => undefined);
 }
 
-/** Repeats the checks that got no response in an observation, and returns all results. A known silence takes only a moment. */
+/**
+ * Repeats the checks that got no response in an observation, and returns all results. A cached timeout returns quickly.
+ */
 export async function repeatUnansweredChecks(
   probes: Observation['probes'],
   guests: Inventory['guests'],
@@ -117,7 +119,10 @@ export async function repeatUnansweredChecks(
   return Object.fromEntries(await Promise.all(entries));
 }
 
-/** Runs all attempts of a check, each begun soon after the one before, whether that has ended or not. The first good one counts. */
+/**
+ * Runs all attempts of a check with staggered starts, without waiting for earlier ones to end. The first success
+ * counts.
+ */
 async function probeConcurrently(
   spec: ProbeSpec,
   { runtime, signal, alive }: { runtime: Runtime; signal: AbortSignal; alive: () => void },
@@ -144,7 +149,7 @@ async function probeConcurrently(
         if (candidate.ok) resolve(candidate);
         return candidate;
       });
-      // Of the failed attempts, one with a sign of life says most.
+      // Among failed attempts, one that got a response is the most informative.
       Promise.all(all).then(
         (attemptResults) =>
           resolve(
@@ -162,7 +167,9 @@ async function probeConcurrently(
   }
 }
 
-/** Tries only the connection. A web server may take its time for a page, but whether its port accepts or refuses is known at once. */
+/**
+ * Tests only the TCP connection. A web server may be slow to serve a page, but its port accepts or refuses immediately.
+ */
 async function probePort(
   { url, label, timeoutMs }: ProbeSpec & { readonly kind: 'http' },
   runtime: Runtime,

@@ -1,4 +1,4 @@
-/** Reads more than the lists: single copies, and the backups of containers in trouble. */
+/** Reads details beyond the cluster's lists: individual copies, and the backups of unhealthy guests. */
 import { addHardware } from './hardware.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { guestsAt, guestsInVmidFamily } from '../model/cluster/guest-lookup.ts';
@@ -34,29 +34,29 @@ import { addTo } from '../util/lists.ts';
 import { allCopies } from '../decide/copies/find-copies.ts';
 import { outdatedCopy } from '../model/cluster/outdated-view.ts';
 
-/** A container's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
+/** A guest's MACs, addresses and onboot, and the nodes' versions, are read again after this time. */
 const IDENTITY_STALE_MS = 3_600_000;
 const STALE_READS_MIN = 10;
 const STALE_READS_RUNS = 30;
 
 interface DetailPlan {
-  /** The assessments behind this choice. The next read changes the observation, and outdates them. */
+  /** The assessments that this plan is based on. The next read changes the observation, which makes them stale. */
   readonly assessments: readonly Assessment[];
-  /** Containers that have been in trouble for so long, or are looked at so closely, that their backups are needed. */
+  /** Guests whose backups are needed, because they have been unhealthy long enough or are in `focus`. */
   readonly due: readonly ProtectedGuest[];
-  /** The nodes that these containers may go to: those of their lists, and their homes. */
+  /** The possible target nodes of these guests: their listed nodes and their home nodes. */
   readonly targets: readonly Target[];
-  /** By cluster: guests whose own nodes are to be asked about them. */
+  /** By cluster: guests whose details are to be read from their own nodes. */
   readonly details: ReadonlyMap<string, readonly { node: string; vmid: number }[]>;
-  /** By cluster: nodes of copies of containers in trouble. */
+  /** By cluster: nodes with copies of guests that are not healthy or are in `focus`. */
   readonly troubled: ReadonlyMap<string, ReadonlySet<string>>;
-  /** By cluster: nodes of current copies that fail. */
+  /** By cluster: nodes whose current copies are failing. */
   readonly failing: ReadonlyMap<string, ReadonlySet<string>>;
-  /** By cluster: nodes that the containers of `due` may be moved away from. */
+  /** By cluster: nodes that the guests in `due` may be moved away from. */
   readonly moving: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** Chooses what to read for containers that are in trouble or have more than one copy. */
+/** Chooses what to read for guests that are not healthy or have more than one copy. */
 export function planDetailReads(input: ObserveInput, observation: Observation): DetailPlan {
   const { inventory, state, runtime, focus, suspects = [] } = input;
   const due: ProtectedGuest[] = [];
@@ -74,7 +74,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     if (observation.probes[guest.name] === undefined) continue;
     const record = state.containers[guest.name] ?? emptyGuestState();
     const isFocused = focus?.has(guest.name) ?? false;
-    // For neighbours, only the probes are needed.
+    // For guests outside the focus, only the check results are needed.
     if (focus !== undefined && !isFocused) continue;
     const trouble = verdict.kind !== 'healthy' || isFocused;
     const all = allCopies(copies);
@@ -85,7 +85,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     const unknown =
       identity === null ||
       identity.vmid !== current?.vmid ||
-      // The container's onboot has to be known as it was right before its node died.
+      // The guest's onboot must be known as it was right before its node failed.
       guest.failover.autostart === 'proxwarden' ||
       record.onbootBefore !== undefined;
     if (!unknown && current !== null && now - identity.readAt > IDENTITY_STALE_MS)
@@ -121,13 +121,13 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
       if (trouble || all.length > 1)
         troubled.set(copy.cluster, (troubled.get(copy.cluster) ?? new Set()).add(copy.node));
     }
-    // A backup that was cut short leaves a lock, and of a virtual machine a QEMU without a guest.
+    // An interrupted backup leaves a lock and, for a virtual machine, a QEMU process without a running guest OS.
     for (const [cluster, ref] of standbyCandidates(guest, observation)) {
       const isUnexpected = ref.lock === 'backup' || (ref.type === 'qemu' && ref.status === 'running');
       if (isUnexpected && all.every((copy) => copy.cluster !== cluster || copy.vmid !== ref.vmid))
         addTo(details, cluster, ref);
     }
-    // Clusters that may hold a later copy need reads as fresh as those of the container's own cluster.
+    // Clusters that may contain a later copy need reads as fresh as those of the guest's own cluster.
     if (trouble)
       for (const name of clustersOf(guest, record)) troubled.set(name, troubled.get(name) ?? new Set());
     const isOutdated = outdatedCopy(observation, current) !== undefined;
@@ -151,7 +151,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
   return { assessments, due, targets, details, troubled, failing, moving };
 }
 
-/** Guests that may be its standbys, each with its cluster. */
+/** Guests that may be standbys of this guest, each with its cluster. */
 function standbyCandidates(
   { vmid, standby }: ProtectedGuest,
   { clusters }: Observation,
@@ -164,8 +164,8 @@ function standbyCandidates(
 }
 
 /**
- * How many of the old identities are read again in one run: all of them in a small cluster, only a part in a large one. So no
- * run has to read a thousand just because they were first read together.
+ * How many stale identities are refreshed in one run: all in a small cluster, only some in a large one. This way no run
+ * has to read a thousand just because they were first read together.
  */
 function staleReadBudget(count: number): number {
   return Math.max(STALE_READS_MIN, Math.ceil(count / STALE_READS_RUNS));
@@ -192,14 +192,14 @@ export async function readDetails(
       await Promise.all([
         addDetails(view, details.get(name) ?? [], d).then(() => addBackupLocks(view, d)),
         addFences(view, unresponsiveNodesOf(view, troubled), input.state, d),
-        // Once a node of a pair is down, nobody can tell that it was shut down on purpose.
+        // Once a node of a pair is down, there is no way to find out that it was shut down deliberately.
         addPowerTasks(
           view,
           d.cluster.pair === undefined ? (failing.get(name) ?? new Set()) : new Set([d.cluster.pair.node]),
           d,
         ),
         ...(input.backups === false ? [] : [addRunningBackups(view, moving.get(name) ?? new Set(), d)]),
-        // The version decides how a guard is made. If one may be needed now, the version is read now.
+        // The version determines how an autostart block is set. If one may be needed now, read the version now.
         addVersions(view, input.state.nodeVersions, d, {
           staleMs: due.some((c) => clustersOf(c, input.state.containers[c.name]).includes(name))
             ? 0
@@ -212,7 +212,7 @@ export async function readDetails(
       ]);
     }),
   );
-  // Containers that turn out to be stopped by hand, or inconclusive, need no backups, but reading them does no harm.
+  // Guests that turn out to be stopped manually, or inconclusive, need no backups, but reading them does no harm.
   if (input.backups === false) return;
   await addReportedAddresses(
     observation,
@@ -225,7 +225,7 @@ export async function readDetails(
     [...deps].map(async ([name, d]) => {
       const view = observation.clusters[name];
       if (view === undefined || view.via === null || due.length === 0) return;
-      // The config of a virtual machine on a silent node is known only from its backup.
+      // The config of a virtual machine on an unresponsive node is known only from its backup.
       const archived = observation.backups.flatMap((backup) =>
         backup.cluster === name ? (backup.archived ?? []) : [],
       );

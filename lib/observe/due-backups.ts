@@ -1,4 +1,4 @@
-/** Lists the backups of containers in trouble, those of the copies that they were made from included. */
+/** Lists the backups of guests that may need a failover, including those of the copies that they were restored from. */
 import { chooseBackup } from '../decide/backups/choose.ts';
 import { backupListProblem } from '../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
@@ -13,8 +13,8 @@ import { readBackupStorage } from './backups.ts';
 import type { ObserveInput } from './input.ts';
 
 /**
- * Reads the backups of the containers in trouble: one listing per storage, however many there are. If a copy has no backup of
- * its own, another listing finds those of the copy that it was made from.
+ * Reads the backups of the `due` guests with one listing per storage, regardless of the number of guests. If a copy has
+ * no backup yet, a second listing finds those of the copy that it was restored from.
  */
 export async function readDueBackups(
   input: ObserveInput,
@@ -54,7 +54,10 @@ interface BackupSubject {
   readonly macs: readonly string[];
 }
 
-/** Lists backups in the containers' storages. `vmidsOf` names the vmids to look for, by each container's current copy. */
+/**
+ * Lists backups on the guests' backup storages. `vmidsOf` returns the vmids to search for, given a guest's current
+ * copy.
+ */
 async function listBackups(
   { state, apis, signal }: ObserveInput,
   observation: Observation,
@@ -63,7 +66,8 @@ async function listBackups(
 ): Promise<BackupView[]> {
   const stores = new Map<string, { cluster: string; storage: string; wanted: Map<number, string[]> }>();
   for (const { guest, current, macs } of subjects)
-    // A target's cluster has to see the very backup, and is the only one to ask when the source's cluster is silent.
+    // The target's cluster must have access to the same backup, and is the only one to query when the source's cluster
+    // does not respond.
     for (const cluster of new Set([
       current?.cluster ?? guest.cluster,
       ...guest.nodes.map((t) => t.cluster),

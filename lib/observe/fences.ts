@@ -1,4 +1,4 @@
-/** Reads the fences of silent nodes, and people's words about those nodes. Reads only. */
+/** Reads the fences of unresponsive nodes, and operators' confirmations for those nodes. Read-only. */
 import { fenceDrivers, readPower } from '../fence/driver.ts';
 import type { PowerRead } from '../fence/switch.ts';
 import { parseNodeKey } from '../model/cluster/node-key.ts';
@@ -9,7 +9,7 @@ import { fenceDoubt, type FenceDoubt } from '../decide/nodes/wrong-plug.ts';
 import type { State } from '../model/state/state.ts';
 import type { ViewDeps } from './view.ts';
 
-/** Reads back the fences of `nodes`, and adds people's confirmations that are still valid. */
+/** Reads the fence status of `nodes`, and adds operators' confirmations that are still valid. */
 export async function addFences(
   view: ClusterView,
   nodes: readonly string[],
@@ -20,7 +20,7 @@ export async function addFences(
   const doubts = new Map(
     view.nodes.map(({ name, online }) => [name, online ? null : fenceDoubt(state, view, name)]),
   );
-  // The advice for a person also depends on whether the other nodes' plugs say "on".
+  // The advice for the operator also depends on whether the other nodes' plugs report "on".
   const failedTogether = nodes.flatMap(
     (node) => doubts.get(node)?.others.map((place) => parseNodeKey(place).node) ?? [],
   );
@@ -29,10 +29,10 @@ export async function addFences(
     const doubt = doubts.get(node) ?? null;
     const found: FenceStatus[] = [];
     await Promise.all(
-      // All fences are read at the same time, so that a dead node's silent BMC doesn't hold up a plug's answer until that is
-      // too old.
+      // Read all fences concurrently, so that a failed node's unresponsive BMC doesn't delay a plug's reading until it
+      // is too old.
       fenceDrivers(configs, runtime).map(async (driver) => {
-        // The read is as old as the question, however long the answer takes.
+        // The reading is dated from the request, however long the response takes.
         const at = runtime.clock.now();
         const read = await readPower(driver, runtime.clock, signal);
         found.push({

@@ -1,4 +1,6 @@
-/** Lets `runtime.probe` ask guest agents, and whether a guest runs. A cluster's API answers both, and no address does. */
+/**
+ * Extends `runtime.probe` with the guest agent and run state checks. Both use a cluster's API instead of an address.
+ */
 import { FailedError } from '../util/errors.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import type { GuestProbe } from '../model/inventory/probe.ts';
@@ -6,7 +8,10 @@ import type { Runtime } from '../model/runtime.ts';
 import type { State } from '../model/state/state.ts';
 import type { PveApi } from '../pve/api.ts';
 
-/** A node reports a silent agent after three seconds. If the endpoint itself is silent, this leaves time for the others. */
+/**
+ * A node reports an unresponsive agent after three seconds. If the endpoint itself does not respond, this leaves time
+ * for the others.
+ */
 const ENDPOINT_TIMEOUT_MS = 4_000;
 
 export type GuestProbeApi = Pick<PveApi, 'agent' | 'inspect' | 'resources'>;

@@ -46,7 +46,7 @@ export async function readHaState(
   }
 }
 
-/** The LRMs' states. They are read only where a watchdog is somebody's fence, or would reset the last of two nodes. */
+/** The LRMs' states. They are read only if a watchdog is a node's fence, or would reset the survivor of two nodes. */
 export async function readLrms(
   api: PveReads,
   cluster: Cluster,

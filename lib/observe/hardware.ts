@@ -1,4 +1,7 @@
-/** Adds to a cluster's view what VMs need from their targets, and nothing else. What cannot be read stays unknown. Reads only. */
+/**
+ * Adds to a cluster's view only the hardware that VMs need on their targets. What cannot be read stays unknown.
+ * Read-only.
+ */
 import pLimit from 'p-limit';
 import { requiredCpuFlags, versionedMachineType } from '../decide/target/hardware.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';

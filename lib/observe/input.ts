@@ -7,8 +7,8 @@ import type { TimeoutCache } from './timeout-cache.ts';
 
 export interface ObserveInput {
   /**
-   * Doesn't read copies again that the state knows to rest, or to run. Nothing is started, stopped or deleted because of such
-   * remembered copies.
+   * Skip reading copies that the state has cached as stopped or running. Nothing is started, stopped or deleted based
+   * on cached data.
    */
   readonly useCachedCopies?: boolean | undefined;
   readonly inventory: Inventory;
@@ -16,18 +16,18 @@ export interface ObserveInput {
   readonly apis: ReadonlyMap<string, PveReads>;
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
-  /** Only these containers are probed; undefined: all that aren't `mode: off`. */
+  /** Only these guests are checked; undefined: all that aren't `mode: off`. */
   readonly only?: ReadonlySet<string> | undefined;
-  /** Containers that are looked at in full (details, backups), whatever their probes say. */
+  /** Guests that are read in full (details, backups), regardless of their check results. */
   readonly focus?: ReadonlySet<string> | undefined;
-  /** Nodes that may hold a copy which is in no list any more. Their fences are read as well. */
+  /** Nodes that may have a copy that is no longer in any list. Their fences are read as well. */
   readonly suspects?: readonly { readonly cluster: string; readonly node: string }[] | undefined;
   /** false: skips backups, which take a while to read. Default true. */
   readonly backups?: boolean | undefined;
-  /** A backup (volid) that a person has named. It is read, whichever copy it was made of. */
+  /** A backup (volid) that the operator has requested. It is read regardless of which copy it belongs to. */
   readonly requestedBackup?: string | undefined;
-  /** false: asks no service, where the word of a living node is enough. Default true. */
+  /** false: skips service checks, for cases where an online node's status is enough. Default true. */
   readonly services?: boolean | undefined;
-  /** Things that earlier looks of this process found silent. By default there are none. */
+  /** Targets that timed out in earlier polls of this process. Default: none. */
   readonly silences?: TimeoutCache | undefined;
 }

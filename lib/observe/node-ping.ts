@@ -1,12 +1,15 @@
-/** Pings a node's own address: its kernel may live while its API is silent. Reads only. */
+/** Pings a node's own address: its kernel may be running while its API does not respond. Read-only. */
 import { isIP } from 'node:net';
 import type { Runtime } from '../model/runtime.ts';
 
-/** The ping runs while the node's API is asked, and takes no longer, so that it makes no read older. */
+/** The ping runs in parallel with the node's API request and takes no longer, so it does not age any read. */
 const TIMEOUT_MS = 1_000;
 const ATTEMPTS = 2;
 
-/** True: something at `ip` answers. Null: nobody can ask it, or an answer would say nothing. Rejects only when `signal` aborts. */
+/**
+ * True: something at `ip` responds. Null: it can't be pinged, or a reply would prove nothing. Rejects only when
+ * `signal` aborts.
+ */
 export async function pingNode(
   { probe }: Pick<Runtime, 'probe'>,
   ip: string | null,
@@ -22,8 +25,8 @@ export async function pingNode(
 }
 
 /**
- * Whether the address belongs to no real node: loopback, where the runner's own kernel answers (the lab), and the ranges for
- * documentation (RFC 5737, 3849), where nobody does.
+ * Whether the address belongs to no real node: loopback, where this host's own kernel replies (the lab), and the
+ * documentation ranges (RFC 5737, 3849), where nothing does.
  */
 function isPlaceholderAddress(ip: string): boolean {
   return /^(?:127\.|0\.0\.0\.0$|192\.0\.2\.|198\.51\.100\.|203\.0\.113\.|::$|::1$|::ffff:127\.|2001:0?db8:)/i.test(

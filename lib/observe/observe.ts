@@ -23,13 +23,13 @@ import type { ObserveInput } from './input.ts';
 import { confirmOutdated, suspectOutdated } from './outdated.ts';
 import { withPairView } from './pair.ts';
 
-/** If a look took longer than this (slow checks, plugs, archives), the cluster is read once more at its end. */
+/** If a poll took longer than this (slow checks, plugs, archives), the cluster is read again at its end. */
 const REFRESH_AFTER_MS = 7_500;
 
 /**
- * Makes an observation: cluster views, probes and canaries at the same time, then the details of everything in trouble. With
- * `focus`, an action may depend on a silence, so each question gets its full time. Without it, the look only informs, and does
- * not wait for things that were silent in the last run.
+ * Makes an observation: cluster views, checks and canaries concurrently, then the details of everything unhealthy. With
+ * `focus`, an action may depend on a timeout, so each request gets its full time. Without it, the poll is
+ * informational, and does not wait for targets that were unresponsive in the last run.
  */
 export async function observe(input: ObserveInput): Promise<Observation> {
   const silences = input.silences ?? createTimeoutCache(input.runtime.clock, input.signal);
@@ -51,7 +51,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     ...focusedGuests(input, guests).flatMap((c) => clustersOf(c, state.containers[c.name])),
     ...(input.only === undefined ? trackedClusters(inventory, state) : []),
   ]);
-  // A node of a pair is judged together with its witness.
+  // A node of a pair is assessed together with its witness.
   for (const name of clusters) {
     const peer = inventory.clusters[name]?.pair?.peer.cluster;
     if (peer !== undefined) clusters.add(peer);
@@ -111,7 +111,7 @@ async function observeWith(input: ResolvedInput): Promise<Observation> {
     const standbys = view.details.flatMap(({ standby }) => standby ?? []);
     if (standbys.length > 0) view.standbys = standbys;
   }
-  // An interrupted read looks like silence, and silence is evidence, so such a look must not be used.
+  // An aborted read resembles a timeout, and timeouts count as evidence, so an aborted poll must not be used.
   signal?.throwIfAborted();
   if (input.focus !== undefined) backdate(observation, guests, silences);
   return observation;
@@ -121,7 +121,9 @@ function pollCluster(deps: ViewDeps, input: ResolvedInput): Promise<ClusterView>
   return withPairView(pollNodes(deps, input), deps.cluster, input);
 }
 
-/** The cluster's view. For a silent cluster, it has the remembered nodes and guests, and whether the nodes answer a ping. */
+/**
+ * The cluster's view. For an unresponsive cluster, it has the last known nodes and guests, and the nodes' ping results.
+ */
 async function pollNodes(
   deps: ViewDeps,
   input: Pick<ResolvedInput, 'inventory' | 'state'>,
@@ -138,7 +140,7 @@ async function pollNodes(
   return view;
 }
 
-/** The containers whose clusters are looked at. For neighbours, only the probes are needed. */
+/** The guests whose clusters are polled. For guests outside the focus, only the check results are needed. */
 function focusedGuests(
   { focus }: ObserveInput,
   guests: readonly ProtectedGuest[],
@@ -147,8 +149,8 @@ function focusedGuests(
 }
 
 /**
- * Dates the observation back. If something was silent before the look and still is, the observation is only as young as the
- * last question that got its full time.
+ * Backdates the observation. If a target was unresponsive before the poll and still is, the observation is only as
+ * recent as the last request that got its full timeout.
  */
 function backdate(observation: Observation, guests: readonly ProtectedGuest[], silences: TimeoutCache): void {
   const probedAt = guests.flatMap(({ name, checks }) =>
@@ -158,7 +160,7 @@ function backdate(observation: Observation, guests: readonly ProtectedGuest[], s
     view.at = Math.min(view.at, oldestTimeoutIn(view, silences), ...probedAt);
 }
 
-/** Nodes that have been silent in every run up to the last one, with their addresses. */
+/** Nodes that have been unresponsive in every run up to the last one, with their addresses. */
 function knownUnresponsiveNodes(
   cluster: string,
   { inventory, state, runtime }: ResolvedInput,
@@ -206,7 +208,7 @@ async function runChecks(
     },
     {
       clock: runtime.clock,
-      // Only pings need the number of slots, so other checks don't look for fping.
+      // Only pings need the slot count, so other checks skip the search for fping.
       slots: jobs.some(({ spec }) => spec.kind === 'ping') ? await runtime.slots?.() : undefined,
       signal,
     },
@@ -217,8 +219,8 @@ async function runChecks(
 }
 
 /**
- * The third round. While slow checks, plugs or archives were read, the first answers of the cluster and the fences grew too old
- * for a proof, so they are asked again.
+ * The third round of reads. While slow checks, plugs or archives were read, the first cluster and fence readings became
+ * too old for a proof, so they are read again.
  */
 async function refreshStaleViews(
   input: ResolvedInput,
@@ -319,8 +321,8 @@ async function refreshStaleViews(
 }
 
 /**
- * Asks services again that answered, if their node is offline by now. The service may have died with the node, so the answer is
- * too old as a sign of life.
+ * Rechecks services that responded if their node is now offline. The service may have failed with the node since, so
+ * its response no longer shows that it is running.
  */
 async function recheckOnOfflineNodes(
   input: ResolvedInput,

@@ -1,7 +1,7 @@
 /**
- * Reads the configs of containers whose node is silent, and of which the state remembers nothing: no runner had looked before
- * the node died, or the state was lost. The API would ask that very node, but a root shell on any living one finds the configs
- * in the cluster's file system.
+ * Reads the configs of guests that are on an unresponsive node and unknown to the state: no poll ran before the node
+ * failed, or the state was lost. The API would forward the request to that node, but a root shell on any online node
+ * can read the configs from the cluster file system.
  */
 import { configPath, type GuestRef, storedKind } from '../model/cluster/guest-kind.ts';
 import { knownMacs } from '../decide/backups/identity.ts';
@@ -18,15 +18,15 @@ import type { ViewDeps } from './view.ts';
 type OfflineConfigContext = Pick<ObserveInput, 'inventory' | 'state'>;
 
 /**
- * Adds the lineage lines of possible later copies, for containers without a copy in the state. Without these lines no such
- * container may be restored.
+ * Adds the lineage lines of possible later copies, for guests without a copy in the state. Such a guest must not be
+ * restored without these lines.
  */
 export async function addOfflineLineages(
   view: ClusterView,
   { inventory, state }: OfflineConfigContext,
   deps: ViewDeps,
 ): Promise<void> {
-  // Stops unless a copy could be on a silent node, since this searches for the copies of each container.
+  // Return early unless a copy could be on an unresponsive node, since the loop searches for the copies of every guest.
   if (deps.cluster.shell === null || view.nodes.every(({ name }) => apiResponds(view, name))) return;
   for (const guest of Object.values(inventory.guests)) {
     const known = state.containers[guest.name]?.current?.epoch ?? 0;
@@ -43,7 +43,7 @@ export async function addOfflineLineages(
   }
 }
 
-/** Adds the MAC addresses of these containers, which identify their backups, if nothing else does. */
+/** Adds the MAC addresses of these guests, which identify their backups, unless they are already known. */
 export async function addOfflineConfigs(
   { state }: OfflineConfigContext,
   observation: Observation,
@@ -64,7 +64,7 @@ export async function addOfflineConfigs(
   }
 }
 
-/** Reads through the first living node that gives a shell; null: the config can't be read. */
+/** Reads through the first online node that provides a shell; null: the config can't be read. */
 async function readOfflineConfig(
   view: ClusterView,
   { node, ...guest }: GuestRef & { readonly node: string },

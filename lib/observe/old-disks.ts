@@ -1,6 +1,6 @@
 /**
- * Lists the volumes with the containers' vmids on the nodes' storages. Runs only on request: it takes a call per node, storage
- * and vmid.
+ * Lists the volumes with the guests' vmids on the nodes' storages. Runs only on request: it takes one call per node,
+ * storage and vmid.
  */
 import { apiResponds } from '../model/cluster/node-online.ts';
 import pLimit from 'p-limit';
@@ -32,7 +32,7 @@ export interface OldDisksInput {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The disks that earlier copies have left, and why some storages could not be looked at. */
+/** The disks that earlier copies have left, and why some storages could not be listed. */
 export async function readOldDisks(
   input: OldDisksInput,
 ): Promise<{ readonly disks: readonly OldDisk[]; readonly problems: readonly string[] }> {
@@ -46,7 +46,7 @@ export async function readOldDisks(
     const api = apis.get(cluster);
     if (api === undefined || via === null) continue;
     privileges.set(cluster, await readPrivileges(api, problems, signal));
-    // Without the jobs a replica would pass for an orphaned disk, so this read must not fail.
+    // Without the jobs a replica would be mistaken for an orphaned disk, so an error here is not caught.
     if (!standalone) jobs.set(cluster, await api.inspect.replicationJobs({ signal }));
   }
   /** vmids whose disks the token may not see, each with a storage where this was noticed. */
@@ -120,8 +120,8 @@ export async function readOldDisks(
 }
 
 /**
- * The token's privileges, by path. Proxmox VE silently leaves a guest's disks out of a storage's list if the asking token may
- * not change them.
+ * The token's privileges, by path. Proxmox VE silently omits a guest's disks from a storage's list if the token may not
+ * change them.
  */
 async function readPrivileges(
   api: PveReads,
@@ -145,7 +145,7 @@ export function areDisksHidden(privileges: Privileges, storage: string, vmid: nu
   );
 }
 
-/** The container's own vmid, and those of its copies. */
+/** The guest's own vmid, and those of its copies. */
 function vmidsIn(guest: ProtectedGuest, cluster: string, known: readonly number[]): number[] {
   const own = cluster === guest.cluster ? [guest.vmid] : [];
   return [...new Set([...own, ...known])];

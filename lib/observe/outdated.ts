@@ -1,4 +1,4 @@
-/** Marks the views that lack a current copy which the state has recorded. Reads only. */
+/** Marks the views that lack a current copy that the state has recorded. Read-only. */
 import { findOutdatedEntries } from '../decide/copies/outdated-view.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
 import { apiResponds } from '../model/cluster/node-online.ts';
@@ -14,7 +14,7 @@ import { NODE_DEADLINE_MS, type ViewDeps } from './view.ts';
 
 type OutdatedContext = Pick<ObserveInput, 'inventory' | 'state'>;
 
-/** Marks the views by their lists, so that the next reads are about the recorded copies. */
+/** Marks the views based on their guest lists, so that the next reads cover the recorded copies. */
 export function suspectOutdated(context: OutdatedContext, observation: Observation): void {
   for (const view of Object.values(observation.clusters))
     setOutdated(view, findOutdatedEntries(view, { ...context, observation }));
@@ -55,7 +55,7 @@ async function confirmEntry(
     if (await wasDestroyed(copy, deps)) return [];
     const disks = await disksOf(view, copy, deps);
     if (disks !== null && disks.length > 0) return [{ ...entry, disks }];
-    // An older config at the copy's vmid must never pass for the copy's own.
+    // An older config at the copy's vmid must never be mistaken for the copy's own.
     return disks === null || guestsAt(view, copy.vmid).length > 0 ? [entry] : [];
   } catch (error) {
     rethrowUnlessRequestFailed(error, deps.signal);
@@ -63,7 +63,9 @@ async function confirmEntry(
   }
 }
 
-/** The volumes with the copy's vmid on its node; null: the token may not see them, as that of `init` may not. */
+/**
+ * The volumes with the copy's vmid on its node; null: the token can't see them (true of the token that `init` creates).
+ */
 async function disksOf(
   { storages }: ClusterView,
   copy: Copy,
@@ -92,7 +94,7 @@ async function wasDestroyed({ node, vmid, since }: Copy, { api, signal }: ViewDe
   return tasks.some((task) => isTask(task, 'destroy') && isSuccessStatus(task.exitstatus));
 }
 
-/** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be asked. */
+/** Reads once per outage whether a QDevice votes. `fence on` needs that later, when no node can be queried. */
 async function addQdevice(
   view: ClusterView,
   { state }: OutdatedContext,

@@ -1,4 +1,4 @@
-/** Asks one node of a pair about the other. Reads only. */
+/** Queries one node of a pair about the other. Read-only. */
 import { isIPv6 } from 'node:net';
 import pLimit from 'p-limit';
 import {
@@ -32,12 +32,12 @@ export function askWitness(
     : api.reachFrom(peer.node, url, { signal });
 }
 
-/** The node's own address, so that neither a name server nor a proxy decides the result. */
+/** Uses the node's own address, so that the result depends on neither a name server nor a proxy. */
 export function witnessUrl({ endpoints }: Cluster, ip: string | null | undefined): string {
   return ip == null ? `${endpoints[0] ?? ''}/` : `https://${isIPv6(ip) ? `[${ip}]` : ip}:8006/`;
 }
 
-/** Adds `pair` to the view of a pair's node that is silent. The witness is asked only if an action may follow. */
+/** Adds `pair` to the view of a pair's unresponsive node. The witness is queried only if an action may follow. */
 export async function withPairView(
   pending: Promise<ClusterView>,
   cluster: Cluster,
@@ -54,7 +54,7 @@ export async function withPairView(
     });
   const url = state.pairChecks?.[memberKey(cluster)]?.url ?? witnessUrl(cluster, known?.nodes[0]?.ip);
   const ask = (): Promise<WitnessReport> | undefined => (isDue ? askWitness(input, cluster, url) : undefined);
-  // Both questions take seconds, and one after the other they would make the reads too old for a proof.
+  // Both requests take seconds; run in sequence, they would make the reads too old for a proof.
   const [view, early] = await Promise.all([pending, known?.silent === undefined ? undefined : ask()]);
   if (view.remembered === undefined || !view.standalone) return view;
   const witness = early ?? (await ask());
@@ -65,7 +65,7 @@ export async function withPairView(
   };
 }
 
-/** The daily check of a node that responds; null: it could not be completed, and says nothing. */
+/** The daily check of a node that responds; null: it could not be completed, and is inconclusive. */
 export async function checkPairMember(
   input: PairInput,
   cluster: PairedCluster,
@@ -82,7 +82,7 @@ export async function checkPairMember(
       askWitness(input, cluster, url),
       readPowerOnBehavior(cluster.nodes[node.name]?.fence ?? [], runtime, signal),
     ]);
-    // Asked afterwards, so that a node that has just failed is not taken for one that the witness never reaches.
+    // Checked afterwards, so that a node that has just failed is not mistaken for one that the witness can never reach.
     if (!(await api.nodeAnswers(node.name, { signal }))) return null;
     const details = await Promise.all(
       view.guests.map(({ vmid }) => limit(() => api.guestDetail(node.name, vmid, { signal }))),

@@ -1,10 +1,10 @@
 /**
- * Runs many probes at once. Each probe has its own deadline, which starts with the probe, so it can only be delayed while it
- * waits for a slot. A probe that only holds a socket passes its slot on if there is no answer soon, so hanging probes delay
- * nobody. A probe that starts a process keeps its slot: a hundred plugins at once would slow each other down on a small runner,
- * which would look like failing services. The three kinds never wait for each other. With `h` pings or plugins hanging, the
- * last of that kind starts after at most floor(h / slots) times (timeout + 200 ms) times attempts; with fewer hanging than
- * slots, they delay nobody.
+ * Runs many checks concurrently. Each check's deadline starts when the check does, so it can only be delayed while it
+ * waits for a slot. A socket-only check gives up its slot if there is no prompt response, so hanging ones delay no
+ * others. A check that starts a process keeps its slot: a hundred plugins at once would slow each other down on a small
+ * host, which would resemble failing services. The three kinds (sockets, pings, plugins) never wait for each other.
+ * With `h` pings or plugins hanging, the last of that kind starts after at most floor(h / slots) × (timeout + 200 ms) ×
+ * attempts; with fewer hanging than slots, they cause no such delay.
  */
 import pLimit from 'p-limit';
 import { abortReason, type Clock } from '../util/clock.ts';
@@ -14,15 +14,15 @@ import type { ProbeConcurrency } from '../model/runtime.ts';
 import { addTo } from '../util/lists.ts';
 
 export interface KeyedProbe {
-  /** The owner of the probe: a container's name, or a cluster's canaries. */
+  /** The owner of the check: a guest's name, or a cluster's canaries. */
   readonly key: string;
   readonly spec: ProbeSpec;
 }
 
 const DEFAULT_SLOTS: ProbeConcurrency = { sockets: 256, pings: 64, execs: 16 };
-/** If a probe has no answer after this time, it loses its slot to the next one, and goes on. */
+/** A check without a response after this time gives its slot to the next one, and keeps running. */
 const SLOT_HOLD_MS = 100;
-/** Sockets in all, hanging ones included: less than the open files that Linux gives to a process that may not ask for more. */
+/** The total socket limit, including hanging ones: below Linux's open-file limit for a process that can't raise it. */
 const SOCKETS_MAX = 4_000;
 
 export interface ProbeAllOptions {
@@ -62,7 +62,7 @@ export async function probeAll(
 
 type Limit = <T>(job: () => Promise<T>) => Promise<T>;
 
-/** Like pLimit, but counts only tasks that have begun within the last SLOT_HOLD_MS, and allows at most SOCKETS_MAX in all. */
+/** Like pLimit, but counts only tasks started within the last SLOT_HOLD_MS, and allows at most SOCKETS_MAX in total. */
 function expiringSlotLimit(slotCount: number, clock: Clock): Limit {
   const waiting: (() => void)[] = [];
   let next = 0;
@@ -78,7 +78,7 @@ function expiringSlotLimit(slotCount: number, clock: Clock): Limit {
     }
     if (next < waiting.length && !isExpiring) void expireSlots();
   };
-  /** While tasks wait, frees the slots of those that have no answer yet. */
+  /** While tasks are waiting, frees the slots of those that have no response yet. */
   async function expireSlots(): Promise<void> {
     isExpiring = true;
     while (next < waiting.length) {
@@ -86,7 +86,7 @@ function expiringSlotLimit(slotCount: number, clock: Clock): Limit {
       slotHolders = new Set(before);
       const due = clock.now() + SLOT_HOLD_MS;
       await clock.sleep(SLOT_HOLD_MS);
-      // If this process is late itself, it starts no more probes, since it has not looked at the answers yet.
+      // If the event loop is lagging, free no slots: responses may have arrived that are not processed yet.
       if (clock.now() - due < SLOT_HOLD_MS / 2) for (const holder of before) slotHolders.delete(holder);
       startNext();
     }

@@ -1,4 +1,4 @@
-/** Runs one probe: its attempts, each with a hard deadline, and a result for people and for decisions. */
+/** Runs one check: its attempts, each with a hard deadline. The result is used for display and for decisions. */
 import { isIP } from 'node:net';
 import { abortReason, DeadlineError, withDeadline } from '../util/clock.ts';
 import type { ProbeResult } from '../model/cluster/observation.ts';

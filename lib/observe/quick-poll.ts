@@ -1,14 +1,14 @@
-/** Asks only the services, which is enough between two runs. It reads nothing of the clusters. */
+/** Polls only the services, which is enough between two full runs. Does not query the clusters. */
 import { probesPass } from '../decide/health/verdict.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../model/inventory/probe.ts';
 import type { Runtime } from '../model/runtime.ts';
 import { probeAll } from './probe-pool.ts';
 
-/** If a service takes longer than this, a whole run looks at it. */
+/** If a service takes longer than this, a full run checks it. */
 const QUICK_TIMEOUT_MS = 1_000;
 
-/** Whether all services answer as their checks want, promptly and at the first attempt. Rejects when `signal` aborts. */
+/** Whether all services pass their checks promptly and at the first attempt. Rejects when `signal` aborts. */
 export async function allChecksPassQuickly(
   guests: readonly ProtectedGuest[],
   runtime: Pick<Runtime, 'clock' | 'probe' | 'slots'>,

@@ -1,4 +1,6 @@
-/** Finds running backups on nodes from which a container may be moved: the container's own backup would have to wait for them. */
+/**
+ * Finds running backups on nodes from which a guest may be moved: the guest's own backup would have to wait for them.
+ */
 import { apiResponds } from '../model/cluster/node-online.ts';
 import { rethrowUnlessRequestFailed } from '../util/errors.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';

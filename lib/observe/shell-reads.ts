@@ -1,4 +1,4 @@
-/** Asks a root shell on a node for facts that the API does not give. Reads only. */
+/** Uses a root shell on a node to read facts that the API does not provide. Read-only. */
 import * as z from 'zod';
 import { AutostartGuest } from '../model/cluster/two-node.ts';
 import type { ShellCommand } from '../model/runtime.ts';
@@ -12,7 +12,10 @@ export interface NodeAddress {
   readonly host: string;
 }
 
-/** Lists the guests that start with the node, by its own configs; null: it can't be asked, or a line of its reply can't be read. */
+/**
+ * Lists the guests that start with the node, according to its own configs; null: the command failed, or a line of its
+ * output can't be parsed.
+ */
 export async function readAutostartGuests(
   deps: ShellReadDeps,
   at: NodeAddress,
@@ -27,7 +30,7 @@ export async function readAutostartGuests(
   return z.array(AutostartGuest).safeParse(guests).data ?? null;
 }
 
-/** The output of an order to the node's root shell; null: there is no shell, or no answer. */
+/** The output of a command in the node's root shell; null: there is no shell, or the command failed. */
 export async function shellOutput(
   { cluster: { shell }, runtime, signal }: ShellReadDeps,
   { node, host }: NodeAddress,

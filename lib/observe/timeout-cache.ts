@@ -1,7 +1,7 @@
 /**
- * Remembers silences. A silent address gets its full time once, and is then asked again and again while other work goes on.
- * Each look asks it anew, but does not wait again if it has been silent for its full time within the last seconds: if it lives
- * by now, it answers at once.
+ * Caches timeouts. An unresponsive address gets its full timeout once, and is then retried continuously while other
+ * work proceeds. Each poll queries it again, but does not wait for the timeout if a full one has elapsed within the
+ * last few seconds: an address that has recovered responds immediately.
  */
 import { setMaxListeners } from 'node:events';
 import { onAbort } from '../util/abort.ts';
@@ -10,19 +10,22 @@ import type { ProbeSpec } from '../model/inventory/probe.ts';
 import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
 import type { PveReads } from '../pve/api.ts';
 
-/** A living address that is not busy answers within this time. */
+/** An online address that is not busy responds within this time. */
 const QUICK_RESPONSE_MS = 200;
-/** How long after its question a silence counts. A start that depends on it comes before the read is ten seconds old. */
+/**
+ * How long a timeout stays valid, from the start of its request. A guest start that depends on it happens before the
+ * read is ten seconds old.
+ */
 const TIMEOUT_VALID_MS = 6_500;
-/** If something was listened to for longer, this last part counts. */
+/** Of a longer wait, only this last part counts. */
 const MAX_COUNTED_WAIT_MS = 3_200;
 /**
- * The least time from one question to the next. Without it, an address that is refused at once (no network on this side) would
- * be asked without end.
+ * The minimum time between two requests. Without it, an address that fails immediately (no local network) would be
+ * retried in a tight loop.
  */
 const MIN_RETRY_INTERVAL_MS = 1_000;
 
-/** `alive` is called at the first sign of life, however long the answer takes. */
+/** `alive` is called at the first sign of life, however long the full response takes. */
 type Query<T> = (signal: AbortSignal, alive: () => void) => Promise<T>;
 
 interface PendingQuery<T> {
@@ -33,21 +36,21 @@ interface PendingQuery<T> {
 
 interface TrackerContext {
   readonly clock: Clock;
-  /** Aborts when nobody listens any more. */
+  /** Aborts when the results are no longer needed. */
   readonly signal: AbortSignal;
-  /** How many tasks are at work that will ask again. */
+  /** The number of running tasks that will query again. */
   readonly work: () => number;
 }
 
-/** Questions of one kind, by key. */
+/** Tracks queries of one kind, by key. */
 class TimeoutTracker<T> {
   readonly #watch: TrackerContext;
   readonly #isSilence: (answer: T) => boolean;
-  /** Silent keys. `at`: when the key was asked, epoch ms. */
+  /** Unresponsive keys. `at`: when the key was queried, epoch ms. */
   readonly #silent = new Map<string, { readonly answer: T; readonly at: number; readonly ask: Query<T> }>();
-  /** The newest question, as long as it is open. */
+  /** The newest query, while it is pending. */
   readonly #open = new Map<string, PendingQuery<T>>();
-  /** Until when earlier questions say nothing, since there has been an answer meanwhile. */
+  /** Queries that started before this time are obsolete, since there has been a response since. */
   readonly #answered = new Map<string, number>();
 
   constructor(context: TrackerContext, isSilence: (answer: T) => boolean) {
@@ -56,8 +59,9 @@ class TimeoutTracker<T> {
   }
 
   /**
-   * Asks `key`, with all the time that `ask` takes, unless it has been silent for that long within the last seconds.
-   * `recalled`: the result if it is as silent as in an earlier run; for looks that only inform. Rejects as `ask` does.
+   * Queries `key` and waits as long as `ask` takes, unless a full timeout has elapsed for it within the last few
+   * seconds. `assumed`: the result to use if it is still as unresponsive as in an earlier run; for informational polls
+   * only. Rejects as `ask` does.
    */
   async ask(key: string, ask: Query<T>, assumed?: T): Promise<T> {
     const { clock } = this.#watch;
@@ -75,16 +79,19 @@ class TimeoutTracker<T> {
       return this.#within(QUICK_RESPONSE_MS, isRecent ? before : this.#begin(key, ask), known.answer);
     }
     const first = await (before ?? this.#begin(key, ask)).heard;
-    // The answer to an earlier question may have been true only then.
+    // The response to an earlier query may be out of date.
     return before === undefined || this.#isSilence(first) ? first : this.#begin(key, ask).heard;
   }
 
-  /** When a silent key was last asked in full, epoch ms; undefined: never, or it has answered since. */
+  /**
+   * When an unresponsive key was last queried with its full timeout, epoch ms; undefined: never, or it has responded
+   * since.
+   */
   askedAt(key: string): number | undefined {
     return this.#silent.get(key)?.at;
   }
 
-  /** Asks all silent keys again that are not being asked. */
+  /** Retries all unresponsive keys that have no pending query. */
   retryAll(): void {
     for (const [key, { ask }] of this.#silent) if (!this.#open.has(key)) this.#begin(key, ask);
   }
@@ -120,7 +127,7 @@ class TimeoutTracker<T> {
     };
     const pendingQuery = { since, heard: runQuery(), isAlive: () => alive };
     this.#open.set(key, pendingQuery);
-    // If nobody waits for this question any more, the next one meets the same error.
+    // If nothing awaits this query any more, the next one will hit the same error.
     pendingQuery.heard.then(
       () => this.#again(key, since),
       () => undefined,
@@ -144,21 +151,23 @@ class TimeoutTracker<T> {
   }
 }
 
-/** The reason with which a pause is cancelled: one object for all, since abort() without a reason makes an exception each time. */
+/**
+ * The abort reason for a cancelled sleep. It is shared, since abort() without a reason creates an exception each time.
+ */
 const TIMER_CANCELLED = new Error('it was in time');
 
 export interface TimeoutCache {
   /** By `cluster endpoint`. */
   readonly endpoints: TimeoutTracker<Awaited<ReturnType<PveReads['endpointView']>>>;
-  /** By `cluster/node`: whether its API answers. */
+  /** By `cluster/node`: whether its API responds. */
   readonly apis: TimeoutTracker<boolean>;
-  /** By address: whether it answers a ping. */
+  /** By address: whether it replies to a ping. */
   readonly pings: TimeoutTracker<boolean | null>;
   /** By `probeKey`. */
   readonly probes: TimeoutTracker<ProbeResult>;
-  /** While `work` goes on, silent keys are asked again and again. */
+  /** Retries unresponsive keys continuously while `work` runs. */
   during<T>(work: () => Promise<T>): Promise<T>;
-  /** Gives up all open questions. */
+  /** Aborts all pending queries. */
   close(): void;
 }
 
@@ -166,7 +175,7 @@ export function probeKey(guest: string, spec: ProbeSpec): string {
   return `${guest} ${JSON.stringify(spec)}`;
 }
 
-/** When the oldest silence in a view was last asked for, epoch ms; Infinity: the view shows none. */
+/** When the oldest timed-out query behind a view started, epoch ms; Infinity: the view has none. */
 export function oldestTimeoutIn({ cluster, endpoints, nodes }: ClusterView, silences: TimeoutCache): number {
   const asked = [
     ...endpoints.map(({ endpoint }) => silences.endpoints.askedAt(`${cluster} ${endpoint}`)),
@@ -178,10 +187,10 @@ export function oldestTimeoutIn({ cluster, endpoints, nodes }: ClusterView, sile
   return Math.min(...asked.filter((at) => at !== undefined));
 }
 
-/** Creates an empty memory, which asks nothing yet. It also ends when `outer` aborts. */
+/** Creates an empty cache, which sends no queries yet. It also closes when `outer` aborts. */
 export function createTimeoutCache(clock: Clock, outer: AbortSignal | undefined): TimeoutCache {
   const closed = new AbortController();
-  // Every open question listens to this signal.
+  // Every pending query listens to this signal.
   setMaxListeners(0, closed.signal);
   const removeListener =
     outer === undefined ? undefined : onAbort(outer, () => closed.abort(abortReason(outer)));

@@ -1,4 +1,7 @@
-/** Reads what the last of two nodes shows, if its expected votes may be lowered. Without a third vote it has no quorum. Reads only. */
+/**
+ * Reads the view from the survivor of a two-node cluster, if its expected votes may be lowered. Without a QDevice it
+ * has no quorum. Read-only.
+ */
 import { labelWithName } from '../model/rehearsal.ts';
 import { outdatedConfigsText, whyNeverLowerVotes, type SurvivorFacts } from '../decide/nodes/two-node.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
@@ -18,8 +21,8 @@ interface SurvivorContext {
 }
 
 /**
- * The view through that node, marked `leftAlone`, if the inventory says `lowerVotes: after-fence`. Else `blind` as it is, with
- * the reason if that is known.
+ * The view through that node, marked `leftAlone`, if the inventory sets `lowerVotes: after-fence`. Otherwise
+ * `unreachableView`, with the reason if known.
  */
 export async function viewOfSurvivor(
   unreachableView: ClusterView,
@@ -35,8 +38,8 @@ export async function viewOfSurvivor(
 }
 
 /**
- * The problems of the view. If several nodes answer and each sees only itself, none of them is dead, only the network between
- * them, and the problem says that.
+ * The problems of the view. If several nodes respond and each sees only itself, the network between them has failed and
+ * not a node, and the problem reports that.
  */
 export function partitionProblems({ endpoints, problems }: ClusterView): string[] {
   const responding = endpoints.filter(({ ok }) => ok);
@@ -48,8 +51,8 @@ export function partitionProblems({ endpoints, problems }: ClusterView): string[
 }
 
 /**
- * Marks the view of a runner that is on one of two nodes. Without a QDevice neither node can say which of them is dead: with
- * `two_node: 1` both have quorum.
+ * Marks the view if ProxWarden runs on a node of a two-node cluster. Without a QDevice neither node can determine which
+ * of them has failed: with `two_node: 1` both have quorum.
  */
 export async function markHostOnClusterNode(
   view: ClusterView,

@@ -1,4 +1,4 @@
-/** Reads a cluster through its own API, in a number of calls that does not grow with its containers. Reads only. */
+/** Reads a cluster through its API, in a number of calls that does not grow with the number of guests. Read-only. */
 import { guestLabel, storedKind } from '../model/cluster/guest-kind.ts';
 import pLimit from 'p-limit';
 import { parseLineage, PROXWARDEN_TAG, type Lineage } from '../model/copies/lineage.ts';
@@ -17,11 +17,11 @@ import { EMPTY_VIEW } from '../model/cluster/empty-view.ts';
 import { groupBy } from '../util/lists.ts';
 import { clusterSuffix } from '../model/fragments.ts';
 
-/** Parallel requests to one cluster beside the constant ones. */
+/** The limit of parallel requests to one cluster, in addition to the fixed set. */
 export const CONCURRENCY = 8;
-/** Short, so that all reads for one decision are young enough for it (proof.ts, FRESH_MS). */
+/** Short, so that all reads for one decision are recent enough for it (proof.ts, FRESH_MS). */
 export const NODE_DEADLINE_MS = 3_000;
-/** A refused login takes its three seconds, and must not look like silence. */
+/** A rejected login takes three seconds, and must not be mistaken for a timeout. */
 const ENDPOINT_DEADLINE_MS = 4_000;
 
 export interface ViewDeps {
@@ -29,32 +29,31 @@ export interface ViewDeps {
   readonly cluster: Cluster;
   readonly runtime: Runtime;
   readonly signal?: AbortSignal | undefined;
-  /** Things that earlier looks found silent. By default there are none, and everything gets its full time. */
+  /** Targets that timed out in earlier polls. Default: none, so every request gets its full timeout. */
   readonly silences?: TimeoutCache | undefined;
   /** The lineage line of a copy that need not be read (null: it has none); undefined: the copy has to be read. */
   readonly cachedLineage?:
     | ((guest: GuestView, lists: Pick<ClusterView, 'nodes' | 'ha'>) => Lineage | null | undefined)
     | undefined;
   /**
-   * Nodes that were silent in the last run, by name, each with its address. For a look that only informs, they still are,
-   * unless they answer at once.
+   * Nodes that were unresponsive in the last run, by name, each with its address. An informational poll assumes that
+   * they still are, unless they respond immediately.
    */
   readonly quiet?: ReadonlyMap<string, string | null> | undefined;
 }
 
 type Endpoint = Awaited<ReturnType<PveReads['endpointView']>>;
 
-/** The tools of a look. */
 type PollDeps = ViewDeps & { readonly silences: TimeoutCache };
 
 /**
- * The cluster's view through the first quorate endpoint that answers; with `via: null` and the reasons when there is none.
- * Nodes and endpoints are asked at the same time.
+ * The cluster's view through the first quorate endpoint that responds; with `via: null` and the reasons if there is
+ * none. Nodes and endpoints are queried concurrently.
  */
 export async function clusterView(deps: ViewDeps): Promise<ClusterView> {
   const { runtime, signal } = deps;
   const silences = deps.silences ?? createTimeoutCache(runtime.clock, signal);
-  // The age of the whole view counts from the first question.
+  // The age of the whole view counts from the first request.
   const at = runtime.clock.now();
   try {
     return { ...(await readClusterView({ ...deps, silences })), at };
@@ -69,7 +68,7 @@ async function readClusterView(deps: PollDeps): Promise<Omit<ClusterView, 'at'>>
   const chosen = await firstQuorate(pending);
   if (chosen === undefined) {
     const endpointViews = await Promise.all(pending);
-    // A node that was silent may be the only one left, and too busy after its boot to respond at once.
+    // A previously unresponsive node may be the only one left, and too busy after booting to respond immediately.
     if ((deps.quiet?.size ?? 0) > 0 && !endpointViews.some((e) => e.ok))
       return readClusterView({ ...deps, quiet: undefined });
     const empty = emptyView(cluster.name, endpointViews);
@@ -146,7 +145,7 @@ function emptyView(cluster: string, endpointViews: readonly Endpoint[]): Omit<Cl
   };
 }
 
-/** The reasons why endpoints don't answer, each one once, with its endpoints. */
+/** The distinct reasons why endpoints don't respond, each with its endpoints. */
 function endpointProblems(endpoints: readonly EndpointView[]): string[] {
   const silent = endpoints.filter(({ ok }) => !ok);
   return [...groupBy(silent, ({ error }) => error ?? 'no answer')].map(([reason, group]) => {
@@ -215,8 +214,8 @@ async function fullView(deps: PollDeps, chosen: Endpoint) {
 }
 
 /**
- * Reads whether a node's own API answers, and which containers have an interface on it; for an offline node, whether it answers
- * a ping.
+ * Reads whether a node's own API responds, and which guests have a network interface on it; for an offline node,
+ * whether it replies to a ping.
  */
 async function nodeView(
   { api, cluster, runtime, signal, silences, quiet }: PollDeps,
@@ -252,13 +251,13 @@ async function nodeView(
     return { ...view, netstat: await api.netstat(node.name, options), apiAnswers: true };
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
-    // If several endpoints have heard nothing from the node, it has had its time.
+    // If several endpoints got no response from the node, it has had its full timeout.
     const isSilent = isNoResponse(error) && api.endpoints.length > 1;
     return { ...view, apiAnswers: isSilent ? false : await api.nodeAnswers(node.name, options) };
   }
 }
 
-/** Reads the lineage lines in the configs of all containers tagged `proxwarden`, as far as they can be read. */
+/** Reads the lineage lines in the configs of all guests tagged `proxwarden`, as far as they can be read. */
 async function readTagged(
   api: PveReads,
   guests: readonly GuestView[],
@@ -282,7 +281,7 @@ async function readTagged(
           return;
         }
         try {
-          // The notes say which container this is a copy of. Whether the copy runs is only asked if a decision needs it.
+          // The notes record which guest this is a copy of. Its run state is only read if a decision needs it.
           const { description } = await api.guestDetail(node, vmid, { signal, statusMs: 0 });
           const line = parseLineage(description);
           if (line !== null) lineages.push({ node, vmid, ...storedKind(guest), line });

@@ -1,4 +1,4 @@
-/** Finds the ZFS storages that reserve the whole size of a VM's disk. The cluster's list does not tell. */
+/** Finds the ZFS storages that reserve the full size of a VM's disk. The cluster's list does not include this. */
 import { messageOf, rethrowUnlessRequestFailed } from '../util/errors.ts';
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';

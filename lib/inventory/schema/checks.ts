@@ -7,7 +7,7 @@ import type { ProbeSpec } from '../../model/inventory/probe.ts';
 
 const DEFAULT_TIMEOUT_MS = 3000;
 const DEFAULT_ATTEMPTS = 2;
-/** A node waits three seconds for a silent agent or QEMU, and the first endpoint may belong to a dead node. */
+/** A node waits three seconds for an unresponsive agent or QEMU, and the first endpoint may belong to a failed node. */
 const NODE_TIMEOUT_MS = 10_000;
 const NODE_MIN_TIMEOUT_MS = 4000;
 const KINDS = ['tcp', 'http', 'dns', 'ping', 'agent', 'runs', 'exec'] as const;
@@ -52,7 +52,7 @@ const status = z.union([
   z.array(statusItem).min(1).max(20),
 ]);
 
-/** The URL without its query, which may hold an API key, while labels are printed everywhere. */
+/** The URL without its query, which may contain an API key: labels are printed everywhere. */
 function httpLabel(url: string): string {
   const query = url.indexOf('?');
   return query === -1 ? url : `${url.slice(0, query)}?…`;
@@ -92,7 +92,7 @@ const http = z.union([
       url: given.url,
       method: given.method ?? 'GET',
       status: given.status ?? [[200, 399]],
-      // For an earlier version that reads the journal: it knows no `tls`, and must not think that the service is broken.
+      // For an earlier version that reads the journal: it ignores `tls`, and must not consider the service down.
       insecure: given.insecure === true || tls !== undefined,
       ...(tls === undefined || tls.kind === 'insecure' ? {} : { tls }),
       label: httpLabel(given.url),
@@ -129,7 +129,7 @@ const dns = strict({
   return { kind: 'dns', server: server.host, port: server.port, name: given.name, type, label };
 });
 
-// On one line, since reports and logs name it.
+// Must be a single line, since it appears in reports and logs.
 const programPath = z
   .string()
   .min(1)
@@ -154,7 +154,7 @@ const exec = z.union([
   ),
 ]);
 
-/** The place of the check tells whose agent it is. */
+/** The guest is filled in later, from the entry that contains the check. */
 const agent = z
   .literal('ping')
   .transform((): Probe => ({ kind: 'agent', container: '', label: 'guest agent' }));

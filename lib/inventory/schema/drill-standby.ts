@@ -1,4 +1,4 @@
-/** Settings for actions before anything has failed. */
+/** Settings for drills and standbys, which act before anything has failed. */
 import * as z from 'zod';
 import * as f from './fields.ts';
 

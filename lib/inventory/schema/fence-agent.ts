@@ -7,8 +7,8 @@ import type { SecretRef } from '../../model/inventory/references.ts';
 const DEFAULT_TIMEOUT_MS = 60_000;
 
 /**
- * These agents do not switch power: a node that they have "fenced" goes on running its containers on its local disks. They cut
- * storage or network, say yes to anything, or only wait for a person.
+ * These agents do not switch power: a node that they have "fenced" keeps running its guests on its local disks. They
+ * cut storage or network, always report success, or only wait for an operator.
  */
 const NON_POWER_AGENTS = new Set(
   'ack_manual aws_vpc aws_vpc_net brocade cisco_mds compute crosslink dummy evacuate heuristics_ping heuristics_resource ifmib kdump mpath recorder sanbox2 sbd scsi'
@@ -30,7 +30,7 @@ const REFUSED_OPTIONS: readonly (readonly [RegExp, string])[] = [
 const SECRET_OPTION = /(passw(or)?d|secret|token|apikey|_key$)/;
 
 const optionName = f.text(/^[a-z][a-z0-9_]*$/, "an option's name as in the agent's manual", 'ip');
-// After a line break the next option would begin.
+// A line break would start another option.
 const optionValue = z
   .union([
     z

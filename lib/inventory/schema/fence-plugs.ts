@@ -1,4 +1,4 @@
-/** Smart plugs that need no written calls: each becomes the same fence as a full `http:` entry. */
+/** Shorthands for known smart plugs: each expands to the same fence as a full `http:` entry. */
 import * as z from 'zod';
 import * as f from './fields.ts';
 import type { HttpCall, SwitchConfig } from '../../model/inventory/fence.ts';

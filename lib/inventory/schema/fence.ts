@@ -12,7 +12,7 @@ const HTTP_TIMEOUT_MS = 10_000;
 
 const timeout = f.duration({ maxMs: 600_000 }).optional();
 
-/** Headers that every request sets by itself. Others in their place would break it. */
+/** Headers that every request sets automatically. Overriding them would break the request. */
 const headerName = f
   .text(/^[A-Za-z0-9-]{1,100}$/, 'the name of a header', 'X-Api-Key')
   .regex(/^(?!(host|connection|content-.*|transfer-encoding|upgrade|expect|keep-alive)$)/i, {
@@ -144,7 +144,7 @@ const SIMPLE_DRIVERS = ['ha-watchdog', 'pve', 'ssh'] as const;
 
 /** A fence driver: a word, or a mapping with the name of one. */
 export const fence = z.union([
-  // This is no enum, since its issue would not tell a wrong word from a mapping.
+  // Not an enum, since its issue would not distinguish a wrong word from a mapping.
   z
     .string()
     .meta({ enum: ['manual', ...SIMPLE_DRIVERS] })

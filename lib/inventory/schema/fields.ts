@@ -7,12 +7,12 @@ import { parseHttpUrl } from '../addresses.ts';
 import type { HttpCall } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
 
-/** Writes a message of the schema: the problem and the correction. `splitMessage` in schema-issues.ts takes it apart. */
+/** Builds a schema message from the problem and the fix. `splitMessage` in schema-issues.ts splits it again. */
 export function issueMessage(message: string, fix: string): string {
   return `${message}\n${fix}`;
 }
 
-/** Stands for a value that is known to be wrong and has been reported already. */
+/** The part of zod's transform context that `refuse` needs. */
 type Context = { issues: z.core.$ZodRawIssue[]; value: unknown };
 
 /** Adds a problem at this value (or below it), and returns the result for the transform. */
@@ -53,7 +53,7 @@ export function text(pattern: RegExp, what: string, example: string): z.ZodStrin
   return z.string().regex(pattern, { error: issueMessage(`must be ${what}`, `for example ${example}`) });
 }
 
-/** The same for names, which become keys, so names that every JavaScript object has are refused. */
+/** Like `text`, for names. They become keys, so property names that every JavaScript object has are rejected. */
 function nameSchema(...given: Parameters<typeof text>): z.ZodString {
   return text(...given).refine((name) => !name.split('/').some(isReserved), {
     error: issueMessage('is a reserved word', 'choose another name'),
@@ -131,7 +131,7 @@ export const httpCall = z.union([
   strict(callShape).transform(asCall),
 ]);
 
-/** The call that reads the plug's state back, and how to understand its answer. */
+/** The call that reads the plug's state, and how to interpret its response. */
 export const httpStatusCall = strict({
   ...callShape,
   field: z

@@ -1,6 +1,6 @@
 /**
- * The schema of ONE inventory file. It says what may be written; load.ts puts the files together, applies the defaults and
- * turns them into the types of model/inventory/inventory.ts. Editors show the descriptions.
+ * The schema of a single inventory file. It defines what may be written; load.ts merges the files, applies the defaults
+ * and converts them to the types of model/inventory/inventory.ts. Editors show the descriptions.
  */
 import * as z from 'zod';
 import { parseEndpoint } from '../addresses.ts';

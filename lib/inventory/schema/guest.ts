@@ -1,4 +1,4 @@
-/** Settings of a container, and of all at once under `defaults`. */
+/** The settings of a guest, and of all guests under `defaults`. */
 import * as z from 'zod';
 import { drillAndStandbyShape } from './drill-standby.ts';
 import { check, hook } from './checks.ts';
@@ -170,7 +170,7 @@ const failoverShape = {
     ),
 };
 
-/** The settings that `defaults` and a container share. */
+/** The settings that `defaults` and a guest share. */
 const commonShape = {
   mode: z
     .enum(['protect', 'observe', 'off'])
@@ -259,7 +259,7 @@ export const defaults = f.strict({
   failover: f.strict(failoverShape).optional().describe(FAILOVER_DESCRIPTION),
 });
 
-/** A container as it is written. */
+/** A guest entry as written. */
 export const guest = f.strict({
   vmid: f.vmid
     .describe('The vmid of the original; unique in its cluster. Required.')
@@ -309,5 +309,5 @@ export const guest = f.strict({
     .describe(FAILOVER_DESCRIPTION),
 });
 export type GuestInput = z.output<typeof guest>;
-/** Settings that are inherited: container over file over cluster. */
+/** Inherited settings: the guest overrides the file, which overrides the cluster. */
 export type Settings = z.output<typeof defaults>;

@@ -1,4 +1,4 @@
-/** `notify:` and `heartbeat:`: who gets which messages, and which monitor hears of the runs. */
+/** `notify:` and `heartbeat:`: who receives which notifications, and which monitor receives the heartbeat. */
 import * as z from 'zod';
 import { hook } from './checks.ts';
 import * as f from './fields.ts';
@@ -181,7 +181,7 @@ const email = f
     };
   });
 
-/** The webhook of a chat. Anybody with its URL may write there, so it does not belong into git. */
+/** A chat webhook. Anyone with its URL can post there, so the URL must not be in git. */
 function chatWebhook(kind: 'slack' | 'discord') {
   return f.secretRef.transform((url): NotifyChannel => ({ kind, url }));
 }
@@ -257,7 +257,7 @@ export const notify = f.strict({
     .meta({ written: ['4h'] }),
 });
 
-/** The address of a monitor that raises an alarm when it hears nothing. */
+/** The address of a monitor that raises an alarm when the heartbeat stops. */
 export const heartbeat = f
   .strict({
     url: urlOrRef

@@ -1,4 +1,4 @@
-/** Settings of restores: the storages for disks, the way of the restore, and the root shell that the way `shell` needs. */
+/** Restore settings: the storages for disks, the restore method, and the root shell that the method `shell` needs. */
 import * as z from 'zod';
 import * as f from './fields.ts';
 import type { ShellConfig } from '../../model/inventory/inventory.ts';

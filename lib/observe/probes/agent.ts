@@ -1,10 +1,12 @@
-/** The agent probe: whether the system in a virtual machine is up, as its guest agent says through the cluster's API. */
+/** The agent check: whether a virtual machine's OS is up, as reported by its guest agent through the cluster's API. */
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { GuestProbe } from '../../model/inventory/probe.ts';
 import { isAgentUnresponsive } from '../../pve/resources/agent.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
-/** Rejects with ProbeError. Only if the node itself says that the agent is silent, that speaks against the machine. */
+/**
+ * Rejects with ProbeError. It counts against the VM only if the node itself reports that the agent does not respond.
+ */
 export async function agentAttempt(
   spec: GuestProbe,
   { deps, signal, markAlive, setWaitReason }: Attempt,

@@ -1,4 +1,7 @@
-/** The input and output of a single probe attempt. probe.ts runs attempts; the other files here make one each. */
+/**
+ * The input and output of a single check attempt. probe.ts runs the attempts; the other files here each implement one
+ * kind.
+ */
 import type { Clock } from '../../util/clock.ts';
 import type { GuestProbe } from '../../model/inventory/probe.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -9,9 +12,9 @@ export interface ProbeDeps {
   readonly exec: Runtime['exec'];
   /** The search path for `ping`, `fping` and the programs of exec probes. They inherit no other variable. */
   readonly path: string;
-  /** Resolves when that guest's agent answers. Undefined: no cluster is known here. */
+  /** Resolves when the guest's agent responds. Undefined: no cluster is available in this context. */
   readonly pingAgent?: ((spec: GuestProbe, signal: AbortSignal) => Promise<void>) | undefined;
-  /** The guest's state, as its node says: `running`, `stopped`, `paused`. Undefined: no cluster is known here. */
+  /** The guest's state as its node reports it: `running`, `stopped`, `paused`. Undefined: no cluster is available. */
   readonly stateOf?: ((spec: GuestProbe, signal: AbortSignal) => Promise<string>) | undefined;
 }
 
@@ -22,15 +25,18 @@ export interface Attempt {
   readonly timeoutMs: number;
   /** Call this at the first sign of life from the probed address, even if the attempt fails later. */
   readonly markAlive: () => void;
-  /** Called with a sentence while the attempt waits for something on this side. If it ends then, it has asked nobody. */
+  /**
+   * Sets the reason while the attempt waits for something local. If it ends during that wait, the target was never
+   * contacted.
+   */
   readonly setWaitReason: (why: string | undefined) => void;
-  /** Looks a name up, and reports meanwhile that it waits. */
+  /** Resolves a name, and sets the wait reason while doing so. */
   readonly lookUp: typeof lookUpAddresses;
 }
 
 export interface AttemptOutcome {
   readonly ok: boolean;
-  /** The attempt failed, but says nothing about the service. */
+  /** The attempt failed, but is inconclusive about the service. */
   readonly unknown?: boolean | undefined;
   /** As in ProbeResult. */
   readonly said?: 'other' | 'failure' | undefined;
@@ -40,15 +46,15 @@ export interface AttemptOutcome {
   readonly httpStatus?: number | undefined;
   /** Undefined: `answered in N ms`. */
   readonly reason?: string | undefined;
-  /** Set when the probe measures better than the stop watch around it. */
+  /** Set when the check measures latency more precisely than the timer around it. */
   readonly latencyMs?: number | undefined;
 }
 
-/** A failed attempt with a finished sentence. */
+/** A failed attempt, with a message that is ready for display. */
 export class ProbeError extends Error {
-  /** Whether something lives at that address. */
+  /** Whether anything responded at that address. */
   readonly alive: boolean;
-  /** The service could not be asked, for reasons on this side: no name server, no network, no program. */
+  /** The service could not be contacted for a local reason: no name server, no network, no program. */
   readonly unknown: boolean;
   /** As in ProbeResult. */
   readonly said: 'other' | 'failure' | undefined;

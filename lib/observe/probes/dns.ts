@@ -1,4 +1,4 @@
-/** The dns probe: asks one server a question, which it has to answer with at least one record. */
+/** The dns check: sends a query to one server, which must return at least one record. */
 import { Resolver } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
@@ -9,7 +9,7 @@ import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { networkErrorCode, connectionFailure, nameFailure } from './reasons.ts';
 import { tcpAttempt } from './tcp.ts';
 
-/** Asks once, by UDP (TCP when the answer is too long for it). Rejects with ProbeError. */
+/** Queries once over UDP (TCP if the response is too long). Rejects with ProbeError. */
 export async function dnsAttempt(
   spec: Extract<ProbeSpec, { kind: 'dns' }>,
   attempt: Attempt,
@@ -72,8 +72,8 @@ function dnsFailure(error: unknown, spec: { name: string; type: string }, timeou
 }
 
 /**
- * Tells a living host without a DNS server from one that cannot be reached at all: the resolver says ECONNREFUSED for both. The
- * difference decides whether a node may count as dead, and a TCP connection to the same port shows it.
+ * Distinguishes an online host without a DNS server from an unreachable host: the resolver reports ECONNREFUSED for
+ * both. The difference decides whether a node may count as failed, and a TCP connection to the same port reveals it.
  */
 async function classifyRefusal(address: string, port: number, attempt: Attempt): Promise<AttemptOutcome> {
   await tcpAttempt({ host: address, port }, attempt);

@@ -5,9 +5,9 @@ import { plainText } from '../../util/text.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
 /**
- * Runs the plugin. A warning counts as ok: the service answers, and being slow is no reason to move a container. Only the exit
- * codes 0 and 1 are a sign of life. Rejects with ProbeError when there is no exit code. Unknown says nothing about the service,
- * up or down.
+ * Runs the plugin. A warning counts as ok: the service responds, and being slow is no reason to move a guest. Only the
+ * exit codes 0 and 1 are a sign of life. Rejects with ProbeError when there is no exit code. "Unknown" is inconclusive:
+ * it implies neither up nor down.
  */
 export async function execAttempt(
   spec: Extract<ProbeSpec, { kind: 'exec' }>,
@@ -19,7 +19,7 @@ export async function execAttempt(
     args: spec.args,
     env: { PATH: deps.path, LC_ALL: 'C' },
     stdin: '',
-    // The attempt's signal ends the plugin at the deadline. With the same time here, chance would decide which message comes.
+    // The attempt's signal kills the plugin at the deadline. An equal timeout here would race with it for the message.
     timeoutMs: timeoutMs * 2,
     signal,
   });

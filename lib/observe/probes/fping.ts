@@ -1,6 +1,6 @@
 /**
- * Pings with fping, if it is installed. Attempts that begin together share a process, which sends to all of their addresses and
- * reports each result at once.
+ * Pings with fping, if it is installed. Attempts that start together share a process, which pings all of their
+ * addresses and reports each result immediately.
  */
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
@@ -11,17 +11,19 @@ import { timeoutFailure, routeFailure } from './reasons.ts';
 
 /** How long attempts are collected before they are sent. */
 const BATCH_WINDOW_MS = 5;
-/** The time between two packets of a process: the least that fping allows ordinary users. */
+/** The time between two packets of a process: the minimum that fping allows unprivileged users. */
 const INTERVAL_MS = 1;
-/** Every address of a process is asked within this part of its timeout. More processes would cost more. */
+/**
+ * A process pings all of its addresses within this fraction of the timeout. A smaller one would need more processes.
+ */
 const SEND_TIME_SHARE = 0.1;
 
-/** How many pings run at the same time. Without fping it is much less, since each is a process. */
+/** How many pings run concurrently. Without fping the limit is much lower, since each ping is a process. */
 export const FPING_SLOTS = 1_024;
 
 const fpingPaths = new Map<string, string | undefined>();
 
-/** The fping in a search path, if there is one. It is looked for only once. */
+/** The path of fping in a search path, if any. The result is cached. */
 export function findFping(path: string): string | undefined {
   if (!fpingPaths.has(path)) {
     const files = path.split(':').flatMap((folder) => (folder === '' ? [] : [join(folder, 'fping')]));
@@ -41,8 +43,8 @@ function isExecutable(file: string): boolean {
 }
 
 /**
- * Sends one echo request to a numeric address. Rejects with ProbeError when there is no reply. Null: fping has ended without
- * any result (it may not open sockets, or is too old), so another way is needed.
+ * Sends one echo request to a numeric address. Rejects with ProbeError when there is no reply. Null: fping exited
+ * without any result (it may not open sockets, or is too old), so the caller must fall back to ping.
  */
 export function pingWithFping(
   program: string,
@@ -66,7 +68,7 @@ export function pingWithFping(
   });
 }
 
-/** Rounds that have not been sent yet, by the settings that their attempts share. */
+/** Batches that have not been sent yet, by the settings that their attempts share. */
 const pendingBatches = new Map<string, Batch>();
 
 function send(key: string, batch: Batch): void {
@@ -86,7 +88,7 @@ class Batch {
   readonly #program: string;
   readonly #path: string;
   readonly #timeoutMs: number;
-  /** The attempts by address. An address is asked once, however many attempts need it. */
+  /** The attempts by address. An address is pinged once, however many attempts need it. */
   readonly #askers = new Map<string, Set<Waiter>>();
   /** Aborts the process when no attempt waits for it any more. */
   #done: AbortController | undefined;
@@ -106,7 +108,7 @@ class Batch {
     const all = this.#askers.get(address);
     if (all === undefined) this.#askers.set(address, new Set([waiter]));
     else all.add(waiter);
-    // The listener is never removed: the signal belongs to the attempt, and goes with it.
+    // The listener is never removed: the signal belongs to the attempt, and is discarded with it.
     signal.addEventListener('abort', () => this.#forget(address, waiter), { once: true });
   }
 
@@ -152,13 +154,13 @@ class Batch {
       if (failure !== undefined) for (const { reject } of this.#settle(sentTo)) reject(failure);
       return;
     }
-    // Before it there may be the address of another host that has answered.
+    // The message may be preceded by the address of another host that replied.
     const [, address = '', why = ''] = /([^\s\]]+): (?:error while sending ping: )?(.*)$/.exec(line) ?? [];
     const failure = routeFailure(why) ?? new ProbeError(`ping failed: ${plainText(why)}`, false, true);
     for (const { reject } of this.#settle(address)) reject(failure);
   }
 
-  /** Ends the round. Silence says something about a host only if it has lasted for the whole timeout. */
+  /** Ends the batch. A missing reply counts against a host only if the whole timeout has passed. */
   #end(started: number): void {
     const timedOut = performance.now() - started >= this.#timeoutMs;
     for (const address of this.#askers.keys())
@@ -167,7 +169,7 @@ class Batch {
         else resolve(null);
   }
 
-  /** Takes out the attempts that have asked for `address`, since they need not wait any longer. */
+  /** Removes and returns the attempts that wait for `address`. */
   #settle(address: string): Iterable<Waiter> {
     const waiters = this.#askers.get(address) ?? [];
     this.#askers.delete(address);

@@ -1,6 +1,6 @@
 /**
- * Connects for http probes. A probe needs to know that something accepted the connection before TLS is done, and what exactly
- * is wrong with a certificate's dates.
+ * Opens connections for http checks. A check needs to know that the connection was accepted before TLS completes, and
+ * exactly what is wrong with a certificate's validity dates.
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'node:tls';
@@ -13,8 +13,8 @@ import { socketLookup } from './lookup.ts';
 import { hostIn } from '../../util/url.ts';
 
 /**
- * Connects to the origin of `url`, and checks the certificate as `tls` says. The connection ends with the attempt, connected or
- * not. Rejects with ProbeError or the socket's error.
+ * Connects to the origin of `url`, and verifies the certificate according to `tls`. The socket is closed when the
+ * attempt ends, connected or not. Rejects with ProbeError or the socket's error.
  */
 export function connectForProbe(url: URL, tls: Tls, attempt: Attempt): Promise<Socket> {
   return new Promise((resolve, reject) => {
@@ -50,7 +50,7 @@ export function connectForProbe(url: URL, tls: Tls, attempt: Attempt): Promise<S
   });
 }
 
-/** If the file can't be read here, that says nothing about the service. */
+/** An unreadable CA file is a local problem, and inconclusive about the service. */
 function caOptions(tls: Tls): Pick<ConnectionOptions, 'ca'> {
   try {
     const { ca } = certificateOptions(tls);

@@ -1,4 +1,7 @@
-/** The http probe: checks the status and, if wanted, a text in the body. Redirects are not followed: their status is a status. */
+/**
+ * The http check: verifies the status and, optionally, a text in the body. Redirects are not followed: a 3xx status is
+ * evaluated like any other.
+ */
 import { request, type IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
@@ -10,12 +13,12 @@ import { connectionFailure } from './reasons.ts';
 
 type HttpSpec = Extract<ProbeSpec, { kind: 'http' }>;
 
-/** Only this much of a body is looked at. */
+/** Only this much of a body is searched. */
 const BODY_LIMIT_BYTES = 1024 * 1024;
 
 /**
- * Makes one request on a connection of its own, with Node's own client. undici, which speaks to the clusters, is made for
- * lasting connections, and takes half as long again for a single request. Rejects with ProbeError.
+ * Sends one request on a dedicated connection, with Node's built-in client. undici, which is used for the cluster APIs,
+ * is designed for persistent connections, and takes 50% longer for a single request. Rejects with ProbeError.
  */
 export async function httpAttempt(spec: HttpSpec, attempt: Attempt): Promise<AttemptOutcome> {
   const url = new URL(spec.url);
@@ -44,11 +47,11 @@ function sendRequest(url: URL, method: HttpSpec['method'], socket: Socket): Prom
       path: `${url.pathname}${url.search}`,
       headers: { host: url.host, 'user-agent': 'proxwarden', accept: '*/*', connection: 'close' },
       createConnection: () => socket,
-      // Set whatever NODE_OPTIONS says, so that an answer that is not HTTP is not accepted as such.
+      // Overrides NODE_OPTIONS, so that a response that is not valid HTTP is never accepted.
       insecureHTTPParser: false,
     });
     outgoing.once('response', resolve);
-    // The server changes the protocol without being asked.
+    // The server may switch protocols unrequested.
     outgoing.once('upgrade', (response) => resolve(response));
     outgoing.on('error', reject);
     outgoing.end();
@@ -76,7 +79,7 @@ async function evaluateResponse(spec: HttpSpec, response: IncomingMessage): Prom
 async function contains(body: AsyncIterable<Uint8Array>, text: string): Promise<boolean> {
   const wanted = Buffer.from(text);
   let left = BODY_LIMIT_BYTES;
-  // The end of the previous part, in which the text may have begun.
+  // The end of the previous chunk, in which the text may have started.
   let tail: Uint8Array = Buffer.alloc(0);
   for await (const chunk of body) {
     const seen = Buffer.concat([tail, chunk.subarray(0, left)]);
@@ -88,7 +91,7 @@ async function contains(body: AsyncIterable<Uint8Array>, text: string): Promise<
   return wanted.length === 0;
 }
 
-/** Writes ranges of codes: `200-399, 401`. */
+/** Formats status code ranges: `200-399, 401`. */
 function statusText(ranges: readonly (readonly [number, number])[]): string {
   return ranges.map(([low, high]) => (low === high ? String(low) : `${low}-${high}`)).join(', ');
 }

@@ -1,7 +1,7 @@
 /**
- * Looks names up. Numeric addresses never come here. Node asks the system in threads, of which only two do look-ups at a time,
- * so a dead name server would hold up every other name. Therefore names in /etc/hosts are read from there (as the system
- * would), and look-ups of the same name share one request.
+ * Resolves host names; numeric addresses need no look-up. Node calls the system resolver in threads, only two at a
+ * time, so an unresponsive name server would delay every other name. Therefore names in /etc/hosts are read from that
+ * file (as the system would), and concurrent look-ups of the same name share one request.
  */
 import { lookup as systemLookup, type LookupAddress } from 'node:dns';
 import { readFile } from 'node:fs/promises';
@@ -40,7 +40,7 @@ async function hostsFile(): Promise<string> {
   try {
     return await readFile('/etc/hosts', 'utf8');
   } catch {
-    // A machine may have no hosts file; then the system is asked.
+    // The hosts file may be missing; the system resolver is then used.
     return '';
   }
 }

@@ -1,4 +1,4 @@
-/** The ping probe: uses fping or the system's own ping, which may open the raw sockets that this process may not. */
+/** The ping check: uses fping or the system's ping, which may open raw sockets, unlike this process. */
 import pLimit from 'p-limit';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
 import type { ExecResult } from '../../model/runtime.ts';
@@ -8,7 +8,7 @@ import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { pingWithFping, findFping } from './fping.ts';
 import { connectionFailure, nameFailure, timeoutFailure, routeFailure } from './reasons.ts';
 
-/** Limits the processes of ping that run in place of an fping which can't be used: by then many more attempts are under way. */
+/** Limits the ping processes that replace an unusable fping: by then far more attempts have already started. */
 const fallbackLimit = pLimit(64);
 
 /** Sends one echo request. Rejects with ProbeError when there is no reply. */
@@ -25,20 +25,20 @@ export async function pingAttempt(
   attempt.setWaitReason('not asked in time: fping does not work, and there are too many to ping');
   const tooLate = deps.clock.now() + timeoutMs / 2;
   return fallbackLimit(() => {
-    // With less time than that, silence says nothing.
+    // With less than half of the timeout left, a missing reply is inconclusive.
     if (deps.clock.now() < tooLate) attempt.setWaitReason(undefined);
     return pingAddress(address, attempt);
   });
 }
 
-/** Pings with the system's own ping. */
 async function pingAddress(address: string, attempt: Attempt): Promise<AttemptOutcome> {
   const { deps, signal, timeoutMs } = attempt;
   if (signal.aborted) throw timeoutFailure(timeoutMs);
-  // Whole seconds, since busybox knows no others; the deadline ends it earlier. `--`: a host is never an option.
+  // Whole seconds, since busybox accepts no fractions; the deadline kills ping earlier. `--`: a host is never an
+  // option.
   const args = ['-n', '-c', '1', '-W', String(Math.max(1, Math.ceil(timeoutMs / 1000))), '--', address];
   const env = { PATH: deps.path, LC_ALL: 'C' };
-  // The signal ends ping at the deadline. With the same time here, chance would decide which message comes.
+  // The signal kills ping at the deadline. An equal timeout here would race with it for the message.
   const request = { file: 'ping', args, env, stdin: '', timeoutMs: timeoutMs * 2, signal };
   return pingOutcome(await execFile(request, { killAtOnce: true }), attempt);
 }
@@ -63,7 +63,7 @@ function pingOutcome(ping: ExecResult, attempt: Attempt): AttemptOutcome {
   );
 }
 
-/** The name is looked up here, so that a silent name server does not look like a silent host. */
+/** Resolve the name here, so that an unresponsive name server is not mistaken for an unresponsive host. */
 async function addressOf(host: string, attempt: Attempt): Promise<string> {
   try {
     const [first] = await attempt.lookUp(host);

@@ -1,11 +1,11 @@
-/** Turns the error codes of sockets, TLS and resolvers into a sentence, and tells whether they are a sign of life. */
+/** Turns socket, TLS and resolver error codes into messages, and determines whether they are a sign of life. */
 import { isLoopback } from '../../util/address.ts';
 import { plainText } from '../../util/text.ts';
 import { messageOf } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
 import { ProbeError } from './attempt.ts';
 
-/** The `code` of an error of Node or undici. It looks through aggregates (several addresses) and causes. */
+/** The `code` of a Node or undici error. Searches aggregates (several addresses) and causes. */
 export function networkErrorCode(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   if ('code' in error && typeof error.code === 'string' && !(error instanceof AggregateError))
@@ -13,13 +13,13 @@ export function networkErrorCode(error: unknown): string | undefined {
   return networkErrorCode(error instanceof AggregateError ? mostSignificant(error) : error.cause);
 }
 
-/** Chooses the most telling error when a name has several addresses: a refusal is an answer, a timeout is not. */
+/** Chooses the most informative error when a name has several addresses: a refusal is a response, a timeout is not. */
 function mostSignificant(error: AggregateError): unknown {
   const errors: unknown[] = error.errors;
   return errors.find((each) => networkErrorCode(each) === 'ECONNREFUSED') ?? errors[0];
 }
 
-/** The address that an error of a connection is about, if it says so. */
+/** The address that a connection error refers to, if it includes one. */
 function addressOf(error: unknown): string | undefined {
   if (error instanceof AggregateError) return addressOf(mostSignificant(error));
   if (!(error instanceof Error)) return undefined;
@@ -27,7 +27,7 @@ function addressOf(error: unknown): string | undefined {
   return addressOf(error.cause);
 }
 
-/** Codes for a host that the network has looked for and not found. */
+/** Codes for a host that the network tried and failed to reach. */
 const UNREACHABLE_CODES: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'no route to host',
   EHOSTDOWN: 'no route to host',
@@ -72,24 +72,27 @@ export function connectionFailure(error: unknown, host: string): ProbeError {
   return new ProbeError(plainText(messageOf(error)), false);
 }
 
-/** The error that ping or fping passes on from a router or from our own kernel, if it is one: the host itself has given no sign. */
+/**
+ * The routing error, if any, that ping or fping relays from a router or the local kernel. The host itself has not
+ * responded.
+ */
 export function routeFailure(output: string): ProbeError | undefined {
   if (/host unreachable|no route to host/i.test(output)) return new ProbeError('no route to host', false);
   if (/net(work)? (is )?unreachable/i.test(output)) return new ProbeError('network unreachable', false, true);
   return undefined;
 }
 
-/** The error for a host that was asked, and was silent for the whole timeout. */
+/** The error for a host that did not respond within the timeout. */
 export function timeoutFailure(timeoutMs: number): ProbeError {
   return new ProbeError(`no answer within ${formatDuration(timeoutMs)}`, false);
 }
 
-/** The error for a failed name look-up. Whatever the reason, the host itself has not been asked. */
+/** The error for a failed name look-up. Whatever the reason, the host itself was not contacted. */
 export function nameFailure(host: string, more = ''): ProbeError {
   return new ProbeError(`name not found: ${plainText(host)}${more}`, false, true);
 }
 
-/** The error for a failed handshake: in any case something has answered. */
+/** The error for a failed handshake, which always means that something responded. */
 function tlsFailure(code: string): ProbeError {
   const why = code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG';
   if (why || code === 'EPROTO') return new ProbeError('the port does not speak TLS', true);

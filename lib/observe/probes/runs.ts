@@ -1,18 +1,21 @@
-/** The probe for a guest that can't be asked in any other way: whether it runs, as its node says through the cluster's API. */
+/**
+ * The check for a guest that can't be checked in any other way: whether its node reports it as running, through the
+ * cluster's API.
+ */
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { GuestProbe } from '../../model/inventory/probe.ts';
 import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 
-/** States in which QEMU is there, but no system works in it. */
+/** States in which QEMU exists, but the guest OS is not running. */
 const HALTED_STATES: Readonly<Record<string, string>> = {
   paused: 'it is paused',
   prelaunch: 'its QEMU has been started without its system, as for a backup',
   'io-error': 'it stands still, since its disk is full or gone',
 };
-/** Proxmox VE holds the guest for a moment, to save its memory or to move it to another node. */
+/** Proxmox VE pauses the guest briefly, to save its memory or to migrate it. */
 const TRANSIENT_STATE = /migrate$|^(?:save|restore)-vm$/;
 
-/** Rejects with ProbeError. Only the node's own word speaks against the guest. */
+/** Rejects with ProbeError. Only a state that the node itself reports counts against the guest. */
 export async function runsAttempt(
   spec: GuestProbe,
   { deps, signal, markAlive, setWaitReason }: Attempt,
@@ -26,7 +29,7 @@ export async function runsAttempt(
     rethrowUnlessRequestFailed(error, signal);
     throw new ProbeError(messageOf(error), false, true);
   }
-  // A system that has gone to sleep by itself is well.
+  // A guest OS that has suspended itself is healthy.
   if (state !== 'running' && state !== 'suspended')
     throw new ProbeError(HALTED_STATES[state] ?? `it is ${state}`, false, TRANSIENT_STATE.test(state));
   markAlive();

@@ -5,15 +5,15 @@ import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { socketLookup } from './lookup.ts';
 import { connectionFailure } from './reasons.ts';
 
-/** In characters. An answer is one short line. */
+/** In characters. A response is one short line. */
 const MAX_RESPONSE_LENGTH = 1000;
-/** The server's answer when it has lost the UPS. The server lives, and so does the network to it. */
+/** The server's response when it has lost contact with the UPS. The server and the network to it are still up. */
 const UPS_LOST = /^ERR (DATA-STALE|DRIVER-NOT-CONNECTED)\r?$/;
 
-/** Whether the UPS has no mains power, or is so empty that it shuts its machines down. */
+/** Whether the UPS has no mains power, or is so low that it is shutting its machines down. */
 function isOnBattery(status: string): boolean {
   const statusFlags = new Set(status.split(/\s+/));
-  // A UPS that calibrates itself drains its battery on purpose, and would go back to mains at once.
+  // A calibrating UPS drains its battery deliberately, and can return to mains immediately.
   return statusFlags.has('FSD') || (statusFlags.has('OB') && !statusFlags.has('CAL'));
 }
 
@@ -23,7 +23,10 @@ interface Target {
   readonly port: number;
 }
 
-/** Asks for the UPS's status. The result is ok as long as the server answers; `onBattery` says the rest. Rejects with ProbeError. */
+/**
+ * Queries the UPS's status. The result is ok as long as the server responds; `onBattery` has the power state. Rejects
+ * with ProbeError.
+ */
 export function upsAttempt({ ups, host, port }: Target, attempt: Attempt): Promise<AttemptOutcome> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, lookup: socketLookup(attempt.lookUp) });
