@@ -1,6 +1,6 @@
 /**
- * Drives management controllers that speak Redfish (iDRAC, iLO 5, XCC, Supermicro …), DMTF DSP0266: it reads `PowerState` of a
- * ComputerSystem, and switches off by `ComputerSystem.Reset` with ForceOff.
+ * Drives management controllers that speak Redfish (iDRAC, iLO 5, XCC, Supermicro …), DMTF DSP0266: it reads
+ * `PowerState` of a ComputerSystem, and switches off by `ComputerSystem.Reset` with ForceOff.
  */
 import * as z from 'zod';
 import { withDeadline } from '../util/clock.ts';

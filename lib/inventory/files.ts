@@ -110,7 +110,9 @@ function isInventoryFile(name: string): boolean {
   return !name.startsWith('.') && /\.ya?ml$/i.test(name);
 }
 
-/** Reads the text of a regular file, or returns the problem with it. It doesn't follow links and doesn't wait for pipes. */
+/**
+ * Reads the text of a regular file, or returns the problem with it. It doesn't follow links and doesn't wait for pipes.
+ */
 function readSmallFile(path: string): string | { message: string; fix: string } {
   let bytes: Uint8Array = new Uint8Array();
   try {

@@ -126,7 +126,7 @@ function resolveGuest(
     return value ?? '';
   };
   const intervalMs = get((s) => s.interval) ?? MINUTE_MS;
-  // With one run a minute, reaching the failure threshold alone takes that long.
+  // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
   const hasShortInterval = intervalMs < MINUTE_MS;
   const guest: ProtectedGuest = {
     name,
@@ -219,7 +219,10 @@ function drillOf(given: Settings['drill']): Pick<ProtectedGuest, 'drill'> {
     : {};
 }
 
-/** Reports settings that need a root shell when the inventory names none. The problem appears where the setting is written. */
+/**
+ * Reports settings that need a root shell when the inventory names none. The problem appears where the setting is
+ * written.
+ */
 function requireShell(
   cluster: string,
   layers: readonly SettingsLayer[],

@@ -120,7 +120,9 @@ export function resolveTls(
   return tls;
 }
 
-/** Returns the probes with the absolute paths of their programs and certificates, and reports those that can't be found. */
+/**
+ * Returns the checks with the absolute paths of their programs and certificates, and reports those that can't be found.
+ */
 export function resolvePrograms(
   probes: readonly ProbeSpec[],
   part: ParsedFile,

@@ -70,8 +70,8 @@ function withLiteralSecrets(findings: readonly SchemaFinding[], data: JsonMap): 
 }
 
 /**
- * Removes the part that a finding is about. From a list, this removes the whole list; if something is missing, it removes the
- * part that lacks it.
+ * Removes the part that a finding is about. From a list, this removes the whole list; if something is missing, it
+ * removes the part that lacks it.
  */
 function removeInvalid(data: JsonMap, finding: SchemaFinding): YamlPath | undefined {
   const firstIndex = finding.path.findIndex((step) => typeof step === 'number');

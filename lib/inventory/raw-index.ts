@@ -8,7 +8,10 @@ import { isJsonMap, type JsonMap } from './yaml.ts';
 /** Keys that determine how a cluster is reached and assessed. Its nodes are compared individually. */
 const CLUSTER_KEYS = ['api', 'canaries', 'shell', 'orphans', 'lowerVotes'] as const;
 
-/** The entries of the files as they are written, by their subject. Files with the same content, such as a copy, count once. */
+/**
+ * The entries of the files as they are written, by their subject. Files with the same content, such as a copy, count
+ * once.
+ */
 export class RawInventoryIndex {
   /** Names of the files that can't be read. */
   readonly unreadable: readonly string[];

@@ -14,8 +14,8 @@ const MAX_SECRET_BYTES = 4096;
  */
 export function readSecret(ref: SecretRef, env: Readonly<Record<string, string | undefined>>): string {
   const secret = ref.kind === 'env' ? fromEnvironment(ref.name, env) : fromFile(ref.path);
-  // Tokens and passwords have one line. Keys and lists of passwords have several, and an inventory could name such a file to
-  // have it sent somewhere. For a fence agent a second line would be another option.
+  // Tokens and passwords have one line. Keys and lists of passwords have several, and an inventory could name such a
+  // file to have it sent somewhere. For a fence agent a second line would be another option.
   if (/\p{Cc}/u.test(secret))
     throw new InputError(
       `the ${ref.kind === 'env' ? `environment variable ${ref.name}` : `secret file ${printable(ref.path)}`} holds more than one line of text, so it is no token and no password`,

@@ -2,8 +2,8 @@
 import type { YAMLError } from 'yaml';
 
 /**
- * Describes a syntax error and its fix. The parser's own message can contain pieces of the file, and so of a secret, so it is
- * only examined and never shown.
+ * Describes a syntax error and its fix. The parser's own message can contain pieces of the file, and so of a secret, so
+ * it is only examined and never shown.
  */
 export function describeSyntax({ code, message: parserMessage }: Pick<YAMLError, 'code' | 'message'>): {
   message: string;
@@ -43,7 +43,10 @@ const SYNTAX: Partial<Record<YAMLError['code'], readonly [string, string]>> = {
   TAG_RESOLVE_FAILED: ['is not YAML: a tag that is not understood', 'quote text that begins with !'],
 };
 
-/** The position where brackets or indentation nest so deeply that the recursive parser would run out of stack, or undefined. */
+/**
+ * The position where brackets or indentation nest so deeply that the recursive parser would run out of stack, or
+ * undefined.
+ */
 export function findExcessiveNesting(text: string): number | undefined {
   let depth = 0;
   for (let i = 0; i < text.length; i++) {

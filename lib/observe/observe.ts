@@ -1,4 +1,4 @@
-/** Reads everything that a run needs to know into one serialisable value. Never writes. */
+/** Reads everything that a run needs into one serialisable value. Read-only. */
 import type { Assessment } from '../decide/decision-input.ts';
 import { trackedClusters } from '../decide/copies/removed-guests.ts';
 import type { ClusterView, Observation, ProbeResult } from '../model/cluster/observation.ts';

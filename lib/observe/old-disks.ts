@@ -63,7 +63,8 @@ export async function readOldDisks(
         view.cluster,
         known.filter((i) => i.cluster === view.cluster).map((i) => i.vmid),
       );
-      // An interrupted restore leaves disks without a config at the next vmid, and an outdated config database at any earlier one.
+      // An interrupted restore leaves disks without a config at the next vmid; an outdated config database can leave
+      // them at any earlier one.
       const next = nextEpoch(guest, view, Math.max(0, ...known.map(({ epoch }) => epoch)));
       if (view.cluster === guest.cluster && guest.failover.identity !== 'same-vmid')
         for (let epoch = 1; epoch <= next; epoch += 1)

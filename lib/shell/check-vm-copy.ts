@@ -118,8 +118,8 @@ export function vmCheckArguments({
 }
 
 /**
- * The address for the node's side. It lies in every subnet of the copy's own address, and is never the first or the last one of
- * a subnet, since only the last two bits differ, and are 01 or 10.
+ * The address for the node's side. It lies in every subnet of the copy's own address, and is never the first or the
+ * last one of a subnet, since only the last two bits differ, and are 01 or 10.
  */
 export function adjacentAddress(address: string): string {
   const radix = isIPv6(address) ? 16 : 10;

@@ -80,8 +80,8 @@ ended $?
 `;
 
 /**
- * Arguments: from, to, SHA-1. A rename in pmxcfs is atomic; it has no links and permissions (PROXMOX.md, “/etc/pve as a place
- * for state”).
+ * Arguments: from, to, SHA-1. A rename in pmxcfs is atomic; pmxcfs has no links or permissions (PROXMOX.md, “/etc/pve
+ * as a place for state”).
  */
 const MOVE_CONFIG = `
 from=$root/$1 to=$root/$2 sha1=$3 begun=$(date +%s)

@@ -1,6 +1,6 @@
 /**
- * Opens a root shell on a node, locally or by ssh, through zx. It never asks for input, and never trusts an unknown host key.
- * It runs the scripts of scripts.ts.
+ * Opens a root shell on a node, locally or by ssh, through zx. It never asks for input, and never trusts an unknown
+ * host key. It runs the scripts of scripts.ts.
  */
 import { hostname } from 'node:os';
 import { readRegularFile } from '../util/read-file.ts';

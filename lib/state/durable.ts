@@ -1,6 +1,6 @@
 /**
- * Writes files that survive a power loss and a full disk: a reader sees the old text or the new one, never a part. Everything
- * is synchronous: scenarios run on a virtual clock that must not have to wait for real I/O.
+ * Writes files that survive a power loss and a full disk: a reader sees the old text or the new one, never a part.
+ * Everything is synchronous: scenarios run on a virtual clock that must not have to wait for real I/O.
  */
 import { lstatSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -196,9 +196,9 @@ export class DurableJson<T> implements SyncAdapter<T> {
   }
 
   /**
-   * Writes the file. Throws StateError when that is impossible, or when the present file is from a newer version, and the
-   * errors of `beforeReplace`, which is called right before the new text replaces the old one. Data that don't fit the schema
-   * are a bug, and nothing is written. A caller that also peeks must not change the data any more.
+   * Writes the file. Throws StateError when that is impossible, or when the present file is from a newer version, and
+   * the errors of `beforeReplace`, which is called right before the new text replaces the old one. Data that don't fit
+   * the schema are a bug, and nothing is written. A caller that also peeks must not change the data any more.
    */
   write(data: T, beforeReplace?: () => void): void {
     const { what, indent = 2, packed = false } = this.#file;

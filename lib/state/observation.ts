@@ -9,7 +9,9 @@ import { formatDuration } from '../util/units.ts';
 /** The advice when there is no usable observation. */
 export const RUN_CHECK_HINT = '`proxwarden check` looks again';
 
-/** Small differences come from adjusted clocks. An observation further in the future was made before the clock was set. */
+/**
+ * Small differences come from adjusted clocks. An observation further in the future was made before the clock was set.
+ */
 const MAX_FUTURE_MS = 5_000;
 
 function observationFile(dir: string): DurableJson<Observation> {

@@ -93,13 +93,14 @@ export interface OperationStore {
    */
   claim(op: Operation): boolean;
   /**
-   * Takes a running operation from its owner, even from one that is alive, and writes `change` under the same lock. The owner
-   * stops at its next write, so before its next request. If `change` throws, nothing is written. Does nothing if it has ended.
+   * Takes a running operation from its owner, even from one that is alive, and writes `change` under the same lock. The
+   * owner stops at its next write, so before its next request. If `change` throws, nothing is written. Does nothing if
+   * it has ended.
    */
   seize(id: string, change: (op: Operation) => Operation): void;
   /**
-   * Call this right before every request: it throws LockedError unless the journal still names this process; on pmxcfs also
-   * StandbyError when the lease can't be renewed there.
+   * Call this right before every request: it throws LockedError unless the journal still names this process; on pmxcfs
+   * also StandbyError when the lease can't be renewed there.
    */
   assertLease(op: Operation): void;
 }
@@ -206,8 +207,8 @@ export function openOperations(stateDir: string, deps: OperationDeps): Operation
   }
 
   /**
-   * Refuses a second operation, and returns the running ones. Reading all journals takes most of the time under the lock, so it
-   * is done once.
+   * Refuses a second operation, and returns the running ones. Reading all journals takes most of the time under the
+   * lock, so it is done once.
    */
   function refuseSecond(draft: OperationDraft): readonly Operation[] {
     const { operations, problems } = list();

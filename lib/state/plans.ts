@@ -1,4 +1,6 @@
-/** plans/<id>.json: the actions that `decide` has proposed, so that `failover --plan ID` does exactly those or refuses. */
+/**
+ * plans/<id>.json: the actions that `decide` has proposed, so that `failover --plan ID` does exactly those or refuses.
+ */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Plan } from '../model/decision.ts';
@@ -38,8 +40,8 @@ export function savePlan(dir: string, plan: Plan, now: number): void {
 }
 
 /**
- * Loads a plan that is still valid. Throws InputError when the id can't be one, BlockedError when there is no such plan or it
- * has expired, StateError when its file is corrupt.
+ * Loads a plan that is still valid. Throws InputError when the id can't be one, BlockedError when there is no such plan
+ * or it has expired, StateError when its file is corrupt.
  */
 export function loadPlan(dir: string, id: string, now: number): Plan {
   if (!PLAN_ID.test(id))

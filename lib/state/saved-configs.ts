@@ -1,7 +1,7 @@
 /**
- * configs/: the config of each current copy, as a file that can be put back into /etc/pve. A config may contain secrets, so its
- * text is never printed. The files are on this machine's own disk even if the state is on pmxcfs, where they would be lost
- * together with the configs.
+ * configs/: the config of each current copy, as a file that can be put back into /etc/pve. A config may contain
+ * secrets, so its text is never printed. The files are on this machine's own disk even if the state is on pmxcfs, where
+ * they would be lost together with the configs.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -29,9 +29,9 @@ export interface StateStore {
    */
   read(): State;
   /**
-   * Reads the state, lets `mutate` change it, and writes it, all under the lock; returns the written state, frozen. Nothing is
-   * written when `mutate` throws. `mutate` must be synchronous and must not use anything else that takes the lock. Throws
-   * LockedError, StateError, and InputError as assertSupportedFileSystem.
+   * Reads the state, lets `mutate` change it, and writes it, all under the lock; returns the written state, frozen.
+   * Nothing is written when `mutate` throws. `mutate` must be synchronous and must not use anything else that takes the
+   * lock. Throws LockedError, StateError, and InputError as assertSupportedFileSystem.
    */
   update(mutate: (state: State) => void): Promise<State>;
 }

@@ -28,8 +28,8 @@ export function detachProcess(args: readonly string[], env: Runtime['env']): Pro
 }
 
 /**
- * Whether the descriptor is systemd's journal or a file, to which the new process can keep writing. A pipe is not passed on:
- * its reader (cron, a CI job) would wait for the whole operation.
+ * Whether the descriptor is systemd's journal or a file, to which the new process can keep writing. A pipe is not
+ * passed on: its reader (cron, a CI job) would wait for the whole operation.
  */
 function isLog(descriptor: number, env: Runtime['env']): boolean {
   const stat = fstatSync(descriptor, { bigint: true });

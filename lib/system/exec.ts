@@ -21,7 +21,10 @@ const KILL_GRACE_MS = 2000;
  * run.
  */
 const REAP_GRACE_MS = 500;
-/** The time after the exit in which output in the pipes is still read. A grandchild that keeps them open is not waited for. */
+/**
+ * The time after the exit in which output in the pipes is still read. A grandchild that keeps them open is not waited
+ * for.
+ */
 const DRAIN_GRACE_MS = 100;
 
 /**

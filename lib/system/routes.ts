@@ -63,7 +63,9 @@ export function macIn(neighbors: string, address: string): string | null {
   return row?.[3]?.toUpperCase() ?? null;
 }
 
-/** The gateway of the most specific IPv4 route in /proc/net/route, which has its addresses in little-endian hexadecimal. */
+/**
+ * The gateway of the most specific IPv4 route in /proc/net/route, which has its addresses in little-endian hexadecimal.
+ */
 export function gatewayIn(routes: string, address: string): string | null {
   if (isIP(address) !== 4) return null;
   const wanted = Buffer.from(address.split('.').map(Number)).readUInt32LE();

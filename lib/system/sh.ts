@@ -27,7 +27,9 @@ export interface CommandResult {
   readonly failure: string | null;
 }
 
-/** Runs a command line to its end. Each `${}` becomes one word, or several for a list, whatever characters are in it. */
+/**
+ * Runs a command line to its end. Each `${}` becomes one word, or several for a list, whatever characters are in it.
+ */
 export type Sh = (
   pieces: TemplateStringsArray,
   ...words: readonly (string | readonly string[])[]

@@ -1,4 +1,4 @@
-/** Checks and canaries: how probes are written in the inventory. Paths of exec checks stay as written here. */
+/** The inventory syntax of checks and canaries. Paths of exec checks stay as written here. */
 import * as z from 'zod';
 import { joinHostPort, parseHost, parseHostPort, parseHttpUrl } from '../addresses.ts';
 import { count, duration, httpUrl, refuse, issueMessage, strict } from './fields.ts';

@@ -34,7 +34,10 @@ function login(user: string, password: SecretRef | undefined): Pick<Plug, 'user'
   return password === undefined ? {} : { user, password };
 }
 
-/** Gen1: Shelly's REST API and basic authentication. Gen2 and later: its RPC and digest authentication, always as `admin`. */
+/**
+ * Gen1: Shelly's REST API and basic authentication. Gen2 and later: its RPC and digest authentication, always as
+ * `admin`.
+ */
 export const shelly = f
   .strict({
     ...common,

@@ -27,8 +27,8 @@ export function refuse(
 }
 
 /**
- * A mapping without unknown keys. Its error message is the list of the known ones, for did-you-mean; if there is text in its
- * place (`heartbeat: https://…`), the message shows a sample of the mapping.
+ * A mapping without unknown keys. Its error message is the list of the known ones, for did-you-mean; if there is text
+ * in its place (`heartbeat: https://…`), the message shows a sample of the mapping.
  */
 export function strict<T extends z.ZodRawShape>(shape: T): z.ZodObject<T, z.core.$strict> {
   return z.strictObject(shape, {
@@ -94,8 +94,8 @@ export const SECRET_FIX =
   'put the secret into a file or an environment variable, and write file:/PATH or env:NAME';
 
 /**
- * A reference, `env:NAME` or `file:PATH` (absolute, or inside the inventory folder). Errors never repeat the value, since it
- * may be the secret itself.
+ * A reference, `env:NAME` or `file:PATH` (absolute, or inside the inventory directory). Errors never quote the value,
+ * since it may be the secret itself.
  */
 export const secretRef = z
   .string()

@@ -210,8 +210,8 @@ export const InventoryFile = f.strict({
 export type InventoryFileInput = z.output<typeof InventoryFile>;
 
 /**
- * The JSON Schema of one file, for editors (`validate --schema`, inventory/schema.json). Examples are in the metadata as
- * `written`: zod leaves `examples` out if a value is transformed, since they would describe the result.
+ * The JSON Schema of one file, for editors (`validate --schema`, inventory/schema.json). Examples are in the metadata
+ * as `written`: zod leaves `examples` out if a value is transformed, since they would describe the result.
  */
 export function inventoryJsonSchema(): object {
   const { properties = {}, ...file } = z.toJSONSchema(InventoryFile, {

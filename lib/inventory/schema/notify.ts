@@ -186,7 +186,9 @@ function chatWebhook(kind: 'slack' | 'discord') {
   return f.secretRef.transform((url): NotifyChannel => ({ kind, url }));
 }
 
-/** The key of each channel in an entry of `notify.to`. A kind of NotifyChannel that is missing here does not compile. */
+/**
+ * The key of each channel in an entry of `notify.to`. A kind of NotifyChannel that is missing here does not compile.
+ */
 const CHANNELS = {
   email: email.optional().describe('A mail by SMTP.'),
   ntfy: ntfy.optional().describe('ntfy: server and topic, or a mapping with url and token.'),

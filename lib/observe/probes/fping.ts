@@ -144,8 +144,9 @@ class Batch {
   }
 
   /**
-   * Reads an error. From a router: `ICMP Host Unreachable from 10.0.0.9 for ICMP Echo sent to 10.0.0.1`; after other messages
-   * (a redirect) a reply may still follow. From our own kernel: `10.0.0.1: error while sending ping: Network is unreachable`.
+   * Reads an error. From a router: `ICMP Host Unreachable from 10.0.0.9 for ICMP Echo sent to 10.0.0.1`; after other
+   * messages (a redirect) a reply may still follow. From our own kernel: `10.0.0.1: error while sending ping: Network
+   * is unreachable`.
    */
   #trouble(line: string): void {
     const [, icmp, sentTo = ''] = /(ICMP .*) from \S+ for ICMP Echo sent to (\S+)/.exec(line) ?? [];

@@ -53,8 +53,8 @@ export async function withLock<T>(
 }
 
 /**
- * The same for callers that must not await (an operation's journal is written between two statements). It blocks the process
- * while it waits, in real time; the lock is only ever held for milliseconds.
+ * Like withLock, for callers that must not await (an operation's journal is written between two statements). It blocks
+ * the process while it waits, in real time; the lock is only ever held for milliseconds.
  */
 export function withLockSync<T>(dir: string, options: LockOptions, work: (assertHeld: () => void) => T): T {
   const lock = lockOf(dir, options.clock);
