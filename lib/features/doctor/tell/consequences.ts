@@ -1,4 +1,4 @@
-/** Shows `doctor`'s predictions in a table for people. Pure. */
+/** Renders `doctor`'s predictions as a table. Pure. */
 import type { Consequence } from '../decide/consequences.ts';
 import type { FailoverAction } from '../../../model/decision.ts';
 import { isGuestStoppedManually } from '../../../decide/health/manual-stop.ts';
@@ -20,17 +20,17 @@ export interface PredictionRow {
   readonly type?: 'qemu';
   /** The outcome in a sentence. */
   readonly text: string;
-  /** The commands for a person, in this order. */
+  /** The commands for the operator, in order. */
   readonly commands: readonly string[];
   /** The change that is needed first if no command helps. */
   readonly remedy: string | null;
-  /** When the last of the containers is back; null: none comes back, or nobody knows. */
+  /** When the last of the guests recovers; null: none recovers, or the time is unknown. */
   readonly back: string | null;
-  /** How much data is lost, now and at worst; null: none, or nobody knows. */
+  /** The data loss, now and in the worst case; null: none, or unknown. */
   readonly loss: string | null;
 }
 
-/** The rows of one cluster's table: by event, and containers with the same fate together. `now`: epoch ms. */
+/** The rows of one cluster's table, by event. Guests with the same outcome share a row. `now`: epoch ms. */
 export function predictionRows(consequences: readonly Consequence[], now: number): PredictionRow[] {
   const all = [...new Set(consequences.map((consequence) => consequence.container))];
   const isCut = ({ event }: Consequence): boolean => event === 'node-cut-off';
@@ -39,7 +39,7 @@ export function predictionRows(consequences: readonly Consequence[], now: number
   const groups = groupBy(consequences, (consequence) =>
     JSON.stringify([
       consequence.event,
-      // The text about a dead node has its name, so each node keeps a row of its own.
+      // The text about a failed node contains its name, so each node gets a separate row.
       consequence.event === 'node-dies' ? consequence.node : '',
       isCut(consequence)
         ? partitionText(consequence, consequences)
@@ -57,7 +57,7 @@ export function predictionRows(consequences: readonly Consequence[], now: number
     const guests = [...new Set(group.map((consequence) => consequence.container))];
     return {
       text: isCut(first) ? partitionText(first, consequences) : outcomeText(group, now),
-      // The commands are the same as for a dead node, and are shown there.
+      // The commands are the same as for a failed node, and are shown in that row.
       commands: isCut(first)
         ? []
         : first.event === 'service-dies'
@@ -75,7 +75,7 @@ export function predictionRows(consequences: readonly Consequence[], now: number
   });
 }
 
-/** The consequence without details that may differ within a row: the node that takes the container, and the age of its backup. */
+/** The consequence without the details that may differ within a row: the target node and the age of the backup. */
 function withoutDetails(consequence: Consequence): Consequence {
   const { action } = consequence;
   if (action === null) return consequence;
@@ -87,7 +87,7 @@ function failoverCommand(guest: string): string {
   return `proxwarden failover ${guest}`;
 }
 
-/** The commands for all containers, each one once: one command can move several containers. */
+/** The commands for all guests, without duplicates. One command can fail over several guests. */
 export function commandsOf(
   group: readonly { readonly container: string; readonly commands: readonly string[] }[],
 ): string[] {
@@ -103,7 +103,7 @@ export function commandsOf(
   ];
 }
 
-/** The commands if only one of the containers has failed. The others run, and must not be moved with it. */
+/** The commands for the failure of a single guest. The others are still running, and must not be moved with it. */
 function singleGuestCommands(group: readonly Consequence[]): string[] {
   const all = [...new Set(group.flatMap(({ commands }) => commands))];
   const others = all.filter(
@@ -112,7 +112,7 @@ function singleGuestCommands(group: readonly Consequence[]): string[] {
   return all.length - others.length > 1 ? [...others, failoverCommand('NAME')] : all;
 }
 
-/** The time of the last container: `back in about 4 min`. */
+/** The recovery time of the last guest: `back in about 4 min`. */
 function recoveryTimeText(group: readonly Consequence[]): string | null {
   const known = group.flatMap(({ back }) => back ?? []).toSorted((a, b) => b.ms - a.ms);
   const [last] = known;
@@ -125,14 +125,14 @@ function recoveryTimeText(group: readonly Consequence[]): string | null {
 function lossText(group: readonly Consequence[], now: number): string | null {
   const worst = Math.max(...group.map(({ worstLossMs }) => worstLossMs ?? 0));
   const lost = Math.max(...group.map(({ action }) => now - (action?.backupAt ?? now)));
-  // With only one container, the sentence already says how old the backup is.
+  // With only one guest, the sentence already gives the age of the backup.
   if (worst === 0 && (group.length === 1 || lost === 0)) return null;
   return `data lost: ${formatSpan(lost)}${worst > lost ? `, at worst ${formatDuration(worst)}` : ''}`;
 }
 
 export const UNMEASURED = 'How long a restore takes here is not known: `proxwarden drill NAME` measures it.';
 
-/** A note about containers whose restore time nobody has measured, neither theirs nor another's; null: all times are known. */
+/** A note that no restore time has been measured for any guest; null: no note is needed. */
 export function unmeasured(consequences: readonly Consequence[]): string | null {
   const returning = consequences.filter(({ event, action }) => event === 'node-dies' && action !== null);
   return returning.length === 0 || returning.some(({ back }) => back !== undefined) ? null : UNMEASURED;
@@ -155,7 +155,7 @@ function eventText(group: readonly Consequence[], all: number): string {
   }
 }
 
-/** The sentence for containers that differ only in the details that `alike` leaves out. */
+/** The sentence for guests that differ only in the details that `withoutDetails` removes. */
 function outcomeText(group: readonly Consequence[], now: number): string {
   const [consequence] = group;
   if (consequence === undefined) return '';
@@ -171,7 +171,7 @@ function outcomeText(group: readonly Consequence[], now: number): string {
     case 'nothing':
       if (isGuestStoppedManually(consequence.decision.verdict))
         return `it stays off: ${consequence.decision.verdict.reason}`;
-      // The failed checks differ between guests, and the doubt is the same for all.
+      // The failed checks differ between guests, but the reason for doubting the failure is the same for all.
       return `nothing is done: ${doubtOf(consequence) ?? consequence.decision.why}`;
   }
 }
@@ -180,12 +180,12 @@ function doubtOf({ decision }: Consequence): string | undefined {
   return stoppingGate(decision) === undefined ? decision.verdict[INTERNAL]?.doubt : undefined;
 }
 
-/** The evidence of the gate that blocks. The text of a proof is long, so only the copy at its beginning is named. */
+/** The evidence of the blocking gate. The evidence of the proof gate is long, so only its first copy is named. */
 export function blockReason(consequence: Consequence): string {
   const { stuck, node, cause } = consequence;
   if (cause !== undefined) return cause.text;
   if (stuck === null) return 'nothing can be done';
-  // The last node gets quorum once somebody has dealt with the dead one.
+  // The last node regains quorum once an operator has dealt with the failed node.
   if (losesQuorum(consequence) && consequence.outcome === 'by-hand') return `nothing proves ${node} off`;
   if (losesQuorum(consequence))
     return `without ${node} the rest has no quorum, and without quorum nothing can be restored`;
@@ -201,7 +201,7 @@ function isBlockedByOlderCopy({ stuck, cluster, node }: Consequence): boolean {
   return stuck?.gate === 'proof' && (copy?.cluster !== cluster || copy.node !== node);
 }
 
-/** Whether the others have no quorum without the dead node, so that nobody can act. */
+/** Whether the other nodes lose quorum without the failed node, so that no action is possible. */
 function losesQuorum({ stuck, event }: Consequence): boolean {
   return event === 'node-dies' && stuck?.gate === 'quorum';
 }
@@ -243,7 +243,10 @@ function actionText(actions: readonly FailoverAction[], now: number): string {
   return `${off}${what} is restored on ${to}${risk}`;
 }
 
-/** Describes a node that is cut off, and goes on running. The outcome depends on whether its services still answer this machine. */
+/**
+ * Describes a node that is cut off but keeps running. The outcome depends on whether the ProxWarden host can still
+ * reach its services.
+ */
 function partitionText(consequence: Consequence, all: readonly Consequence[]): string {
   const nodeFailure = all.find((c) => c.event === 'node-dies' && c.container === consequence.container);
   const first =
@@ -259,7 +262,7 @@ function partitionText(consequence: Consequence, all: readonly Consequence[]): s
   return same;
 }
 
-/** `columns`: Infinity means that no line is broken. */
+/** `columns`: Infinity disables line wrapping. */
 export function predictionTable(rows: readonly PredictionRow[], columns: number): string {
   const header = ['WHEN', guestNoun(rows).toUpperCase(), 'THEN'] as const;
   const width = (cells: readonly string[], most: number): number =>

@@ -18,10 +18,10 @@ const LABEL: Readonly<Record<SubjectLine['level'], string>> = {
 const INDENT = ' '.repeat(6);
 /** If there are more names than this, they are only counted. */
 const MAX_NAMED = 6;
-/** If no other place names them, this many are named. */
+/** The higher limit for names that appear nowhere else in the output. */
 const MAX_LISTED = 20;
 
-/** `columns`: Infinity means that no line is broken. `now`: epoch ms. */
+/** `columns`: Infinity disables line wrapping. `now`: epoch ms. */
 export function doctorReport(diagnosis: Diagnosis, columns: number, now: number): string {
   const blocks: string[] = [];
   for (const group of groupedFindings(diagnosis.findings)) blocks.push(findingBlock(group, columns));
@@ -82,7 +82,7 @@ export function findingBlock(group: readonly DoctorFinding[], columns: number): 
   const names = [...new Set(group.map((finding) => finding.name))];
   const many = names.length > 1;
   const kind = `${kindText(group)}${many ? 's' : ''}`;
-  // Each one has a line of its own below.
+  // Each subject is listed on a separate line below.
   const said = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
   const about = names[0] === first.kind ? first.kind : said.join(' ');
   const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${about}${where}`];
@@ -146,7 +146,7 @@ function subjectBlock(cluster: string | null, all: readonly SubjectLine[], colum
   return [cluster ?? 'here', ...rows].join('\n');
 }
 
-/** Puts many containers with the same summary on one line. */
+/** Collapses many guests with the same summary into one line. */
 function folded(lines: readonly SubjectLine[]): (SubjectLine & { readonly label: string })[] {
   const groups = groupBy(lines, (line) =>
     line.kind === 'container' ? `${line.level} ${idsOf(line)}` : `${line.kind} ${line.name}`,
@@ -178,7 +178,7 @@ function idsOf({ findings }: Pick<SubjectLine, 'findings'>): string {
   return [...new Set(findings.filter((f) => f.level !== 'note').map((f) => f.id))].join(', ');
 }
 
-/** The result for programs. */
+/** The `--json` output. */
 export function doctorJson(diagnosis: Diagnosis, now: number): unknown {
   return {
     at: now,

@@ -1,4 +1,4 @@
-/** Describes the first week without `auto: true`: how its outages would have gone. Pure. */
+/** Reports how the outages of the first week without `auto: true` would have been handled. Pure. */
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { EventRecord } from '../../../model/operation.ts';
 import { counted, listed } from '../../../util/text.ts';
@@ -6,17 +6,17 @@ import { formatDuration } from '../../../util/units.ts';
 
 export interface Trial {
   readonly events: readonly EventRecord[];
-  /** Protected containers that are not failed over automatically. */
+  /** Protected guests that are not failed over automatically. */
   readonly guests: readonly ProtectedGuest[];
-  /** Names of those whose test restore has passed. */
+  /** Names of the guests that passed a test restore. */
   readonly tested: ReadonlySet<string>;
-  /** The fate of each container if its node dies. */
+  /** The predicted outcome for each guest if its node fails. */
   readonly ifNodeDies: Readonly<Record<string, string>>;
   /** Epoch ms. */
   readonly since: number;
 }
 
-/** The message, with the command that lets ProxWarden act. */
+/** The message, with the command that enables automatic failover. */
 export function trialText({ events, guests, tested, ifNodeDies, since }: Trial): string {
   const outages = events.flatMap((event) => {
     const guest = guests.find(({ name }) => name === event.container);

@@ -10,7 +10,7 @@ import type { Invocation } from '../../../cli/command.ts';
 export interface BootHoldResult {
   /** Nodes on which the root shell has made the change. */
   readonly done: readonly string[];
-  /** Nodes on which an operator has to run `command`. `why` null: the inventory names no root shell. */
+  /** Nodes on which an operator has to run `command`. `why` is null if the inventory configures no root shell. */
   readonly left: readonly { readonly node: string; readonly why: string | null }[];
   readonly command: string;
 }

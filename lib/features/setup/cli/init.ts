@@ -91,7 +91,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   const near = relative(cwd, result.file);
   const file = near.startsWith('..') ? result.file : near;
   const where = inventoryDir({}, invocation) === dir ? '' : ` --inventory ${dirname(file)}`;
-  // A caller that gives everything by flags is a script, and wants no further questions.
+  // A caller that passes everything as flags is a script, and must not be prompted.
   const isScript =
     args.endpoint.length > 0 &&
     (args.token ?? args.passwordFile) !== undefined &&
@@ -104,7 +104,7 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
   if (!goesOn && !args.dryRun && result.draft.standalone) await offerPairSetup({ ...context, asker: null });
   if (!goesOn) return EXIT.ok;
   const { runGuidedSetup, protectAddedGuests } = await import('./init/guided-setup.ts');
-  // `install` finds the owner of a state by itself if no folder was named.
+  // If no directory was given, `install` determines the owner of the state automatically.
   const named = (args.output ?? args.inventory) === undefined ? [] : ['--inventory', dir];
   const folders = [...named, ...(args.state === undefined ? [] : ['--state', args.state])];
   const practises = isLab(result.draft.endpoints);
@@ -137,7 +137,7 @@ function tellDone(io: Io, text: string): void {
   else printOut(io, text);
 }
 
-/** Whether all endpoints are on this machine. A person who practises in the lab needs no service. */
+/** Whether all endpoints are on this machine. Practicing in the lab needs no service. */
 function isLab(endpoints: readonly { readonly url: string }[]): boolean {
   return endpoints.every(({ url }) => /^(?:127\.|localhost$|\[::1\]$)/.test(new URL(url).hostname));
 }

@@ -59,7 +59,7 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
     throw new InputError(`only root may write to ${SERVICE_DIRS[kind]}`, { hint: 'put sudo before it' });
   const inventory = await openInventory(args, invocation);
   const dir = args.dir ?? SERVICE_DIRS[kind];
-  // A repeated `install` keeps the present kind and settings.
+  // A repeated `install` keeps the installed scheduler kind and settings.
   const there = readInstalledSettings(dir, kind);
   const every = paceToInstall(args.every, there?.every, inventory);
   const isNamed = args.state !== undefined || runtime.env['PROXWARDEN_STATE'] !== undefined;
@@ -88,13 +88,13 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   if (own) {
     const missing = installWrapper(job);
     if (missing !== null) printWarnings(io, [missing]);
-    // The machine that packed this may have another Node, whose compiled code is of no use here.
+    // The package may have been built with another Node version, whose code cache is useless here.
     await uncheckedShell(runtime)`${job.node} ${join(dirname(job.program), 'code-cache.mjs')}`;
   }
   if (kind === 'systemd' && own && isSystemdRunning()) {
     const $ = checkedShell(runtime);
     if (stale.length > 0) await $`systemctl daemon-reload`;
-    // This also starts a timer that somebody has stopped.
+    // This also starts a timer that was stopped manually.
     await $`systemctl enable --now ${TIMER_UNIT}`;
   }
   if (variables.length > 0)
@@ -123,7 +123,7 @@ export async function runInstall(args: InstallArgs, invocation: Invocation): Pro
   return EXIT.ok;
 }
 
-/** The user's number. The usual user is made if it is missing. Throws InputError. */
+/** The user's uid. Creates the default service user if it is missing. Throws InputError. */
 async function idOf(runtime: Runtime, user: string, own: boolean): Promise<number> {
   const there = await userId(runtime, user);
   if (there !== null) return there;
@@ -134,7 +134,10 @@ async function idOf(runtime: Runtime, user: string, own: boolean): Promise<numbe
   return made;
 }
 
-/** How often the service should look within each minute, `10s`; null: once. An installed service keeps its pace. Throws InputError. */
+/**
+ * The poll interval within each minute, such as `10s`; null: once a minute. An installed service keeps its interval.
+ * Throws InputError.
+ */
 function paceToInstall(
   flag: string | undefined,
   installed: string | null | undefined,
@@ -191,7 +194,7 @@ async function jobOf(
   };
 }
 
-/** Refuses a second kind of service. Two of them that run every minute would do no harm, but nobody wants that. */
+/** Refuses to install a second kind of scheduler. Running both would be harmless, but is never intended. */
 function refuseBoth(kind: SchedulerKind): void {
   const other: SchedulerKind = kind === 'systemd' ? 'cron' : 'systemd';
   for (const path of other === 'cron' ? ['/etc/cron.d/proxwarden'] : [`/etc/systemd/system/${TIMER_UNIT}`])

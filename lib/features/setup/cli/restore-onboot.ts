@@ -14,7 +14,10 @@ import { onbootReturnObstacle } from '../../../decide/copies/onboot-return.ts';
 import { guestCommand } from '../../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 
-/** Reports each guest that keeps onboot=0, and why. With `--yes` or without a terminal, an unknown old value stays off. */
+/**
+ * Reports each guest that keeps onboot=0, and why. With `--yes` or without a terminal, onboot stays off if its previous
+ * value is unknown.
+ */
 export async function restoreOnboot(
   args: CommonArgs & { readonly yes: boolean },
   invocation: Invocation,
@@ -31,7 +34,7 @@ export async function restoreOnboot(
     if (guests.length === 0) return;
     const asker = args.yes ? null : prompterFor(invocation);
     for (const guest of guests) {
-      // Each guest is read after the previous question, which may have waited for long.
+      // Read each guest only now, since the previous prompt may have taken a long time.
       const observation = await observeGuestsFresh(session, [guest], { services: false, backups: false });
       const record = records[guest.name];
       const copies = copiesOf(guest, observation, record);

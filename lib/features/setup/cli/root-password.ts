@@ -1,4 +1,7 @@
-/** Reads root's password for a cluster, once, from a file or stdin. It is never in a flag, the environment, a log or a file of ours. */
+/**
+ * Reads root's password for a cluster once, from a file or stdin. It never appears in a flag, the environment, a log or
+ * a file that ProxWarden writes.
+ */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InputError } from '../../../util/errors.ts';
@@ -15,7 +18,7 @@ export async function readPasswordFile(file: string, { cwd, signal }: Invocation
   if (file !== '-') {
     const path = resolve(cwd, file);
     if (existsSync(path)) return readSecret({ kind: 'file', path }, {});
-    // Somebody may have typed the password itself.
+    // The operator may have passed the password itself.
     registerSecret(file);
     throw new InputError('--password-file names no file that is there', {
       hint: 'if that was the password itself, it may be in your history of commands now: change it',
@@ -41,7 +44,7 @@ export async function readPasswordFile(file: string, { cwd, signal }: Invocation
   return password;
 }
 
-/** Reads the password as the flag says, or asks for it. Throws InputError when there is nobody to ask. */
+/** Reads the password from the flag's source, or prompts for it. Throws InputError if prompting is impossible. */
 export async function obtainRootPassword(
   file: string | undefined,
   asker: Prompter | null,

@@ -1,4 +1,4 @@
-/** `uninstall --cluster`: removes what `init` has made in a cluster, with root's password. */
+/** `uninstall --cluster`: uses root's password to remove what `init` has created in a cluster. */
 import { existsSync } from 'node:fs';
 import { BlockedError, InputError } from '../../../util/errors.ts';
 import { earlierDelay, restoreOnbootDelay } from '../install/onboot-delay.ts';
@@ -40,7 +40,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
   const name = context.cluster === '' && another === undefined ? only : context.cluster;
   const [createdHere, cluster] = [getOwn(created, name), getOwn(inventory.clusters, name)];
   const hasDelay = earlierDelay(stateDir, name) !== undefined;
-  // With a token that the owner made, `init` can have set only the start delay of a stand-alone node, or the boot hold.
+  // If the operator created the token, `init` can only have set a stand-alone node's start delay, or the boot hold.
   if (createdHere === undefined && cluster !== undefined && hasDelay)
     return withRootClient(cluster, context, async (root) => {
       await confirmRemoval(context, `This will be removed from ${name}: the start delay.`);
@@ -91,7 +91,7 @@ export async function uninstallFromCluster(context: UninstallContext): Promise<r
     const delay = await restoreOnbootDelay(root, name, context);
     const removed = [...(await removeCreatedResources(root, createdHere, signal)), ...holds, ...delay];
     forgetCreatedResources(stateDir, runtime.clock, name);
-    // The owner's data depend on the job.
+    // The job is kept because the operator's backups depend on it.
     for (const { id } of (await root.inspect.backupJobs({ signal })).filter(isCreatedByInit))
       log(
         `The backup job ${id} stays, since it saves your guests: \`pvesh delete /cluster/backup/${id}\` on a node ends it.`,

@@ -1,4 +1,4 @@
-/** Gives the service's user the access that it needs. If root can correct something, this does. */
+/** Gives the service user the access that it needs, and fixes what root can fix. */
 import { chownSync, existsSync, lstatSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { InputError } from '../../../util/errors.ts';
@@ -7,9 +7,9 @@ import { checkedShell, type CommandEnv } from './run.ts';
 import type { ServiceConfig } from './service-files.ts';
 import { unreadableFor } from './users.ts';
 
-/** The folder where `init` and the Debian package keep tokens. */
+/** The directory where `init` and the Debian package keep tokens. */
 const SECRETS_DIR = '/etc/proxwarden';
-/** The folder for states of ours, and on a node of Proxmox VE for the part of the state that is not shared. */
+/** The root of ProxWarden's state directories. On a Proxmox VE node it contains the unshared part of the state. */
 const STATE_ROOT = '/var/lib/proxwarden';
 
 /** Throws InputError for a token, a certificate or a key that the inventory names and that doesn't exist. */
@@ -22,8 +22,9 @@ export function assertFilesExist({ reads }: Pick<ServiceConfig, 'reads'>): void 
 }
 
 /**
- * Lets the user read the files that it needs: if only root can read a token of ours, the user gets it, with our folder.
- * Otherwise a missing right would show up a minute later, when nobody looks. Throws InputError.
+ * Ensures that the user can read the files that it needs. If only root can read a token in `SECRETS_DIR`, the user is
+ * given that token and the directory. Otherwise the missing permission would surface a minute later, unnoticed. Throws
+ * InputError.
  */
 export async function ensureReadAccess(
   runtime: CommandEnv,
@@ -45,8 +46,8 @@ export async function ensureReadAccess(
 }
 
 /**
- * Makes sure that the state folder exists and belongs to the user. `isUsual`: nobody has named the folder, so it is ours, and
- * the user gets the files that root has written there. Throws InputError if the folder belongs to somebody else.
+ * Ensures that the state directory exists and belongs to the user. `isUsual`: it is the default directory, so the user
+ * also gets the files that root has written there. Throws InputError if the directory belongs to someone else.
  */
 export async function ensureWriteAccess(
   runtime: CommandEnv,
@@ -57,7 +58,7 @@ export async function ensureWriteAccess(
   for (const folder of writes) {
     const found = lstatSync(folder, { throwIfNoEntry: false });
     if (found === undefined) {
-      // Other users may pass through the folders above it.
+      // Other users may traverse the parent directories.
       createDirectory(dirname(folder), 0o755);
       createDirectory(folder, 0o700);
       if (isRoot) chownSync(folder, uid, -1);

@@ -14,11 +14,13 @@ import type {
 } from '../../../model/cluster/storage.ts';
 import { bytesPerRun, type SizedGuest } from './backup-size.ts';
 
-/** Half past midnight: neither an hour that the summer skips, nor one in which tests of restores usually run. */
+/** 00:30 avoids both the hour that daylight saving time skips and the usual hours of test restores. */
 const SCHEDULE = '00:30';
 const JOB_NAME = 'proxwarden';
 const EMPTY_POLICY: RetentionPolicy = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
-/** The retentions of a new job, the best first. With fewer than two backups, a bad one replaces the last good one. */
+/**
+ * The retention policies for a new job, best first. With fewer than two backups, a bad one replaces the last good one.
+ */
 const POLICIES: readonly RetentionPolicy[] = [
   ...[4, 2, 0].map((weekly) => ({ ...EMPTY_POLICY, daily: 7, weekly })),
   ...[5, 3, 2].map((daily) => ({ ...EMPTY_POLICY, daily })),
@@ -27,7 +29,7 @@ const POLICIES: readonly RetentionPolicy[] = [
 const MAX_FREE_SPACE_SHARE = 0.8;
 /** A job that never prunes is extended only if this many runs fit. */
 const UNPRUNED_RUNS = 30;
-/** The protected backups that a token may have per guest by default, and those that outages and failovers need of them. */
+/** The default limit of protected backups per guest for a token, and how many of them outages and failovers need. */
 const [DEFAULT_MAX_PROTECTED, RESERVED_PROTECTIONS] = [5, 3];
 
 export interface BackupJobGuest extends SizedGuest {
@@ -35,18 +37,18 @@ export interface BackupJobGuest extends SizedGuest {
   readonly backups: readonly BackupView[];
   /** Why the guest's config could not be read; null: it was. */
   readonly problem: string | null;
-  /** What the inventory demands of its backups; undefined: it is not in the inventory. */
+  /** The inventory's requirements for the guest's backups; undefined: the guest is not in the inventory. */
   readonly wants?: Pick<ProtectedGuest['backup'], 'maxAgeMs' | 'mode'> | undefined;
 }
 
 export interface BackupJobFacts {
-  /** The guests that a job may get: those of the inventory that have none, or all if the cluster has no enabled job. */
+  /** The candidates for a job: inventory guests without one, or all guests if the cluster has no enabled job. */
   readonly guests: readonly BackupJobGuest[];
   readonly jobs: readonly BackupJob[];
   /** The storage on which failovers look for backups. */
   readonly storage: StorageDefinition;
   readonly storages: readonly StorageView[];
-  /** The guest that is the server of `storage`; undefined: none is known to be. */
+  /** The guest that serves `storage`; undefined: none is known. */
   readonly serverVmid?: number | undefined;
 }
 
@@ -54,14 +56,16 @@ export interface PlannedBackupJob {
   readonly change: JobChange;
   readonly schedule: string;
   readonly guests: readonly BackupJobGuest[];
-  /** The guests among them that an existing job excludes, which may be somebody's decision. */
+  /** Those of `guests` that an existing job excludes, possibly on purpose. */
   readonly excluded: readonly BackupJobGuest[];
   /** Null: the job itself prunes nothing. */
   readonly keep: RetentionPolicy | null;
-  /** The estimate, in bytes: one run, and the most that the job takes. */
+  /** Estimated bytes: for one run, and the job's maximum total. */
   readonly perRun: number;
   readonly total: number;
-  /** Existing backups that the job would prune in time: those to protect first, and those for which no protection is left. */
+  /**
+   * Existing backups that the job would eventually prune: those to protect first, and those over the protection limit.
+   */
   readonly protect: readonly string[];
   readonly prune: readonly string[];
 }
@@ -77,7 +81,7 @@ export interface BackupJobPlan {
   }[];
 }
 
-/** A job that somebody has disabled counts, too: that was a decision. */
+/** A disabled job counts too, since it was disabled on purpose. */
 export function hasBackupJob(vmid: number, jobs: readonly BackupJob[]): boolean {
   return jobs.some((job) => job.guests.includes(vmid));
 }
@@ -86,12 +90,12 @@ export function hasNoEnabledJob(jobs: readonly BackupJob[]): boolean {
   return !jobs.some(({ enabled }) => enabled);
 }
 
-/** Whether the storage is a disk of each node. `/var/lib/vz` is the system disk, even if somebody has marked it as shared. */
+/** Whether the storage is local to each node. `/var/lib/vz` is on the system disk, even if it is marked as shared. */
 export function isNodeLocalStorage({ shared, location }: StorageDefinition): boolean {
   return !shared || location.path === '/var/lib/vz';
 }
 
-/** Tells by its name whether `init` has created a job. */
+/** Decides by the job's id. */
 export function isCreatedByInit({ id }: Pick<BackupJob, 'id'>): boolean {
   return /^proxwarden(?:-\d+)?$/.test(id);
 }
@@ -169,14 +173,17 @@ function candidateJobs(guests: readonly BackupJobGuest[], facts: BackupJobFacts)
   return [...extensions, ...created];
 }
 
-/** A job of one node loses a guest that moves, a rare one blocks failovers, and another mode may stop the guest for each backup. */
+/**
+ * A job bound to one node misses a guest that moves, an infrequent job blocks failovers, and another mode may stop the
+ * guest for each backup.
+ */
 function jobSuitsGuest({ enabled, node, schedule, mode }: BackupJob, { wants }: BackupJobGuest): boolean {
   const gapMs = schedule === null ? null : longestScheduleGap(schedule);
   if (!enabled || node !== undefined || gapMs === null || wants === undefined) return false;
   return gapMs <= wants.maxAgeMs && mode === (wants.mode === 'auto' ? 'snapshot' : wants.mode);
 }
 
-/** A guest's unprotected backups are protected if that leaves the reserve. Those that ProxWarden has made may be pruned. */
+/** A guest's unprotected backups get protection if that leaves the reserve. ProxWarden's own backups may be pruned. */
 function classifyExistingBackups(
   guests: readonly BackupJobGuest[],
   storage: StorageDefinition,
@@ -196,7 +203,7 @@ function classifyExistingBackups(
   };
 }
 
-/** The first job covers all guests, so also later ones and copies. `retention` null: that of the storage applies. */
+/** The first job covers all guests, including future guests and copies. `retention` null: the storage's applies. */
 function newJob(
   vmids: readonly number[],
   retention: string | null,

@@ -1,6 +1,6 @@
 /**
- * Writes files of ours into folders that belong to others. The first line of each says that it is ours, with a fingerprint of
- * the rest. A file that somebody has edited is neither overwritten nor removed.
+ * Writes ProxWarden's files into system directories. The first line of each marks it as managed, and contains a hash of
+ * the rest. An edited file is neither overwritten nor removed.
  */
 import { createHash } from 'node:crypto';
 import { chmodSync, rmSync } from 'node:fs';
@@ -17,7 +17,6 @@ import type { InstalledFile, SchedulerKind } from './service-files.ts';
 const MANAGED_HEADER =
   '# Made by `proxwarden install`; `proxwarden uninstall` removes it. Edited, it is left alone.';
 
-/** The file's text, with the line that says that it is ours. */
 export function withManagedHeader(text: string): string {
   return `${MANAGED_HEADER} ${createHash('sha256').update(text).digest('hex').slice(0, 16)}\n${text}`;
 }
@@ -25,8 +24,8 @@ export function withManagedHeader(text: string): string {
 export type ManagedFileStatus = 'missing' | 'same' | 'older';
 
 /**
- * The state of a file of ours in its folder. Throws BlockedError when the file there isn't ours, or somebody has edited it;
- * InputError when it can't be read.
+ * The status of a managed file. Throws BlockedError if the existing file is not managed or has been edited, and
+ * InputError if it can't be read.
  */
 export function managedFileStatus(dir: string, file: InstalledFile): ManagedFileStatus {
   const path = join(dir, file.name);
@@ -51,7 +50,7 @@ export function managedFileStatus(dir: string, file: InstalledFile): ManagedFile
 }
 
 export interface InstalledSettings {
-  /** How often the service looks within each minute, `10s`; null: once. */
+  /** The poll interval within each minute, such as `10s`; null: once a minute. */
   readonly every: string | null;
   readonly user: string | undefined;
   readonly state: string | undefined;
@@ -64,7 +63,7 @@ export function readInstalledSettings(dir: string, kind: SchedulerKind): Install
     return {
       every: /--every'? '?(\w+)/.exec(text)?.[1] ?? null,
       user: /^(?:User=|\* \* \* \* \* )([\w-]+)/m.exec(text)?.[1],
-      // Only ordinary paths: without blanks, and without characters that have a meaning for systemd or cron.
+      // Only plain paths: no spaces, and no characters that are special to systemd or cron.
       state: /--state'? '?(\/[\w./-]+)'?(?=[ )]|$)/m.exec(text)?.[1],
     };
   } catch (error) {
@@ -73,11 +72,11 @@ export function readInstalledSettings(dir: string, kind: SchedulerKind): Install
   }
 }
 
-/** Writes the file whole or not at all. Throws InputError. */
+/** Writes the file atomically. Throws InputError. */
 export function writeManagedFile(dir: string, file: InstalledFile): void {
   const path = join(dir, file.name);
   try {
-    // This mode is set whatever the umask: cron and systemd read the file as root, and people may read it.
+    // Set the mode regardless of the umask: cron and systemd read the file as root, and any user may read it.
     replaceFile(path, withManagedHeader(file.text), {
       mode: 0o644,
       beforeReplace: (temp) => chmodSync(temp, 0o644),

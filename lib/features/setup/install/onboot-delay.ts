@@ -41,7 +41,7 @@ export async function setOnbootDelay(
     throw new FailedError(`${node} has not stored ${ONBOOT_DELAY_KEY}`);
 }
 
-/** Returns what was removed. A delay that the owner has changed since stays. Throws PveError. */
+/** Returns what was removed. A delay that the operator has changed since is kept. Throws PveError. */
 export async function restoreOnbootDelay(
   root: PveApi,
   cluster: string,

@@ -1,10 +1,10 @@
-/** Runs the machine's own programs. */
+/** Runs system programs on this machine. */
 import { FailedError } from '../../../util/errors.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import { sh, type Sh } from '../../../system/sh.ts';
 import { plainText } from '../../../util/text.ts';
 
-/** Where the programs are, also if a person has become root with `su`. */
+/** Includes the sbin directories, which may be missing from PATH after `su`. */
 const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export type CommandEnv = Pick<Runtime, 'env'>;

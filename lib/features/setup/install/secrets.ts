@@ -1,4 +1,4 @@
-/** Finds the places of the secrets, certificates and keys in an inventory. Pure. */
+/** Finds the locations of the secrets, certificates and keys that an inventory references. Pure. */
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 
 export interface SecretLocations {

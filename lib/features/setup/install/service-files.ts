@@ -1,22 +1,22 @@
-/** Writes the texts of `install`: a systemd service with its timer, or a line for cron. Pure. */
+/** Generates the files of `install`: a systemd service with its timer, or a cron entry. Pure. */
 import { createHash } from 'node:crypto';
 import { InputError } from '../../../util/errors.ts';
 import { printable } from '../../../util/text.ts';
 
-/** The program, its user, and its folders. All paths are absolute. */
+/** The program, its user, and its directories. All paths are absolute. */
 export interface ServiceConfig {
   readonly user: string;
   readonly node: string;
   readonly program: string;
   readonly inventory: string;
   readonly state: string;
-  /** Folders that the service writes: the state, and on a node of Proxmox VE the part of it that is not shared. */
+  /** Directories that the service writes to: the state, and on a Proxmox VE node its unshared part. */
   readonly writes: readonly string[];
-  /** Other files that the service needs to see: tokens, certificates, keys, programs outside of the inventory. */
+  /** Other files that the service reads: tokens, certificates, keys, and programs outside the inventory. */
   readonly reads: readonly string[];
   /** Value of PROXWARDEN_ALLOWED_HOOKS; empty: none. */
   readonly allowedHooks: string;
-  /** How often the service looks within each minute, `10s`; null: once. */
+  /** The poll interval within each minute, such as `10s`; null: once a minute. */
   readonly every: string | null;
   /** False for `shell: local`: the programs that it starts as root on a node (pct, lvm, mount) can't be confined. */
   readonly confined: boolean;
@@ -31,10 +31,10 @@ export interface InstalledFile {
 
 /** The file with the secrets for `env:NAME`. systemd reads it as root, so it may belong to root alone. It need not exist. */
 export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
-/** Many cron jobs begin with the minute, so each installation takes its own second among the first ten. */
+/** Many cron jobs start on the full minute, so each installation picks its own offset within the first ten seconds. */
 const SPREAD_S = 10;
 
-/** The files of a kind, without their first line. Throws InputError for a path that can't be written into them. */
+/** The files for a scheduler kind, without the managed header. Throws InputError for a path that they can't contain. */
 export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): InstalledFile[] {
   for (const text of [
     config.node,
@@ -59,7 +59,7 @@ export function serviceFiles(kind: SchedulerKind, config: ServiceConfig): Instal
     : [{ name: 'proxwarden', text: cronFile(config) }];
 }
 
-/** A path that the service would not find, since it has its own /tmp; null: it finds all. Cron's jobs see the common one. */
+/** A path that the service's private /tmp would hide; null: there is none. Cron jobs use the shared /tmp. */
 export function pathHiddenByPrivateTmp(
   kind: SchedulerKind,
   config: Omit<ServiceConfig, 'every'>,
@@ -84,7 +84,7 @@ Persistent=true
 WantedBy=timers.target
 `;
 
-/** Shorter than the minute between two calls, so that the last run of one does not meet the first of the next. */
+/** Shorter than the minute between invocations, so that one's last run does not overlap the next one's first. */
 export const RUN_DURATION = '55s';
 
 function commandLine(config: ServiceConfig, ...more: string[]): string[] {
@@ -120,7 +120,7 @@ TasksMax=256
 ${config.confined ? confinement(config) : ''}`;
 }
 
-/** The settings that keep a run, and anybody who might take it over, from the rest of the machine. */
+/** The sandbox settings that isolate a run, and an attacker who takes it over, from the rest of the machine. */
 function confinement(config: ServiceConfig): string {
   const homes = [config.node, config.program, config.inventory, config.state, ...config.reads].some((path) =>
     /^\/(home|root|run\/user)\//.test(path),
@@ -173,7 +173,7 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 `;
 }
 
-/** Quotes a word of a unit file, which has no specifiers. */
+/** Quotes a word for a unit file, and escapes `%` so that it is not read as a specifier. */
 function systemdQuote(word: string): string {
   const plain = word.replaceAll('%', '%%');
   return /\s/.test(plain) ? `"${plain}"` : plain;

@@ -1,4 +1,4 @@
-/** Tells systemd about units that were added or removed, but only if it runs this machine. */
+/** The timer's unit name, and the detection of systemd as the running init system. */
 import { existsSync } from 'node:fs';
 
 export const TIMER_UNIT = 'proxwarden.timer';

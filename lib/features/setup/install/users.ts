@@ -4,19 +4,19 @@ import { checkedShell, uncheckedShell, type CommandEnv } from './run.ts';
 /** The service's user, if neither a flag nor the state's owner names another one. */
 export const SERVICE_USER = 'proxwarden';
 
-/** A user's number; null: there is no such user here. */
+/** A user's uid; null: there is no such user on this machine. */
 export async function userId(runtime: CommandEnv, user: string): Promise<number | null> {
   const { exitCode, stdout } = await uncheckedShell(runtime)`id -u -- ${user}`;
   return exitCode === 0 && /^\d+\n?$/.test(stdout) ? Number(stdout) : null;
 }
 
-/** The name of the user with that number; null: there is no such user here. */
+/** The name of the user with that uid; null: there is no such user on this machine. */
 export async function userName(runtime: CommandEnv, uid: number): Promise<string | null> {
   const { exitCode, stdout } = await uncheckedShell(runtime)`id -un -- ${String(uid)}`;
   return exitCode === 0 ? stdout.trim() : null;
 }
 
-/** Makes the user as the Debian package does: nobody can log in as that user. Throws FailedError. */
+/** Creates the user as the Debian package does, without a login. Throws FailedError. */
 export async function createServiceUser(runtime: CommandEnv): Promise<void> {
   const home = ['--no-create-home', '--home-dir', '/var/lib/proxwarden'];
   await checkedShell(
@@ -26,7 +26,7 @@ export async function createServiceUser(runtime: CommandEnv): Promise<void> {
 
 const LIST_UNREADABLE_SCRIPT = 'for path; do [ -r "$path" ] || printf "%s\\n" "$path"; done';
 
-/** Which of the files and folders a user can't read; only root can find out. Throws FailedError. */
+/** The paths that a user can't read. Requires root. Throws FailedError. */
 export async function unreadableFor(
   runtime: CommandEnv,
   user: string,

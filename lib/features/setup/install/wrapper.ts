@@ -1,6 +1,6 @@
 /**
- * The command `proxwarden` for everybody on this machine, since messages and pages name it. The Debian package and
- * `npm install -g` bring one; a clone has none.
+ * Provides the `proxwarden` command system-wide, since messages and documentation refer to it. The Debian package and
+ * `npm install -g` install one; a git clone does not.
  */
 import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { errnoOf } from '../../../state/durable.ts';
@@ -12,7 +12,9 @@ const OTHER_COMMAND_PATHS = ['/usr/local/sbin/proxwarden', '/usr/bin/proxwarden'
 /** Part of the file format; never reword it. Every version recognizes the command by this exact line. */
 const WRAPPER_MARKER = '# Made by `proxwarden install`; `proxwarden uninstall` removes it.';
 
-/** Makes the command, unless somebody else's is there. Returns why that was impossible, in a sentence; null: there is one. */
+/**
+ * Installs the command, unless another one exists. Returns a message if that failed; null: the command is available.
+ */
 export function installWrapper(
   { node, program }: Pick<ServiceConfig, 'node' | 'program'>,
   wrapperPath = WRAPPER_PATH,
@@ -25,7 +27,7 @@ export function installWrapper(
   try {
     replaceFile(wrapperPath, `#!/bin/sh\n${WRAPPER_MARKER}\nexec '${node}' '${program}' "$@"\n`, {
       mode: 0o755,
-      // Whatever the umask is.
+      // Set the mode regardless of the umask.
       beforeReplace: (temp) => chmodSync(temp, 0o755),
     });
     return null;

@@ -1,4 +1,4 @@
-/** Prepares “If this node dies now”: the findings of `doctor` by node, with the worst first. Pure. */
+/** Builds the audit (“If this node dies now”): the findings of `doctor` by node, worst first. Pure. */
 import type { RecoveryTime } from '../../decide/recovery-time.ts';
 import { BOOT_RISKS } from '../../decide/boot-hold.ts';
 import type { Consequence } from '../../decide/consequences.ts';
@@ -14,20 +14,20 @@ export interface AuditedGuest {
   readonly container: string;
   /** Absent: a container. */
   readonly type?: 'qemu';
-  /** `by-hand`: the container comes back once a person has typed `commands`. */
+  /** `by-hand`: the guest recovers once an operator runs `commands`. */
   readonly outcome: 'automatic' | 'by-hand' | 'stays-down';
-  /** The node on which it comes back; null: it doesn't. */
+  /** The node on which the guest recovers; null: it does not recover. */
   readonly to: string | null;
-  /** When it is back; null: it doesn't come back, or no restore has been measured yet. */
+  /** The recovery time; null: the guest does not recover, or no restore has been measured yet. */
   readonly back: RecoveryTime | null;
-  /** Age of the backup that would be used, in milliseconds: everything since then is lost. Null: the container does not come back. */
+  /** The data loss in milliseconds: the age of the backup that would be used. Null: the guest does not recover. */
   readonly lostMs: number | null;
   /**
-   * The same if the node dies right before the next scheduled backup; null: the container does not come back, or no backup is
-   * scheduled.
+   * The data loss if the node fails just before the next scheduled backup; null: the guest does not recover, or no
+   * backup is scheduled.
    */
   readonly worstLossMs: number | null;
-  /** Why the container does not come back by itself; null: it does. */
+  /** Why the guest does not recover automatically; null: it does. */
   readonly why: string | null;
   readonly commands: readonly string[];
   /** The smallest change that would help; null: none is needed, or none is known. */
@@ -39,13 +39,13 @@ export interface NodeAudit {
   readonly node: string;
   /** The node is down already. */
   readonly isDown: boolean;
-  /** Containers that stay down come first, then those that wait for a person, then the rest, the longest outage first. */
+  /** Guests that stay down come first, then those that need an operator, then the rest, longest outage first. */
   readonly containers: readonly AuditedGuest[];
-  /** Containers that somebody has stopped: they are left alone, also when the node dies. */
+  /** Manually stopped guests. They stay stopped, even if the node fails. */
   readonly off: readonly { readonly container: string; readonly why: string }[];
-  /** How many other guests run there, without protection. */
+  /** The number of unprotected guests running on the node. */
   readonly others: number;
-  /** Why some of the containers would wait for long, or be down again at once; null: none would. */
+  /** Why some guests would be delayed, or would go down again immediately; null: none would. */
   readonly slowed: Pick<DoctorFinding, 'text' | 'fix'> | null;
   /** Why no alert would arrive; absent: no reason is known. */
   readonly alertsLost?: Pick<DoctorFinding, 'text' | 'fix'>;
@@ -55,7 +55,7 @@ export interface AuditInput {
   readonly observation: Pick<Observation, 'clusters'>;
   readonly consequences: readonly Consequence[];
   readonly findings: readonly DoctorFinding[];
-  /** Only nodes with one of these containers; undefined: all nodes. */
+  /** Audit only nodes that host one of these guests; undefined: all nodes. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly now: number;
 }
@@ -63,10 +63,10 @@ export interface AuditInput {
 /** The order of outcomes, the worst first. */
 export const OUTCOME_RANK = { 'stays-down': 0, 'by-hand': 1, automatic: 2 } as const;
 
-/** Every node that is online. Those on which something stays down come first. */
+/** Audits every online node. Nodes with guests that would stay down come first. */
 export function auditOf({ observation, consequences, findings, only, now }: AuditInput): NodeAudit[] {
   const found = groupBy(consequences, ({ cluster, node }) => `${cluster}/${node}`);
-  // If a death leaves no quorum, its decisions know neither where copies are nor their kind.
+  // If a node failure costs quorum, its decisions contain neither the location nor the type of the copies.
   const vms = new Set(
     consequences.flatMap(({ container, decision }) => (decision.current?.type === 'qemu' ? [container] : [])),
   );
@@ -76,7 +76,7 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
       const nodeFailures = all.filter(({ event }) => event === 'node-dies');
       const own = nodeFailures.filter(({ decision }) => !isGuestStoppedManually(decision.verdict));
       if (nodeFailures.length === 0 && (!online || only !== undefined)) return [];
-      // Uses all events: if a death leaves no quorum, its decisions do not know copies that have moved.
+      // Use all events: if a node failure costs quorum, its decisions don't include copies that have moved.
       const here = new Set(all.map(({ decision }) => decision.current?.vmid));
       const others = view.guests.filter(
         (g) =>
@@ -102,7 +102,7 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
           off: nodeFailures.flatMap(({ container, decision: { verdict } }) =>
             isGuestStoppedManually(verdict) ? [{ container, why: verdict.reason }] : [],
           ),
-          // With `only`, the rest of the inventory would count as others, too.
+          // With `only`, the rest of the inventory would be counted as unprotected.
           others: only === undefined ? others.length : 0,
           slowed:
             own.length === 0
@@ -119,7 +119,7 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
   return nodes.toSorted((a, b) => worst(a) - worst(b));
 }
 
-/** A warning if the node that is left when `node` dies has its watchdog armed, and so is reset. */
+/** A warning if the node that survives the failure of `node` has an armed watchdog, and would therefore be reset. */
 function watchdogResetWarning(
   findings: readonly DoctorFinding[],
   cluster: string,
@@ -160,7 +160,7 @@ export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
   );
 }
 
-/** The advice to lose less data: each backup job that could run more often, and each replica that is newer than its backup. */
+/** Advice for reducing data loss: backup jobs that could run more often, and replicas newer than their backups. */
 export function rpoAdvice(findings: readonly DoctorFinding[]): Advice[] {
   return findings.flatMap(({ id, text, fix, commands }) =>
     id === 'backup-more-often' || id === 'replica-newer' ? [{ text, fix, commands }] : [],
@@ -175,7 +175,7 @@ function worstFirst(a: AuditedGuest, b: AuditedGuest): number {
   );
 }
 
-/** The containers of all nodes that would stay down. */
+/** The guests that would stay down, across all nodes. */
 export function staysDown(audit: readonly NodeAudit[]): AuditedGuest[] {
   return audit.flatMap(({ containers }) => containers.filter(({ outcome }) => outcome === 'stays-down'));
 }

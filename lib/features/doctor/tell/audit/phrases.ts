@@ -1,4 +1,4 @@
-/** Describes an audit in words, which are the same in every format. Pure. */
+/** The wording of an audit, shared by all output formats. Pure. */
 import { formatRoughDuration } from '../../../../decide/times/estimates.ts';
 import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import { counted, listed } from '../../../../util/text.ts';
@@ -7,7 +7,7 @@ import { commandsOf, UNMEASURED } from '../consequences.ts';
 import { staysDown, type AuditedGuest, type NodeAudit } from './model.ts';
 import { groupBy } from '../../../../util/lists.ts';
 
-/** Up to this many containers each have a line of their own. With more, only problems are listed, and the rest is counted. */
+/** Up to this many guests get one row each. With more, only problems are listed and the rest is counted. */
 const MAX_ROWS = 20;
 /** How many reasons are shown for a node, and how many commands for a reason. */
 const MAX_LISTED = 6;
@@ -17,7 +17,7 @@ export function nodeName({ cluster, node }: NodeAudit, audit: readonly NodeAudit
   return new Set(audit.map((nodeAudit) => nodeAudit.cluster)).size > 1 ? `${cluster}/${node}` : node;
 }
 
-/** Sums the fates up: `12 of 14 containers come back by themselves, 1 waits for you, 1 stays down`. */
+/** Summarizes the outcomes: how many guests recover automatically, need an operator, or stay down. */
 export function outcomeSummary({ containers }: NodeAudit): string {
   const count = (outcome: AuditedGuest['outcome']): number =>
     containers.filter((guest) => guest.outcome === outcome).length;
@@ -38,7 +38,7 @@ export function outcomeSummary({ containers }: NodeAudit): string {
   ].join(', ')}`;
 }
 
-/** The worst case: `the last one is back in about 25 min, up to 6 h of data are lost, at worst 1 d`; empty: none comes back. */
+/** Describes the longest recovery time and the largest data loss; empty: no guest recovers. */
 export function worstText({ containers }: NodeAudit): string {
   const back = containers.filter(({ outcome }) => outcome !== 'stays-down');
   const times = back.flatMap((guest) => guest.back?.ms ?? []);
@@ -59,13 +59,13 @@ export function worstText({ containers }: NodeAudit): string {
 }
 
 export interface AuditProblem {
-  /** The trouble in a sentence: `db and web stay down: …`. */
+  /** The problem in one sentence: `db and web stay down: …`. */
   readonly text: string;
   readonly remedy: string | null;
   readonly commands: readonly string[];
 }
 
-/** Why containers don't come back by themselves, each reason once. */
+/** The reasons why guests don't recover automatically, without duplicates. */
 export function auditProblems({ containers, slowed, alertsLost }: NodeAudit): AuditProblem[] {
   const groups = groupBy(
     containers.filter(({ why }) => why !== null),
@@ -105,7 +105,7 @@ export function columnsOf({ containers }: NodeAudit): string[] {
   return [guestNoun(containers).toUpperCase(), 'BACK ON', 'BACK IN', 'DATA LOST', 'AT WORST'];
 }
 
-/** A row for each container that comes back; none in a large fleet. */
+/** A row for each guest that recovers; none in a large fleet. */
 export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): string[][] {
   if (audit.reduce((sum, node) => sum + node.containers.length, 0) > MAX_ROWS) return [];
   return containers
@@ -119,7 +119,7 @@ export function rowsOf({ containers }: NodeAudit, audit: readonly NodeAudit[]): 
     ]);
 }
 
-/** The text about unprotected guests, `2 other guests run there, and nobody protects them`; null: there are none. */
+/** The text about unprotected guests on the node; null: there are none. */
 export function othersText({ others }: NodeAudit): string | null {
   if (others === 0) return null;
   return others === 1
@@ -127,12 +127,12 @@ export function othersText({ others }: NodeAudit): string | null {
     : `${others} other guests run there, and nobody protects them`;
 }
 
-/** Nodes with containers of the inventory. */
+/** The nodes that host guests of the inventory. */
 export function withGuests(audit: readonly NodeAudit[]): NodeAudit[] {
   return audit.filter(({ containers }) => containers.length > 0);
 }
 
-/** The text about the other nodes; null: there are none. */
+/** The text about nodes without protected guests; null: there are none. */
 export function emptyText(audit: readonly NodeAudit[]): string | null {
   const empty = audit.filter(({ containers }) => containers.length === 0);
   return empty.length === 0
@@ -140,7 +140,7 @@ export function emptyText(audit: readonly NodeAudit[]): string | null {
     : `Nothing that is protected runs on ${listed(empty.map((nodeAudit) => nodeName(nodeAudit, audit)))}.`;
 }
 
-/** A sentence for each container that is off and stays off, since somebody has stopped it. */
+/** A sentence for each manually stopped guest, which stays stopped. */
 export function offTexts(audit: readonly NodeAudit[]): string[] {
   return audit.flatMap(({ node, off }) =>
     off.map(({ container, why }) => `${container} is off, and stays off when ${node} dies: ${why}.`),

@@ -30,7 +30,7 @@ function titled(steps: Steps, risks: Steps): (readonly [string, Steps])[] {
   ];
 }
 
-/** `columns`: Infinity means that no line is broken. */
+/** `columns`: Infinity disables line wrapping. */
 export function auditText(
   audit: readonly NodeAudit[],
   columns: number,
@@ -68,7 +68,7 @@ export function auditText(
   return [...blocks, ...advice, end.flatMap((line) => wrapText(line, columns, '')).join('\n')].join('\n\n');
 }
 
-/** The heading, `pve1 dies`; for a node that is down already, the present fate of its containers. */
+/** The heading for a node: a hypothetical failure, or the current situation if the node is already down. */
 function nodeFailureHeading(node: NodeAudit, audit: readonly NodeAudit[]): string {
   return `${nodeName(node, audit)} ${node.isDown ? 'is down' : 'dies'}`;
 }
@@ -126,7 +126,7 @@ export function auditMarkdown(audit: readonly NodeAudit[], steps: Steps = [], ri
   ].join('\n\n');
 }
 
-/** The heading. If the rows are left out, it names the worst of them. */
+/** The heading. If the rows are omitted, it includes the worst case. */
 function headOf(node: NodeAudit, rows: readonly unknown[]): string {
   const worst = worstText(node);
   return rows.length > 0 || worst === '' ? outcomeSummary(node) : `${outcomeSummary(node)}; ${worst}`;

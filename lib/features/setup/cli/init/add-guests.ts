@@ -1,4 +1,4 @@
-/** Writes new containers of a cluster that the inventory has already into a file of their own, and offers what its guests lack. */
+/** Writes the new guests of an already known cluster to a separate file, and offers what its guests still lack. */
 import { existsSync } from 'node:fs';
 import { InputError } from '../../../../util/errors.ts';
 import { buildDraft } from '../../inventory/draft/build.ts';
@@ -29,8 +29,8 @@ export function findClusterByEndpoint(
 }
 
 /**
- * Writes the new containers. If there are none, it may still make a backup job for the others. Throws InputError when nothing
- * was done.
+ * Writes the new guests. If there are none, it may still create a backup job for the existing ones. Throws InputError
+ * if there was nothing to do.
  */
 export async function addNewGuests(
   cluster: Cluster,
@@ -105,14 +105,14 @@ export async function addNewGuests(
   }
 }
 
-/** Null: nothing has run here yet. */
+/** Null: ProxWarden has not run here yet. */
 async function readExistingState({ stateDir, invocation }: InitContext): Promise<State | null> {
   if (!existsSync(stateDir)) return null;
   const { clock } = invocation.runtime;
   return runAsOwner(stateDir, () => Promise.resolve(openState(stateDir, { clock }).read()));
 }
 
-/** Somebody may have broken off the first `init`, and types it again to go on. */
+/** The operator may have interrupted the first `init`, and be running it again to resume. */
 function nothingNewError(cluster: string, leftOut: readonly string[], state: State | null): InputError {
   const hints = [
     ...(state?.lastRunAt == null
@@ -128,7 +128,7 @@ function nothingNewError(cluster: string, leftOut: readonly string[], state: Sta
   );
 }
 
-/** Offers missing rights, since a newer version may need more than an earlier one. */
+/** Offers to grant missing privileges, since a newer version may need more than an earlier one. */
 async function offerPrivileges(context: InitContext): Promise<void> {
   const { asker, flags, log } = context;
   log(`The token of ${flags.cluster ?? ''} lacks rights that this version needs.`);

@@ -13,7 +13,7 @@ import type { InitContext } from './types.ts';
 
 type AskTarget = (asker: Prompter) => Promise<DeviceEntry>;
 
-/** Anybody who knows such a URL can send to it, so the URL is the secret. */
+/** Anyone who knows such a URL can send to it, so the URL is the secret. */
 function bySecretUrl(kind: string, question: string): AskTarget {
   return async (asker) => ({
     secret: await asker.secret(`${question} (not shown):`),

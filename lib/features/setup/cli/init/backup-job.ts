@@ -13,7 +13,7 @@ import { surveyForBackupJob, type BackupJobRequest } from './backup-survey.ts';
 import type { InitContext } from './types.ts';
 
 export interface BackupJobOffer extends BackupJobRequest {
-  /** Does the work as root; null: `init` has neither root's session nor anybody to ask for the password. */
+  /** Runs `work` as root; null: `init` has no root session and can't prompt for the password. */
   readonly asRoot: ((work: (root: PveApi) => Promise<void>) => Promise<void>) | null;
   /** True when `asRoot` asks for the password. */
   readonly asksPassword: boolean;
@@ -63,7 +63,9 @@ export async function offerBackupJob(
   }
 }
 
-/** `--yes` and the default answer accept only a job that is known to fit, deletes nothing, and overrides nobody's exclusion. */
+/**
+ * `--yes` and the default answer accept only a job that is known to fit, deletes nothing, and overrides no exclusion.
+ */
 async function confirmJob(
   { change, excluded, prune }: PlannedBackupJob,
   isKnownToFit: boolean,

@@ -33,12 +33,12 @@ import { connectCluster } from '../../../../cli/connect.ts';
 import type { InitContext } from './types.ts';
 
 const MAX_PARALLEL_REQUESTS = 4;
-/** A job of another machine shows in a guest's newest backups, if it runs at least weekly. */
+/** Another machine's job is visible in a guest's newest backups if it runs at least weekly. */
 const [RECENT_BACKUPS, RECENT_MS] = [3, 8 * 86_400_000];
 
 export interface BackupJobRequest {
   readonly cluster: string;
-  /** The inventory so far; null: there is none. */
+  /** The existing inventory; null: there is none. */
   readonly inventory: Inventory | null;
   /** The guests that need backups, each under the vmid of its current copy. */
   readonly guests: readonly {
@@ -147,7 +147,7 @@ async function readGuest(
   }
 }
 
-/** The volid of a recent backup under the guest's vmid that has other MAC addresses; null: none is known to. */
+/** The volid of a recent backup with the guest's vmid but different MAC addresses; null: none was found. */
 async function foreignBackup(
   api: PveReads,
   node: string,
@@ -161,7 +161,7 @@ async function foreignBackup(
       const archivedMacs = (await api.archivedConfig(node, volid, options)).macs;
       if (archivedMacs.length > 0 && macMismatch(archivedMacs, macs) !== null) return volid;
     } catch (error) {
-      // A damaged or encrypted archive proves nothing. It is named with the other existing backups.
+      // A damaged or encrypted archive proves nothing. It is listed with the other existing backups.
       rethrowUnlessRequestFailed(error, options.signal);
     }
   return null;

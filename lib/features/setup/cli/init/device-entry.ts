@@ -1,6 +1,6 @@
 /**
- * An inventory entry for something that `init` tests before it writes it: an alert target or a plug. Its secrets stay in memory
- * for the test, and then go into files of their own.
+ * An inventory entry that `init` tests before writing it: an alert target or a plug. Its secrets stay in memory during
+ * the test, and are then written to separate files.
  */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -13,9 +13,9 @@ import { defaultTokenPath, writeTokenFile } from './token-file.ts';
 import type { InitContext } from './types.ts';
 
 export interface DeviceEntry {
-  /** Empty: it has none. */
+  /** Empty: the device needs no secret. */
   readonly secret: string;
-  /** The entry as the inventory has it, with this reference in place of the secret. */
+  /** Builds the inventory entry, with `reference` in place of the secret. */
   readonly withReference: (reference: string) => object;
 }
 

@@ -1,4 +1,4 @@
-/** `init --auto` for an existing inventory: containers whose test restore has passed are failed over automatically from now on. */
+/** `init --auto` for an existing inventory: enables automatic failover for guests that passed a test restore. */
 import { readRegularFile } from '../../../../util/read-file.ts';
 import { InputError } from '../../../../util/errors.ts';
 import { withAutoEnabled } from '../../../../inventory/edit-auto.ts';

@@ -14,23 +14,23 @@ export interface ChosenEndpoints {
   readonly list: readonly DraftEndpoint[];
   /** The inventory's `tls` for their certificates. */
   readonly written: Tls;
-  /** The owner of each certificate, by fingerprint. */
+  /** The node that owns each certificate, by fingerprint. */
   readonly pinned: ReadonlyMap<string, string>;
 }
 
-/** The facts from the trusted endpoint. */
+/** The information read from the trusted endpoint. */
 export interface TrustedClusterInfo {
   readonly names: ClusterNames;
   /** SHA-256 by node. */
   readonly certificates: ReadonlyMap<string, string>;
-  /** Asks a trusted endpoint which node it is; null: no answer. */
+  /** Asks a trusted endpoint which node it belongs to; null: no response. */
   nodeBehind(endpoint: string): Promise<string | null>;
 }
 
 /**
- * Chooses the endpoints. `given`: in the order of the flags, the trusted one first. The trusted node knows the certificates of
- * its cluster, so a single confirmation is enough for all: an endpoint that shows another certificate is left out.
- * @throws FailedError when a given endpoint can't be trusted
+ * Chooses the endpoints. `given` is in flag order, with the trusted endpoint first. The trusted node knows its
+ * cluster's certificates, so one confirmation covers all of them. An endpoint that presents any other certificate is
+ * omitted. Throws FailedError if a given endpoint can't be trusted.
  */
 export async function chooseEndpoints(
   given: readonly string[],
@@ -106,7 +106,7 @@ interface DiscoveredEndpoint {
   readonly node: string;
   readonly endpoint: DraftEndpoint;
   readonly pin: string | null;
-  /** Absent: it did not respond. */
+  /** Absent: the endpoint did not respond. */
   readonly shown?: PeerCertificateInfo;
 }
 
@@ -131,7 +131,7 @@ async function discoverEndpoint(
     rethrowUnlessExpected(error, context.invocation.signal);
     if (!(error instanceof FailedError)) throw error;
     context.log(`${node}: ${messageOf(error)}`);
-    // The endpoint may only be down. It is listed if it can be recognised when it comes back.
+    // The endpoint may just be down. It is listed if its certificate can be verified once it recovers.
     const left = trust.tls.kind !== 'ca' && sha256 === undefined;
     return {
       node,

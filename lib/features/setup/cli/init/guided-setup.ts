@@ -1,4 +1,7 @@
-/** Leads from a new inventory to watched containers: solves problems, tries a restore, and installs the service. */
+/**
+ * Guides the operator from a new inventory to monitored guests: fixes problems, tests a restore, and installs the
+ * service.
+ */
 import { auditOf, type AuditedGuest } from '../../../doctor/tell/audit/model.ts';
 import { FINDINGS } from '../../../doctor/decide/facts.ts';
 import { EXIT, type ExitCode } from '../../../../util/errors.ts';
@@ -32,7 +35,7 @@ type SetupDiagnosis = Awaited<ReturnType<typeof runDiagnosis>> & { readonly inve
 /** Commands that are harmless and quick, and stop no guest. */
 const SAFE_FIX_COMMANDS = /^proxwarden (?:backup [\w-]+|init --rights(?: --cluster [\w-]+)?|unpause)$/;
 
-/** Asks before each part; `--yes` takes the usual answer. Returns the final state, in lines. */
+/** Prompts before each step; `--yes` accepts the defaults. Returns the final status as lines of text. */
 export async function runGuidedSetup(setup: GuidedSetup): Promise<string[]> {
   const { context, result, notInstallable } = setup;
   const { asker, dir, flags, invocation } = context;
@@ -140,7 +143,7 @@ async function offerFixes({ diagnosis }: SetupDiagnosis, { context, run }: Guide
 function testableGuests({ diagnosis, facts, inventory }: SetupDiagnosis): string[] {
   const sizes = diagnosis.consequences.flatMap(({ event, container, action }) => {
     const vmid = inventory.guests[container]?.vmid;
-    // Of two nodes without a third vote none could take it, so there is no action; a test restore works all the same.
+    // With two nodes and no QDevice a failover is impossible, so there is no action. A test restore still works.
     const hasNoProblems = diagnosis.findings.every(
       ({ name, level }) => name !== container || level === 'note',
     );
@@ -158,7 +161,7 @@ async function offerInstall({ context, run, notInstallable }: GuidedSetup): Prom
   return (await askOrDefault(context, 'Install it?', true)) && (await run(['install'])) === EXIT.ok;
 }
 
-/** Asks whether ProxWarden may act by itself, and writes the answer into the new file. */
+/** Asks whether to enable automatic failover, and writes the answer to the new file. */
 async function askForAuto({ context, result }: GuidedSetup): Promise<boolean> {
   context.log(
     '\nWhen a node dies, it tells you, and waits for your word. It can also act by itself: prove that the node is off, and restore on another one what ran there. You may say so later, too.',

@@ -1,6 +1,6 @@
 /**
- * Turns a live cluster into an inventory file: asks or reads the flags, checks the certificate, looks at the cluster, proposes,
- * and writes.
+ * Generates an inventory file from a live cluster: prompts or reads the flags, verifies the certificate, surveys the
+ * cluster, builds a draft, and writes it.
  */
 import { InputError, FailedError, PveError, InterruptedError } from '../../../../util/errors.ts';
 import { parseEndpoint } from '../../../../inventory/addresses.ts';
@@ -54,7 +54,7 @@ export interface InitResult {
   readonly isNew: boolean;
 }
 
-/** Throws InputError with everything that is missing in the flags, when nobody can be asked for it. */
+/** For non-interactive runs. Throws an InputError that lists all missing flags. */
 function requireFlags(flags: InitFlags): void {
   const missing = [
     ...(flags.endpoint.length === 0 ? ['--endpoint https://HOST:8006'] : []),
@@ -71,7 +71,7 @@ function requireFlags(flags: InitFlags): void {
     );
 }
 
-/** Runs `init`. It writes only at the very end, or nothing. Throws ProxwardenErrors that say what to do. */
+/** Runs `init`. Nothing is written until the very end. Throws ProxwardenErrors that explain what to do. */
 export async function init(context: InitContext): Promise<InitResult> {
   try {
     return await runInit(context);
@@ -108,7 +108,7 @@ async function runInit(context: InitContext): Promise<InitResult> {
   const text = withRemoteStorages(draftText(draft), restoreStoragesOf(others, existing));
   const result = { draft, text, reviews: countReviewMarks(text), file, isNew: true };
   if (flags.dryRun) return { ...result, tokenFile: null };
-  // If a token was made in the cluster, it is only useful together with the file.
+  // A token that was created in the cluster is useless without the inventory file, so don't abort then.
   if (madeFile === null) context.invocation.signal.throwIfAborted();
   const rollback = tokenFile === null ? null : writeTokenFile(tokenFile);
   try {
@@ -127,14 +127,14 @@ async function resolveEndpoints(
   { flags, asker, log }: InitContext,
   existing: Inventory | null,
 ): Promise<string[]> {
-  // Also accepts the URL that a browser shows: with a path, or without the s.
+  // Also accepts a URL copied from a browser: with a path, or with `http:`.
   const parse = (text: string): string | undefined =>
     text.includes('@')
       ? undefined
       : parseEndpoint(`https://${text.replace(/^https?:\/\//i, '').replace(/[/?#].*$/, '')}`);
   const given = flags.endpoint.map((text, index) => {
     const url = parse(text);
-    // The text is not repeated: it may be root's password, or contain it.
+    // The value is not echoed, since it may be or contain root's password.
     if (url === undefined)
       throw new InputError(`value ${index + 1} of --endpoint is not an API endpoint`, {
         hint: 'write https://HOST:8006, without a user or a password',
@@ -174,7 +174,7 @@ function createClient(
   });
 }
 
-/** Logs in. If a token or password is refused, the person is asked again. */
+/** Logs in, and prompts again if the token or password is rejected. */
 async function logIn(
   given: readonly string[],
   trust: EndpointTrust,
@@ -263,9 +263,9 @@ interface DraftContext {
 
 interface DraftResult {
   readonly draft: Draft;
-  /** The file to write for a typed token. */
+  /** The file to write for a token that was entered at the prompt. */
   readonly tokenFile: TokenFile | null;
-  /** The file of a token that `init` has made; it exists already. */
+  /** The already written file of a token that `init` created. */
   readonly madeFile: string | null;
 }
 
@@ -281,7 +281,7 @@ async function surveyAndDraft(
   const api = createClient(about.used, tls, login, context);
   try {
     const ports = flags.skipPorts ? null : flags.ports;
-    // Root may ask guest agents, but before Proxmox VE 9 the token that it creates may not.
+    // Root may query guest agents, but before Proxmox VE 9 the token that it creates may not.
     const withoutAgentChecks = login.token === null && Number.parseInt(await api.version({ signal }), 10) < 9;
     const surveyed = await surveyCluster(about.names, {
       api,

@@ -1,4 +1,4 @@
-/** Chooses the place of the new file. Files from before this `init` are never touched. */
+/** Chooses the path of the new inventory file. Files that existed before this `init` are never modified. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
@@ -10,7 +10,7 @@ import { createDirectory } from '../../../../util/directory.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
 import { createFile, rewriteFile } from '../../../../util/write-file.ts';
 
-/** The folder's present inventory; null when there is none. Throws InputError for one with problems. */
+/** The inventory in the directory; null if there is none. Throws InputError if it is invalid. */
 export function existingInventory({ dir, invocation }: InitContext): Inventory | null {
   if (!existsSync(dir)) return null;
   const files = readdirSync(dir).filter((name) => !name.startsWith('.') && /\.ya?ml$/i.test(name));
@@ -26,7 +26,7 @@ export function existingInventory({ dir, invocation }: InitContext): Inventory |
   }
 }
 
-/** The file for that cluster. Throws InputError when it exists, or when another file is about this cluster. */
+/** The file for that cluster. Throws InputError if it exists, or if another file already defines the cluster. */
 export function inventoryFileFor(cluster: string, dir: string, existing: Inventory | null): string {
   const file = join(dir, `${cluster}.yaml`);
   if (existsSync(file)) throw fileExistsError(file);
@@ -38,7 +38,7 @@ export function inventoryFileFor(cluster: string, dir: string, existing: Invento
   return file;
 }
 
-/** A further file for a cluster that has one: `home-2.yaml`. */
+/** An additional file for a cluster that already has one: `home-2.yaml`. */
 export function nextInventoryFile(cluster: string, dir: string): string {
   for (let n = 2; ; n += 1) {
     const file = join(dir, `${cluster}-${n}.yaml`);
@@ -52,7 +52,7 @@ function fileExistsError(file: string): InputError {
   });
 }
 
-/** Throws InputError when the inventory has one of these endpoints already, and so knows this cluster. */
+/** Throws InputError if the inventory already has one of these endpoints, and therefore this cluster. */
 export function assertNewEndpoints(endpoints: readonly string[], existing: Inventory | null): void {
   for (const cluster of Object.values(existing?.clusters ?? {})) {
     const duplicate = cluster.endpoints.find((endpoint) => endpoints.includes(endpoint));
@@ -66,7 +66,7 @@ export function assertNewEndpoints(endpoints: readonly string[], existing: Inven
   }
 }
 
-/** Writes a new file, and makes its folder if necessary. */
+/** Writes a new file, and creates its directory if necessary. */
 export function writeInventoryFile(file: string, dir: string, text: string): void {
   try {
     createDirectory(dir);

@@ -1,4 +1,4 @@
-/** Chooses the login with which `init` talks to the cluster: an existing token, or root, to make one. */
+/** Chooses how `init` logs in to the cluster: with an existing token, or as root to create one. */
 import { InputError } from '../../../../util/errors.ts';
 import type { PveCredentials } from '../../../../pve/http/login.ts';
 import { registerSecret } from '../../../../util/redact.ts';
@@ -6,7 +6,7 @@ import { readPasswordFile, ROOT_PAM } from '../root-password.ts';
 import { tokenFromReference, parseTokenInput, type TokenInput } from './token.ts';
 import type { InitContext } from './types.ts';
 
-/** `token` null: logs in as root, whose password is kept nowhere. */
+/** If `token` is null, `init` logs in as root. The password is never stored. */
 export interface InitLogin {
   readonly credentials: PveCredentials;
   readonly token: TokenInput | null;
@@ -26,7 +26,7 @@ function tokenLogin(token: TokenInput): InitLogin {
   return { credentials: { kind: 'token', token: token.value }, token };
 }
 
-/** Reads the login from the flags, or asks. @throws InputError for a secret that can't be read, or is none */
+/** Reads the login from the flags, or prompts for it. Throws InputError for an unreadable or malformed secret. */
 export async function obtainLogin(context: InitContext): Promise<InitLogin> {
   const { flags, asker, log } = context;
   if (flags.token !== undefined) return tokenLogin(tokenFromReference(flags.token, context));

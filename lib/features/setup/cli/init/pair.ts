@@ -1,6 +1,7 @@
 /**
- * `init --pair`, and its questions after a second stand-alone node. Such a node starts its originals when it boots, even after
- * their failover, so the owner chooses what prevents that. Both choices have a price, so `--yes` takes neither.
+ * `init --pair`, and the prompts after a second stand-alone node is added. Such a node starts its originals when it
+ * boots, even after their failover, so the operator chooses how to prevent that. Both options have drawbacks, so
+ * `--yes` selects neither.
  */
 import { connectCluster } from '../../../../cli/connect.ts';
 import { writeOutputFile } from '../../../../cli/terminal/output-file.ts';
@@ -30,7 +31,10 @@ const PRICES: Readonly<Record<PairMode, string>> = {
     'With `autostart: proxwarden`, you confirm each failover, and ProxWarden turns onboot off for every protected guest. After a boot or a power cut, no such guest starts while the ProxWarden host or the other node is down. Removing the key, or `uninstall`, turns onboot on again.',
 };
 
-/** Asks which set-up the stand-alone nodes get, if they have none. With `--yes` or without a terminal, only names the commands. */
+/**
+ * Asks which set-up to use for stand-alone nodes that have none. With `--yes` or without a terminal, only prints the
+ * commands.
+ */
 export async function offerPairSetup(context: InitContext): Promise<void> {
   const { asker, flags, log } = context;
   const inventory = existingInventory(context);
@@ -58,7 +62,7 @@ export async function offerPairSetup(context: InitContext): Promise<void> {
   );
 }
 
-/** The flag is the owner's consent. Throws InputError if the inventory does not allow that set-up. */
+/** The flag is the operator's consent. Throws InputError if the inventory does not allow that set-up. */
 export async function setUpPair(mode: PairMode, context: InitContext): Promise<void> {
   const inventory = existingInventory(context);
   const nodes = await findStandaloneNodes(inventory, context);

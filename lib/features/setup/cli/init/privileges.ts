@@ -1,6 +1,6 @@
 /**
- * Makes ProxWarden's own user in a cluster, with its roles, pool and token: the plan is shown, the person is asked, and root's
- * password is used.
+ * Creates ProxWarden's dedicated user in a cluster, with its roles, pool and token. Shows the plan, asks for
+ * confirmation, and applies it as root.
  */
 import { rmSync } from 'node:fs';
 import { InputError, InterruptedError } from '../../../../util/errors.ts';
@@ -33,8 +33,8 @@ import type { InitContext } from './types.ts';
 export const PROXWARDEN_USER = 'proxwarden@pve';
 
 /**
- * Makes the missing parts, and the token, which is only written into a file of its own. Returns the file. A token of an earlier
- * `init` is used again if its secret is still in its file. Throws InputError when the person says no.
+ * Creates the missing parts and the token, which is written only to a dedicated file. Returns that file's path. A token
+ * from an earlier `init` is reused if its file still contains the secret. Throws InputError if the operator declines.
  */
 export async function createDedicatedToken(
   root: PveApi,
@@ -79,7 +79,10 @@ export async function createDedicatedToken(
   return path;
 }
 
-/** Gives the token in use its missing rights. Returns whether any were missing. Throws InputError when the person says no. */
+/**
+ * Grants the current token its missing privileges. Returns whether any were missing. Throws InputError if the operator
+ * declines.
+ */
 export async function grantMissingPrivileges(
   root: PveApi,
   {

@@ -1,4 +1,7 @@
-/** Lets stand-alone nodes take each other's guests. No cluster says that they belong together, so `init` does, from the second one on. */
+/**
+ * Makes stand-alone nodes failover targets for each other's guests. No cluster links them, so `init` does when the
+ * second or a later one is added.
+ */
 import { InputError, messageOf, PveError, rethrowUnlessExpected } from '../../../../util/errors.ts';
 import { readRegularFile } from '../../../../util/read-file.ts';
 import { withRemoteStorages, withTargetNodes } from '../../inventory/edit-nodes.ts';
@@ -15,7 +18,7 @@ export interface StandaloneNode {
   readonly node: string;
 }
 
-/** The stand-alone nodes of the inventory. One that does not answer is passed over, and that is told. */
+/** The stand-alone nodes of the inventory. A node that does not respond is reported and skipped. */
 export async function findStandaloneNodes(
   inventory: Inventory | null,
   context: InitContext,
@@ -23,7 +26,7 @@ export async function findStandaloneNodes(
   const { invocation, log } = context;
   const found: StandaloneNode[] = [];
   for (const cluster of Object.values(inventory?.clusters ?? {})) {
-    // A cluster is known by all of its nodes.
+    // Only a cluster has several endpoints.
     if (cluster.endpoints.length > 1) continue;
     try {
       const { api } = await connectCluster(cluster, invocation);
@@ -60,7 +63,7 @@ export function restoreStoragesOf(
   );
 }
 
-/** Offers to let the new node take the guests that have been only observed, since no other node was there. */
+/** Offers the new node as a failover target for guests that were only observed because they had no target. */
 export async function offerNewNode(
   others: readonly StandaloneNode[],
   added: Target & { readonly storage: string },

@@ -1,9 +1,9 @@
-/** Which storages a new inventory names. */
+/** Selects the storages for a new inventory. */
 import { chooseStorage, NO_STORAGE, storageCandidates } from '../../inventory/draft/storages.ts';
 import type { Draft, SurveyedCluster } from '../../inventory/draft/draft.ts';
 import type { InitContext } from './types.ts';
 
-/** The storage of a flag, of a person's choice among several, or the best one. */
+/** The storage given by a flag, else the operator's choice among several, else the best candidate. */
 export async function selectStorage(
   content: 'backup' | 'rootdir',
   surveyed: SurveyedCluster,

@@ -1,4 +1,4 @@
-/** Reports what `init` has done, for people and for programs. Pure. */
+/** Reports what `init` has done, as text and as JSON. Pure. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { counted as count } from '../../../../util/text.ts';
@@ -6,7 +6,7 @@ import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import type { InitResult } from './init.ts';
 import { toJson } from '../../../../tell/formats/json.ts';
 
-/** `file`: its name for people; `where`: the flag for its folder, or nothing. `next`: adds the next steps. */
+/** `file`: the display name. `where`: the flag that selects its directory, or empty. `next`: add the next steps. */
 export function initSummary(result: InitResult, file: string, where: string, next: boolean): string {
   const { draft, tokenFile } = result;
   if (!result.isNew && draft.containers.length === 0) return `${file} has all guests already`;

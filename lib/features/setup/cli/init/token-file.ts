@@ -14,11 +14,11 @@ export interface TokenFile {
   readonly value: string;
 }
 
-/** The file that a person has named. Throws InputError for one in the inventory. */
+/** Resolves the path that the operator gave. Throws InputError if it is inside the inventory directory. */
 export function resolveTokenPath(named: string, { dir, invocation }: InitContext): string {
   const path = resolve(invocation.cwd, named.replace(/^~(?=\/)/, homedir()));
   const from = relative(dir, path);
-  // Git ignores the folder of a lab.
+  // Git ignores a lab's directory.
   if (dirname(path) !== findLabDir(dir) && from !== '..' && !from.startsWith(`..${sep}`) && !isAbsolute(from))
     throw new InputError(
       'the token does not belong into the inventory folder, which is kept in git; nothing was written',
@@ -26,11 +26,14 @@ export function resolveTokenPath(named: string, { dir, invocation }: InitContext
   return path;
 }
 
-/** The usual file for the inventory in `dir`, unless it holds another token than `value` (null: any token), which may be in use. */
+/**
+ * The default token file for the inventory in `dir`. Skips files that contain a token other than `value` (null: any
+ * token), since that token may be in use.
+ */
 export function freeTokenPath(cluster: string, value: string | null, dir: string): string {
   for (let n = 1; ; n += 1) {
     const path = defaultTokenPath(cluster, dir, n);
-    // An empty file is from an `init` that was cut off.
+    // An empty file was left by an interrupted `init`.
     const size = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     if (size === 0 || (value !== null && fileContainsToken(path, value))) return path;
   }
@@ -47,12 +50,12 @@ export function readStoredToken(path: string): { readonly user: string; readonly
   return user === undefined || name === undefined ? null : { user, name };
 }
 
-/** Whether the file already holds this token, from an earlier `init`. */
+/** Whether the file already contains this token, from an earlier `init`. */
 export function fileContainsToken(path: string, value: string): boolean {
   return readTokenFile(path) === value;
 }
 
-/** null: the file can't be read, or holds no secret. */
+/** Null: the file can't be read, or contains no secret. */
 function readTokenFile(path: string): string | null {
   try {
     return readSecret({ kind: 'file', path }, {});
@@ -62,7 +65,7 @@ function readTokenFile(path: string): string | null {
   }
 }
 
-/** The folder for tokens: the system's for root, and for the user of the Debian package, who owns it. */
+/** The token directory. Root and the Debian package's user, who owns it, use the system-wide one. */
 function defaultTokenDir(): string {
   const system = '/etc/proxwarden';
   if (process.getuid?.() === 0) return system;
@@ -74,7 +77,7 @@ function defaultTokenDir(): string {
   }
 }
 
-/** Writes the file with mode 0600, but never over another one. Returns a function that reverts this. */
+/** Writes the file with mode 0600, and never overwrites an existing one. Returns a function that undoes the write. */
 export function writeTokenFile({ path, value }: TokenFile): () => void {
   try {
     createDirectory(dirname(path));
@@ -87,11 +90,14 @@ export function writeTokenFile({ path, value }: TokenFile): () => void {
   return () => rmSync(path, { force: true });
 }
 
-/** Makes sure that the file can be written before the token is made, since that is shown only once. Throws FailedError. */
+/**
+ * Ensures that the file is writable before the token is created, since its secret is shown only once. Throws
+ * FailedError.
+ */
 export function reserveTokenFile(path: string): void {
   try {
     createDirectory(dirname(path));
-    // An empty file is from an `init` that was cut off.
+    // An empty file was left by an interrupted `init`.
     if (statSync(path, { throwIfNoEntry: false })?.size !== 0) createFile(path, '', 0o600);
   } catch (error) {
     throw new FailedError(`cannot write the token's file ${path}: ${messageOf(error)}; nothing was made`, {

@@ -1,4 +1,7 @@
-/** Gets the API token: from a place that the inventory will name, or typed and, if wanted, written to a file of its own. */
+/**
+ * Obtains the API token: from a reference that the inventory will contain, or from a prompt. An entered token can be
+ * written to a dedicated file.
+ */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, resolve } from 'node:path';
@@ -14,16 +17,18 @@ import type { InitContext } from './types.ts';
 
 export interface TokenInput {
   readonly value: string;
-  /** The reference for the inventory; null: the token was typed. */
+  /** The reference for the inventory; null: the token was entered at the prompt. */
   readonly ref: string | null;
 }
 
 /** The value that `pveum user token add` shows. */
 const SECRET = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
-/** The name of the token in the set-up page. */
+/** The token id that the setup documentation uses. */
 const DEFAULT_TOKEN_ID = 'proxwarden@pve!cli';
 
-/** Reads a person's input: a token, its secret alone, or a reference to it. null: it is none of these, and may be root's password. */
+/**
+ * Parses a token, its bare secret, or a reference to it. Null: the input is none of these, and may be root's password.
+ */
 export async function parseTokenInput(
   given: string,
   asker: Prompter,
@@ -31,11 +36,11 @@ export async function parseTokenInput(
 ): Promise<TokenInput | null> {
   if (/^(file|env):/.test(given)) {
     if (referenceExists(given, context)) return tokenFromReference(given, context);
-    // A password may start like a reference, so the input is not repeated.
+    // A password may start like a reference, so the input is not echoed.
     if (await askYesNo(asker, "That names no variable or file. Is it root's password?", false)) return null;
     throw new InputError('the variable or file with the token does not exist');
   }
-  // The lab, for example, shows where its token is; no password is the path of a file.
+  // The lab, for example, prints the path of its token. A password is never the path of an existing file.
   if (isAbsolute(given) && existsSync(given)) return tokenFromReference(`file:${given}`, context);
   const value = SECRET.test(given)
     ? `${await asker.ask('That is the secret of a token. Whose?', DEFAULT_TOKEN_ID)}=${given}`
@@ -51,9 +56,9 @@ function registerTokenSecret(value: string): void {
 }
 
 /**
- * Reads the token behind a reference. A relative path is inside the inventory, as in its files; if the file isn't there, it may
- * be in the person's working directory.
- * @throws InputError when the text is a token itself, or names one that can't be read
+ * Reads the token that a reference points to. A relative path is resolved against the inventory directory, as in
+ * inventory files, and then against the working directory. Throws InputError if the text is a literal token, or the
+ * token can't be read.
  */
 export function tokenFromReference(written: string, context: InitContext): TokenInput {
   const ref = resolveReference(written, context);
@@ -101,7 +106,7 @@ function resolveInsideInventory(dir: string, path: string): string {
   throw new InputError(`the token's file ${path} ${found.message}`, { hint: found.fix });
 }
 
-/** The inventory's reference to a typed token, and the file to write for it, if any. */
+/** The inventory's reference to an entered token, and the file to write for it, if any. */
 export async function chooseTokenStorage(
   token: TokenInput,
   cluster: string,

@@ -1,4 +1,4 @@
-/** Decides whether an endpoint is really the cluster, before a byte of a request is sent. Silence never counts as consent. */
+/** Verifies an endpoint's identity before any request is sent. A missing answer never counts as confirmation. */
 import { X509Certificate } from 'node:crypto';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { FailedError, InputError, messageOf } from '../../../../util/errors.ts';
@@ -9,9 +9,9 @@ import type { PeerCertificateInfo } from '../../../../model/runtime.ts';
 import type { InitContext } from './types.ts';
 
 export interface EndpointTrust {
-  /** The check that the client makes; the path of a CA is absolute. */
+  /** The client's TLS verification settings. A CA path is absolute. */
   readonly tls: Tls;
-  /** The same as the inventory writes it. */
+  /** The same settings as they are written to the inventory. */
   readonly written: Tls;
   /** PEM text of the CA. */
   readonly ca: string | undefined;
@@ -24,8 +24,8 @@ const COMPARE_HINT =
   'compare it on the node: `pvenode cert info`, or System → Certificates in its web interface';
 
 /**
- * Reads the certificate of the first endpoint and decides on it, by the flags or by asking.
- * @throws FailedError when it is not the right one, or is not confirmed; nothing has been sent then
+ * Reads the certificate of the first endpoint, and verifies it by the flags or by prompting. Throws FailedError if it
+ * does not match or is not confirmed; nothing has been sent at that point.
  */
 export async function establishTrust(endpoint: string, context: InitContext): Promise<EndpointTrust> {
   const { flags } = context;
@@ -121,9 +121,9 @@ async function trustByPrompt(
 }
 
 /**
- * Why another endpoint of the same cluster may not be used; null: it may. `known`: the fingerprints that the trusted node has
- * for its cluster. Sends nothing.
- * @throws FailedError when the certificate can't be read (the node may be down)
+ * Checks another endpoint of the same cluster. `doubt` is the reason not to use it, or null. `known`: the fingerprints
+ * that the trusted node lists for its cluster. Sends no request. Throws FailedError if the certificate can't be read
+ * (the node may be down).
  */
 export async function checkEndpointTrust(
   endpoint: string,

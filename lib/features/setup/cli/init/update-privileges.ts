@@ -1,4 +1,4 @@
-/** `init --rights`: gives the token of a cluster in the inventory its missing rights, with root's password. */
+/** `init --rights`: uses root's password to grant missing privileges to the token of a cluster in the inventory. */
 import { guestForCluster, restoreStoragesIn } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { InputError, PveError } from '../../../../util/errors.ts';
 import { privilegeCommands } from '../../install/privileges/text.ts';
@@ -24,7 +24,7 @@ const PVE8_NOTE =
 const SDN_NOTE =
   'If guests use SDN vnets, repeat the line with /sdn/zones/localnetwork for each of their zones.';
 
-/** The commands for a person who types them, since root may have a second factor. */
+/** The commands for a manual setup, since root may have two-factor authentication. */
 export function initialSetupCommands({
   flags: { backupStorage, restoreStorage },
 }: InitContext): PrintedCommands {
@@ -44,7 +44,7 @@ export function initialSetupCommands({
   };
 }
 
-/** The commands for rights that a token in use may lack. Throws InputError. */
+/** The commands that grant the privileges that the current token may lack. Throws InputError. */
 export async function missingPrivilegeCommands(context: InitContext): Promise<PrintedCommands> {
   const { cluster, tokenId, storages } = await currentToken(context);
   return {
@@ -67,7 +67,7 @@ async function currentToken(
   return { cluster, tokenId, storages: storagesUsedIn(inventory, cluster.name) };
 }
 
-/** Returns the result in a sentence. Throws ProxwardenErrors that say what to do. */
+/** Returns the result as a sentence. Throws ProxwardenErrors that explain what to do. */
 export async function updateClusterPrivileges(context: InitContext): Promise<string> {
   const { cluster, tokenId, storages } = await currentToken(context);
   const changed = await withRootClient(cluster, context, (root) =>
@@ -83,7 +83,7 @@ export async function updateClusterPrivileges(context: InitContext): Promise<str
     : `${tokenId} has got them: \`proxwarden doctor\` looks again`;
 }
 
-/** Chooses the cluster. Throws InputError unless the choice is clear. */
+/** Throws InputError if the cluster is unknown or the choice is ambiguous. */
 export function selectCluster(inventory: Inventory | null, named: string | undefined): Cluster {
   const clusters = inventory?.clusters ?? {};
   const names = Object.keys(clusters);
@@ -97,7 +97,7 @@ export function selectCluster(inventory: Inventory | null, named: string | undef
   );
 }
 
-/** The storages of backups, and those for the disks of copies. */
+/** The backup storages and the restore storages. */
 export function storagesUsedIn(inventory: Inventory | null, cluster: string): string[] {
   return Object.values(inventory?.guests ?? {})
     .filter((guest) => guest.cluster === cluster || guest.nodes.some((target) => target.cluster === cluster))
@@ -106,8 +106,8 @@ export function storagesUsedIn(inventory: Inventory | null, cluster: string): st
 }
 
 /**
- * Runs `work` with root's password, which is asked for until it is right. Throws InputError when there is nobody to ask,
- * PveError when the cluster refuses.
+ * Runs `work` as root, prompting until the password is correct. Throws InputError if prompting is impossible, and
+ * PveError if the cluster rejects a request.
  */
 export async function withRootClient<T>(
   cluster: Cluster,

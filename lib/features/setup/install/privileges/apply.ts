@@ -1,11 +1,11 @@
-/** Carries out a plan for rights in a cluster, as root. Each part can be repeated after a cut. */
+/** Applies a privilege plan to a cluster, as root. Each step can be repeated after an interruption. */
 import type { PveApi } from '../../../../pve/api.ts';
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
 import type { PrivilegePlan, AccessConfig } from './plan.ts';
 
 type RootApi = Pick<PveApi, 'accounts' | 'permissions'>;
 
-/** Reads the present roles, users and rights. Throws PveError. */
+/** Reads the current roles, users and privileges. Throws PveError. */
 export async function readAccessConfig(
   { accounts, permissions }: RootApi,
   signal: AbortSignal,
@@ -22,8 +22,8 @@ export async function readAccessConfig(
 }
 
 /**
- * Makes the parts of the plan. The token comes last, so that it can do everything at once. Returns its secret; null: no token
- * was to be made. Throws PveError.
+ * Applies the plan. The token is created last, so that it has all privileges from the start. Returns its secret; null:
+ * the plan creates no token. Throws PveError.
  */
 export async function applyPrivilegePlan(
   plan: PrivilegePlan,

@@ -1,4 +1,7 @@
-/** Reads and writes made.json: it lists what `init` has made in clusters, so that `uninstall --cluster` removes that and nothing else. */
+/**
+ * Reads and writes made.json, which lists what `init` has created in each cluster, so that `uninstall --cluster`
+ * removes that and nothing else.
+ */
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Clock } from '../../../../util/clock.ts';
@@ -11,7 +14,7 @@ import type { PrivilegePlan } from './plan.ts';
 const Grant = z.object({ path: z.string(), role: z.string(), who: z.string(), propagate: z.boolean() });
 const CreatedResources = z.object({
   user: z.string(),
-  /** Whether `init` has made the user; false: the user existed. */
+  /** Whether `init` created the user; false: the user already existed. */
   madeUser: z.boolean(),
   tokens: z.array(z.string()),
   /** Epoch ms before which none of the tokens existed; absent: unknown. */
@@ -35,12 +38,15 @@ function createdFile(dir: string): DurableJson<CreatedFile> {
   });
 }
 
-/** The entries by cluster. `given`: the state folder. Throws StateError. */
+/** The entries by cluster. Throws StateError. */
 export function readCreatedResources(stateDir: string): Readonly<Record<string, CreatedResources>> {
   return createdFile(stateLocation(stateDir).dir).read()?.clusters ?? {};
 }
 
-/** Notes what will be made, before that begins. The removal later skips parts that were never made. Throws StateError and LockedError. */
+/**
+ * Records the resources before they are created. Removal skips those that were never created. Throws StateError and
+ * LockedError.
+ */
 export function recordCreatedResources(
   stateDir: string,
   clock: Clock,
@@ -67,13 +73,13 @@ export function recordCreatedResources(
   });
 }
 
-/** Forgets a cluster when everything there is removed. Throws StateError and LockedError. */
+/** Deletes a cluster's entry once all its resources are removed. Throws StateError and LockedError. */
 export function forgetCreatedResources(stateDir: string, clock: Clock, cluster: string): void {
   updateFile(stateDir, clock, (stored) => void delete stored.clusters[cluster]);
 }
 
 function updateFile(stateDir: string, clock: Clock, mutate: (stored: CreatedFile) => void): void {
-  // This also makes the folder.
+  // This also creates the directory.
   openState(stateDir, { clock }).assertWritable();
   const { dir } = stateLocation(stateDir);
   const file = createdFile(dir);

@@ -1,4 +1,4 @@
-/** Plans what a cluster lacks for ProxWarden: its user, roles, pool, and what the user may do where. Pure. */
+/** Plans what a cluster lacks for ProxWarden: its user, roles, pool and ACL entries. Pure. */
 import { heldAt, type Privileges } from '../../../../model/cluster/privileges.ts';
 import type { AclEntry } from '../../../../pve/resources/accounts.ts';
 import {
@@ -9,10 +9,10 @@ import {
   type Role,
 } from '../../../../model/cluster/roles.ts';
 
-/** The cluster's present roles, users and rights. */
+/** The cluster's current roles, users and privileges. */
 export interface AccessConfig {
   readonly roles: ReadonlyMap<string, readonly string[]>;
-  /** Names of tokens by user; `separated`: the token has only the rights that both it and its user have. */
+  /** Tokens by user. `separated`: the token has only the privileges that both it and its user have. */
   readonly users: ReadonlyMap<string, readonly { readonly name: string; readonly separated: boolean }[]>;
   readonly acl: readonly AclEntry[];
   readonly pools: readonly string[];
@@ -25,7 +25,7 @@ const PVE8_ONLY_PRIVILEGE = 'VM.Monitor';
 
 export interface RoleChange {
   readonly role: Role;
-  /** The privileges that the role has to get; for a new role, all of them. */
+  /** The privileges to add to the role; for a new role, all of them. */
   readonly lacks: readonly string[];
   readonly isNew: boolean;
 }
@@ -38,7 +38,7 @@ export interface PrivilegePlan {
   readonly roles: readonly RoleChange[];
   readonly createsPool: boolean;
   readonly grants: readonly (AclEntry & Grant)[];
-  /** The name of the token to make, `cli`; null: there is one. */
+  /** The name of the token to create, such as `cli`; null: a token already exists. */
   readonly token: string | null;
   /** The cluster has Proxmox VE 8, with its own privileges. */
   readonly before9: boolean;
@@ -48,7 +48,7 @@ export interface PrivilegeRequest {
   readonly user: string;
   /** The token that is in use; null: a new one is needed. */
   readonly token: string | null;
-  /** The storages of backups, and of the disks of copies. */
+  /** The backup storages and the restore storages. */
   readonly storages: readonly string[];
   /** The SDN zones of the guests' vnets. */
   readonly zones: readonly string[];
@@ -85,14 +85,13 @@ export function planPrivileges(
   };
 }
 
-/** Whether a user with these privileges lacks any, as far as that is visible without root's rights. */
+/** Whether any required privilege is missing from `granted`, as far as that can be determined without root. */
 export function lacksPrivileges(granted: Privileges, storages: readonly string[], before9: boolean): boolean {
   return grantsFor(storages).some(({ path, role }) =>
     privilegesOf(role, before9).some((privilege) => !heldAt(granted, path).has(privilege)),
   );
 }
 
-/** Whether nothing has to be done. */
 export function isEmptyPrivilegePlan({
   createsUser,
   roles,
@@ -103,7 +102,7 @@ export function isEmptyPrivilegePlan({
   return !createsUser && roles.length === 0 && !createsPool && grants.length === 0 && token === null;
 }
 
-/** Whether an existing user or role gets more rights, which may serve another purpose. */
+/** Whether the plan adds privileges to an existing user or role, which may also be used for something else. */
 export function extendsExistingAccess({ createsUser, roles, grants }: PrivilegePlan): boolean {
   return roles.some(({ isNew }) => !isNew) || (!createsUser && grants.length > 0);
 }
@@ -112,7 +111,10 @@ function covers(entry: AclEntry, { path, role, who, propagate }: AclEntry): bool
   return entry.path === path && entry.role === role && entry.who === who && (entry.propagate || !propagate);
 }
 
-/** A free name for a new token. An existing token is never replaced: its secret can't be read again, and somebody may use it. */
+/**
+ * An unused name for a new token. An existing token is never replaced: it may be in use, and its secret can't be read
+ * again.
+ */
 function freeTokenName(taken: readonly string[]): string {
   for (let n = 1; ; n += 1) {
     const name = n === 1 ? 'cli' : `cli-${n}`;

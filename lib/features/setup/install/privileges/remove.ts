@@ -1,4 +1,4 @@
-/** Removes what `init` has made in a cluster, if nothing of ProxWarden's is left there that needs it. */
+/** Removes what `init` has created in a cluster, unless remaining ProxWarden resources still need it. */
 import { hasGuardComment } from '../../../../decide/nodes/ha-guard.ts';
 import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
 import { guestCommand, guestLabel } from '../../../../model/cluster/guest-kind.ts';
@@ -17,9 +17,9 @@ const RUN_ONCE = 'proxwarden check-and-failover';
 
 export interface LocalRecords {
   readonly state: Pick<State, 'containers'>;
-  /** Ids of the operations that have not ended. */
+  /** Ids of unfinished operations. */
   readonly running: readonly string[];
-  /** The text of all journals here. */
+  /** The text of all local journals. */
   readonly journals: string;
   readonly now: number;
 }
@@ -58,7 +58,7 @@ export async function uninstallBlockers(
     (taskListEntry) =>
       ids.includes(taskListEntry.user) &&
       now - taskListEntry.startedAt < DAY_MS &&
-      // An earlier installation may have had a token of the same name. Tasks have whole seconds.
+      // An earlier installation may have had a token of the same name. Task times are in whole seconds.
       taskListEntry.startedAt > since - 1_000 &&
       !journals.includes(taskListEntry.upid) &&
       // A rehearsal deletes its own backups without journaling each task.
@@ -158,7 +158,7 @@ export async function removeCreatedResources(
   ): boolean => a.path === b.path && a.role === b.role && a.who === b.who;
   for (const entry of await accounts.acl(options))
     if (created.grants.some((grant) => isSameGrant(grant, entry))) await accounts.revoke(entry, options);
-  // Somebody may have given the user another token since.
+  // Another token may have been added to the user since.
   const others = (await accounts.users(options)).get(user);
   if (created.madeUser && others?.length === 0) {
     await accounts.removeUser(user, options);

@@ -1,4 +1,4 @@
-/** Describes what will be made in a cluster, and why: as text for people, and as commands to type. Pure. */
+/** Describes what will be created in a cluster and why, as text and as commands to run. Pure. */
 import { groupBy } from '../../../../util/lists.ts';
 import {
   aclCommand,
@@ -10,7 +10,7 @@ import {
 } from '../../../../model/cluster/roles.ts';
 import type { PrivilegePlan } from './plan.ts';
 
-/** The longest privilege and a blank fit into this column. */
+/** Column width: the longest privilege name plus a space. */
 const WIDTH = 27;
 
 /** Lines for a terminal of 80 columns. */
@@ -53,8 +53,8 @@ function privilegeLines(role: Role, { before9 }: PrivilegePlan, only?: readonly 
 }
 
 /**
- * The same as commands for a node of any version: Proxmox VE 8 refuses privileges of 9, and then runs the part after `||`.
- * `storages`: those of backups, and of the disks of copies. `again`: some parts may exist already.
+ * The equivalent commands for a node of any version. Proxmox VE 8 rejects the privileges of 9, and then runs the part
+ * after `||`. `storages`: the backup and restore storages. `isUpdate`: some parts may already exist.
  */
 export function privilegeCommands(
   user: string,

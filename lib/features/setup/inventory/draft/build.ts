@@ -7,7 +7,7 @@ import { plainText } from '../../../../util/text.ts';
 import { isValidName, chooseGuestNames, explicitVmidPools } from './names.ts';
 import type { Draft, DraftGuest, ProposedCheck, SurveyedCluster, SurveyedGuest } from './draft.ts';
 
-/** Why a guest does not belong into the file, or null. */
+/** Why a guest is excluded from the file, or null. */
 export function exclusionReason(guest: Omit<SurveyedGuest, 'checks' | 'addresses'>): string | null {
   if (guest.template) return 'it is a template';
   if (roleOf(guest) !== 'other') return 'it is a copy that ProxWarden has made';
@@ -51,7 +51,7 @@ function writableNodes({ nodes }: Pick<SurveyedCluster, 'nodes'>): string[] {
   return [...new Set(nodes.map(({ name }) => name))].filter((name) => isValidName('node', name));
 }
 
-/** The cluster's own name, or that of the stand-alone node. */
+/** The cluster's name, or that of the stand-alone node. */
 export function clusterNameOf({ cluster, nodes }: Pick<SurveyedCluster, 'cluster' | 'nodes'>): string {
   const name = cluster ?? nodes[0]?.name ?? '';
   return isValidName('cluster', name) ? name : 'home';
@@ -73,7 +73,7 @@ function chooseGuests(
   const nameOf = chooseGuestNames(included, names);
   const pools = explicitVmidPools(
     included.map(({ vmid }) => vmid),
-    // Copies of ours may have vmids that derive from their original's.
+    // ProxWarden's copies may have vmids derived from their original's.
     surveyed.vmids.filter(
       (vmid) => !surveyed.guests.some((guest) => guest.vmid === vmid && roleOf(guest) === 'copy'),
     ),
@@ -106,7 +106,7 @@ function draftGuest(
     ...storedKind(guest),
     node: guest.node,
     mode,
-    // The container's home comes last: after a failover it may be the only node that is left.
+    // The guest's home node comes last: after a failover it may be the only target left.
     nodes: targets.length === 0 ? [] : [...targets, guest.node],
     checks,
     vmids: options.pools.get(guest.vmid) ?? [],
@@ -114,14 +114,16 @@ function draftGuest(
   };
 }
 
-/** The proposal where no service answers, but the guest agent does. That says more than ssh or a ping. */
+/** The proposed check if no service responds but the guest agent does, which proves more than ssh or a ping. */
 export const AGENT_CHECK: ProposedCheck = {
   check: { agent: 'ping' },
   review:
     'its guest agent answers, which says that the system runs, not that its service does: name the port of that',
 };
 
-/** The proposal for a virtual machine that answers nobody. It may have a firewall, as Windows has, or no address that is known. */
+/**
+ * The proposed check for a VM that responds to nothing. It may have a firewall, as Windows does, or no known address.
+ */
 export const RUNS_CHECK: ProposedCheck = {
   check: { runs: true },
   review: `${STATUS_ONLY_TEXT}: name a port of it if you can`,
@@ -141,7 +143,7 @@ function checksOf(guest: SurveyedGuest): readonly ProposedCheck[] {
   return [{ check: { ping: address }, review }];
 }
 
-/** IPv4 addresses come first, since people write those. */
+/** IPv4 addresses come first, since operators usually use those. */
 export function usableAddresses(guest: Pick<SurveyedGuest, 'addresses'>): string[] {
   return guest.addresses
     .filter((address) => isIP(address) !== 0)

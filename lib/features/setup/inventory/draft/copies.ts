@@ -1,11 +1,13 @@
-/** Finds containers that ProxWarden has moved. The current copy represents such a container, under the vmid of the original. Pure. */
+/**
+ * Finds guests that ProxWarden has moved. The current copy represents such a guest, under the original's vmid. Pure.
+ */
 import type { Lineage } from '../../../../model/copies/lineage.ts';
 import { REHEARSAL_GUEST_NAME } from '../../../../model/rehearsal.ts';
 import { STANDBY_STEP } from '../../../../model/copies/standby.ts';
 import { derivedIndex, POOL_STEP } from '../../../../model/inventory/vmid-pool.ts';
 import type { SurveyedGuest } from './draft.ts';
 
-/** Returns the guests, where the entry of a moved container replaces that of its original. */
+/** Returns the guests, with each moved guest replacing its original. */
 export function withMovedGuests<T extends SurveyedGuest>(guests: readonly T[]): T[] {
   const current = new Map<string, { readonly guest: T; readonly lineage: Lineage }>();
   for (const guest of guests) {
@@ -24,7 +26,7 @@ export function withMovedGuests<T extends SurveyedGuest>(guests: readonly T[]): 
       ...guest,
       vmid,
       node: lineage.home ?? originalGuest?.node ?? (lineage.epoch === 1 ? before : guest.node),
-      // The container's copies are known by that name.
+      // The guest's copies are identified by this name.
       hostname: lineage.container,
       tags: [],
       lineage: null,

@@ -17,9 +17,9 @@ type CheckInput =
 
 export interface ProposedCheck {
   readonly check: CheckInput;
-  /** A comment behind the check that describes it. */
+  /** A trailing comment that describes the check. */
   readonly note?: string;
-  /** A comment behind the check that says REVIEW and what a person should look at. */
+  /** A trailing REVIEW comment that explains what the operator should verify. */
   readonly review?: string;
 }
 
@@ -34,7 +34,7 @@ export interface DraftGuest {
   readonly checks: readonly ProposedCheck[];
   /** Given only if the derived vmids are taken. */
   readonly vmids: readonly number[];
-  /** Comments that describe the guest and say what to look at, one line each. */
+  /** Comments that describe the guest and what to review, one line each. */
   readonly remarks: readonly string[];
 }
 
@@ -42,14 +42,14 @@ export interface DraftCanary {
   /** The canary as text: `ping:10.0.0.1`. */
   readonly canary: string;
   readonly note: string;
-  /** Why the canary gave no answer; it is then written as a comment. Null: it answered. */
+  /** Why the canary did not respond, in which case it is commented out. Null: it responded. */
   readonly silent: string | null;
 }
 
 export interface DraftEndpoint {
   readonly url: string;
   readonly note: string;
-  /** The endpoint is not used, for the reason in `note`, and is written as a comment. */
+  /** The endpoint is commented out, for the reason in `note`. */
   readonly left: boolean;
 }
 
@@ -62,7 +62,7 @@ export interface Draft {
   /** The reference to the token: `env:NAME` or `file:PATH`. */
   readonly token: string;
   readonly tls: Tls;
-  /** The owner of each pinned certificate, by fingerprint. */
+  /** The node that owns each pinned certificate, by fingerprint. */
   readonly pinned: ReadonlyMap<string, string>;
   readonly canaries: readonly DraftCanary[];
   readonly nodes: readonly string[];
@@ -84,7 +84,7 @@ export interface NodeStorages {
 export interface StorageChoice extends NodeStorages {
   /** The guests that need other storages than the defaults, by vmid. */
   readonly byGuest?: ReadonlyMap<number, NodeStorages> | undefined;
-  /** A reason to look at the storage, or null. */
+  /** A reason to review the storage, or null. */
   readonly review: string | null;
 }
 
@@ -96,7 +96,7 @@ export interface SurveyedGuest {
   readonly hostname: string;
   readonly running: boolean;
   readonly tags: readonly string[];
-  /** The lineage line, if the guest's notes say that it is a copy of ours; null or undefined: it is none. */
+  /** The lineage line, if the guest's notes mark it as a ProxWarden copy; null or undefined: it is not a copy. */
   readonly lineage?: Lineage | null | undefined;
   readonly template: boolean;
   readonly lock: string | null;
@@ -108,16 +108,16 @@ export interface SurveyedGuest {
   readonly storage?: string | undefined;
   readonly addresses: readonly string[];
   readonly macs?: readonly string[];
-  /** The backup storages whose server it is. */
+  /** The backup storages that this guest serves. */
   readonly serves?: readonly string[];
   /** An address of the guest comes from DHCP or the like. */
   readonly dynamic: boolean;
   readonly gateways: readonly string[];
-  /** Parts of the guest that a token cannot restore, or that no backup holds. */
+  /** Parts of the guest that a token cannot restore, or that no backup contains. */
   readonly obstacles: readonly string[];
-  /** For a running virtual machine: why its guest agent does not answer; null: it answers. */
+  /** For a running VM: why its guest agent does not respond; null: it responds. */
   readonly silentAgent?: string | null | undefined;
-  /** Checks for the ports that answered on the guest's first address. */
+  /** Checks for the ports that responded on the guest's first address. */
   readonly checks: readonly ProposedCheck[];
 }
 
@@ -134,6 +134,6 @@ export interface SurveyedCluster {
   /** All vmids of the cluster. */
   readonly vmids: readonly number[];
   readonly canaries: readonly DraftCanary[];
-  /** Parts that could not be read, in sentences. */
+  /** A message for each part that could not be read. */
   readonly problems: readonly string[];
 }

@@ -7,8 +7,8 @@ import { derivedVmids, POOL_STEP } from '../../../../model/inventory/vmid-pool.t
 const NAME_SCHEMAS = { cluster: clusterName, container: guestName, node: nodeName, storage: storageName };
 
 /**
- * Whether a name can be written into an inventory file: it has the right form, is none of JavaScript's own names (which are no
- * keys), and does not look like the secret of a token.
+ * Whether a name can be written to an inventory file: it has the right format, is not a built-in JavaScript property
+ * name (which is not allowed as a key), and does not look like a token secret.
  */
 export function isValidName(kind: keyof typeof NAME_SCHEMAS, name: string): boolean {
   return NAME_SCHEMAS[kind].safeParse(name).success && !(name in {}) && findLiteralSecrets(name).length === 0;
@@ -49,7 +49,7 @@ function slugify(hostname: string): string {
   return truncateWithSuffix(
     hostname
       .normalize('NFKD')
-      // The dots of an ü, which are a character of their own by now.
+      // Remove combining marks, such as the dots of an ü, which NFKD has split off.
       .replaceAll(/\p{M}/gu, '')
       .toLowerCase()
       .replaceAll(/[^a-z0-9]+/g, '-')
@@ -69,7 +69,7 @@ function numberedName(prefix: string, used: ReadonlySet<string>): string {
   }
 }
 
-/** The first vmid of the lists for copies, and how many vmids a container gets. */
+/** The first vmid of the explicit pools for copies, and the number of vmids per guest. */
 const EXPLICIT_POOL_START = 990_000_000;
 const EXPLICIT_POOL_SIZE = 9;
 
