@@ -55,7 +55,7 @@ export async function main(
     const first = words.find((word) => !word.startsWith('-'));
     if (commandName === undefined && first !== undefined)
       throw new UsageError(`there is no command ${first}`, closestMatch(first, Object.keys(commands)));
-    // A person who types only the name at a terminal wants to see the commands.
+    // Without arguments on a terminal, list the commands.
     if (commandName === undefined && (words.includes('--help') || (words.length === 0 && io.tty))) {
       io.out((words.includes('--all') ? fullHelp : shortHelp)(commands, widthOf(io)));
       return words.length === 0 ? EXIT.usage : EXIT.ok;
@@ -104,7 +104,7 @@ const COMMAND_ALIASES: ReadonlyMap<string, string> = new Map([
   ['version', '--version'],
 ]);
 
-/** These are no aliases of yargs, which would indent all other flags for them. */
+/** Not yargs aliases, which would make yargs indent all other flags in the help. */
 const SHORT_FLAGS: ReadonlyMap<string, string> = new Map([
   ['-h', '--help'],
   ['-v', '--version'],
@@ -147,7 +147,7 @@ async function parseAndRun(
     });
   for (const [name, entry] of Object.entries(commands)) {
     if (name === commandName) cli = (await entry.load()).register(cli, entry, invocation, (c) => (code = c));
-    // Adding the others would slow every start, and they are never used.
+    // Registering the other commands would only slow down every start.
     else if (words.includes(name))
       cli = cli.command(entry.usage, entry.describe, {}, () => {
         throw new UsageError(`${commandName ?? ''} and ${name}: one command at a time, and before its flags`);
@@ -161,12 +161,12 @@ async function parseAndRun(
 }
 
 /**
- * Makes all output harmless. It may contain text from outside (of a server, a guest, a plugin, a file's name), which must not
- * move the cursor, overwrite a line or reverse it. Secrets are never printed, whoever has repeated them.
+ * Sanitizes all output. Untrusted text (from a server, guest, plugin or file name) must not move the cursor, overwrite
+ * a line or reverse its direction. Secrets are redacted, whatever echoed them.
  */
 function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, argv: readonly string[]): Io {
   const inActions = env['GITHUB_ACTIONS'] === 'true';
-  // JSON is for programs, so it stays as it is, and none of its lines begins with a command.
+  // JSON stays unchanged: programs read it, and none of its lines starts with a workflow command.
   const escapeCommands = (text: string): string =>
     inActions && !/^[{[]/.test(text) ? escapeWorkflowCommands(text) : text;
   const clean = (text: string): string => printable(redact(text), '\n\t');
@@ -186,7 +186,7 @@ function sanitizedIo(io: Io, env: Readonly<Record<string, string | undefined>>, 
 /** The message repeats a mistyped word, cut to this many characters. */
 const MAX_USAGE_MESSAGE_LENGTH = 400;
 
-/** Arguments that may come several times, as in `check dns web`; `COMMAND ARGUMENT`: only for that command. */
+/** Repeatable arguments, as in `check dns web`. An entry `COMMAND ARGUMENT` applies only to that command. */
 const REPEATABLE_ARGS = new Set(['_', '--', 'names', 'endpoint', 'cleanup vmid']);
 
 /**
@@ -210,7 +210,7 @@ function reportError(
     argv.some(
       (word, i) => word === '--log-level=debug' || (word === '--log-level' && argv[i + 1] === 'debug'),
     ) || runtime.env['PROXWARDEN_DEBUG'] !== undefined;
-  // The error of an aborted request explains nothing, so it is not shown; an operation itself reports how far it came.
+  // An aborted request's error is uninformative and is not shown. An operation reports its own progress.
   const interrupted = signal.aborted && (error instanceof PveError || !(error instanceof ProxwardenError));
   const fail = (message: string, exitCode: ExitCode): ExitCode => {
     printFailure(io, { message, exitCode });

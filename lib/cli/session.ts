@@ -1,4 +1,4 @@
-/** Opens everything that a command works with: inventory, state, API clients, and the teller. */
+/** Opens what a command works with: inventory, state, API clients and the reporter. */
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { InputError, StateError } from '../util/errors.ts';
@@ -28,7 +28,7 @@ import { printWarnings } from './terminal/print.ts';
 import { plainText } from '../util/text.ts';
 import { getOwn } from '../util/lists.ts';
 
-/** Loads the inventory, or takes the one that the last command has remembered. Rejects with InventoryError. */
+/** Loads the inventory, from the cache if possible. Rejects with InventoryError. */
 export async function openInventory(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
   const { inventory, saveCache } = await openInventoryFromArgs(args, invocation);
   saveCache();
@@ -36,8 +36,8 @@ export async function openInventory(args: CommonArgs, invocation: Invocation): P
 }
 
 /**
- * Opens the inventory for people's brakes, which must work at once: while the files are broken, it uses the last valid ones,
- * with a warning. Rejects with InventoryError if there are none.
+ * Opens the inventory for pause and maintenance commands, which must always work: while the files are invalid, it uses
+ * the last valid ones, with a warning. Rejects with InventoryError if there are none.
  */
 export async function openInventoryOrFallback(args: CommonArgs, invocation: Invocation): Promise<Inventory> {
   const { inventory, broken } = await openEffectiveInventory(args, invocation);
@@ -62,8 +62,8 @@ type EffectiveInventory = Pick<OpenedInventory, 'inventory' | 'saveCache'> & {
 };
 
 /**
- * The inventory or, while its files are broken, the one that stands in for it. Rejects with InventoryError if there is no last
- * valid one.
+ * The inventory, or its fallback while the files are invalid. Rejects with InventoryError if there is no last valid
+ * one.
  */
 export async function openEffectiveInventory(
   args: CommonArgs,
@@ -102,9 +102,9 @@ function openInventoryFromArgs(args: CommonArgs, invocation: Invocation): Promis
   });
 }
 
-/** Operations that begin within this time share one message. */
+/** Operations that start within this time share one message. */
 const NOTIFY_BATCH_MS = 1_000;
-/** From this many containers on, saving memory is worth a little more time. */
+/** From this many guests on, trade a little time for lower memory use. */
 const LARGE_FLEET = 2_000;
 /**
  * By default V8 lets the heap grow to four times the memory in use before it collects garbage. Growing only by a third costs
@@ -115,19 +115,20 @@ const LOW_MEMORY_V8_FLAG = '--heap-growing-percent=30';
 export interface Session extends ActContext {
   readonly args: CommonArgs;
   readonly invocation: Invocation;
-  /** Sends messages to the people that the inventory names. */
+  /** Sends messages to the inventory's notification targets. */
   readonly notifier: Notifier;
-  /** The problems with the inventory's files, if the last valid ones stand in for them; null: there are none. */
+  /** The inventory's errors while the last valid one is used instead; otherwise null. */
   readonly broken: InventoryError | null;
-  /** Notes that a whole run has acted on this inventory; returns why that was impossible. */
+  /** Stores this inventory as the last valid one after a full run. Returns any errors. */
   saveLastValid(): Promise<string[]>;
   close(): Promise<void>;
 }
 
 /**
- * Opens everything, for commands that talk to clusters. Throws InputError for a bad inventory or an unreadable token.
- * `lenient`: opens the session without any token, too, and then every cluster refuses. `despiteBroken`: while the inventory's
- * files are broken, uses the last valid ones. `quiet`: omits the inventory's warnings, which are the same in every run.
+ * Opens a session for commands that access clusters. Throws InputError for an invalid inventory or an unreadable token.
+ * - `lenient`: opens the session even without any token; every cluster then rejects its requests.
+ * - `despiteBroken`: uses the last valid inventory while the files are invalid.
+ * - `quiet`: omits the inventory's warnings, which are the same in every run.
  */
 export async function openSession(
   args: CommonArgs,
@@ -228,7 +229,7 @@ export async function openSession(
   };
 }
 
-/** The containers that the names and --cluster select. Throws InputError for a name that is not in the inventory. */
+/** The guests that the names and --cluster select. Throws InputError for a name that is not in the inventory. */
 export function selectGuests(
   inventory: Inventory,
   names: readonly string[],
@@ -244,7 +245,7 @@ export function selectGuests(
   return new Set(all.filter((c) => names.length === 0 || names.includes(c.name)).map((c) => c.name));
 }
 
-/** The container of that name. Throws InputError with the existing names. */
+/** The guest with that name. Throws an InputError that lists the existing names. */
 export function requireGuest(inventory: Inventory, name: string): ProtectedGuest {
   const guest = getOwn(inventory.guests, name);
   if (guest === undefined) {

@@ -1,7 +1,4 @@
-/**
- * Reads the state of everything that ProxWarden looks after, for `status`, once or again and again. It makes no API call and no
- * probe.
- */
+/** Builds `status` from the stored state, once or repeatedly. It makes no API calls and runs no checks. */
 import { busyGuests } from '../act/operation/running.ts';
 import { assess } from '../decide/decide.ts';
 import { displacedGuests } from '../decide/copies/home.ts';
@@ -60,10 +57,10 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
   const now = clock.now();
   const observation = lastObservation(store.local, now);
   const { cut, problems } = busyGuests({ operations, inventory });
-  // `check` sees more than the last run, but the verdicts are those of that run.
+  // `check` may have a newer observation, but the health shown is that of the last run.
   const lookedAt =
     state.lastRunAt === null ? (observation?.at ?? 0) : lastPollAt(store.local, state.lastRunAt);
-  // 0: there is nothing to look at.
+  // 0: there are no guests to poll.
   const staleAfterMs = Math.max(
     0,
     ...Object.values(inventory.guests).map((c) => countLifetimeMs(c, state.recentRuns)),
@@ -75,7 +72,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
     at: now,
     lastRunAt: state.lastRunAt,
     lookedAt,
-    // Before the first look, the rows themselves say that nobody has looked yet.
+    // Before the first poll, the rows already show that there was none.
     stale: lookedAt > 0 && staleAfterMs > 0 && now - lookedAt > staleAfterMs,
     needs: requiredActions(state, busy, only),
     nodes,
@@ -102,7 +99,7 @@ function buildStatus(inventory: Inventory, args: StatusArgs, invocation: Invocat
         : [];
     }),
     drilled: Object.entries(readDrillResults(dir))
-      // Without names, only the containers that would not come back are listed.
+      // Without names, list only the guests whose last test failed.
       .filter(([name, { last }]) => only?.has(name) ?? last.failure !== null)
       .map(([container, history]) => ({ container, ...history, text: drillHistoryText(history, now) })),
     standbys: standbyOverview(

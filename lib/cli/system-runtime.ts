@@ -5,12 +5,12 @@ import { once } from '../util/once.ts';
 import type { ExecRequest, ExecResult, Runtime } from '../model/runtime.ts';
 import { waitingFor } from '../util/waits.ts';
 
-/** The path for cron jobs, which often have none. `ping` and plugins are here. */
+/** The PATH for cron jobs, which often have none. It covers `ping` and plugins. */
 const FALLBACK_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 const loadProbe = once(() => import('../observe/probe.ts'));
 
-/** The outside world as it is. Its parts are loaded when they are first needed, since cron starts the program every minute. */
+/** The real runtime. Its parts are loaded lazily, because cron starts the program every minute. */
 export function systemRuntime(env: Runtime['env'] = process.env): Runtime {
   const path = env['PATH'];
   const deps = {

@@ -18,8 +18,8 @@ export interface ConfirmArgs {
 }
 
 /**
- * Decides, and decides again after each needed confirmation. `isAgreed`: the operator's answer covered all guests, so no
- * further question is needed. Throws what `fence confirm` throws, and InputError when the operator says no.
+ * Decides, and decides again after each required confirmation. `isAgreed`: the operator's answer covered all guests, so
+ * no further prompt is needed. Throws what `fence confirm` throws, and InputError if the operator declines.
  */
 export async function decideWithConfirmation(
   session: Session,

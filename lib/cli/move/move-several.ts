@@ -1,4 +1,4 @@
-/** Runs `failover` for several containers: one plan, one question, and a result for each. */
+/** Runs `failover` for several guests: one plan, one prompt, and a result for each. */
 import { executeDecisions } from '../../act/run/batch.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { executeOperation } from '../../act/failover/execute.ts';
@@ -23,20 +23,20 @@ import { printOut, printOutcome } from '../terminal/print.ts';
 import type { Session } from '../session.ts';
 import { blockingGate } from '../../decide/gate.ts';
 
-/** Another run may be restoring. A person waits no longer than an operation does. */
+/** Another run may be restoring. The command waits no longer than an operation would. */
 const MAX_WAIT_MS = 3_600_000;
 
 interface MoveResult {
   readonly container: string;
   readonly operation: string;
-  /** `running`: the operation was interrupted, and the next run goes on with it. */
+  /** `running`: the operation was interrupted, and the next run resumes it. */
   readonly status: OperationOutcome['status'] | 'running';
   readonly text: string;
 }
 
 /**
- * Shows the plan and carries it out, unless this is a dry run. A container that can't be moved holds up no other; its error is
- * thrown at the end.
+ * Shows the plan and executes it, unless this is a dry run. A guest that cannot be moved does not block the others; its
+ * error is thrown at the end.
  */
 export async function moveSeveral(
   session: Session,
@@ -105,7 +105,7 @@ function skippedGuest({ container, why, gates }: Decision): SkippedGuest {
   return { container, text: why, ...(next === null ? {} : { next }) };
 }
 
-/** The message and hint for containers that were not moved. Equal ones appear once. */
+/** The message and hint for guests that were not moved, without duplicates. */
 function notMovedMessage(left: readonly SkippedGuest[], dryRun: boolean): [string, { hint?: string }] {
   const names = left.map(({ container }) => container);
   const all = left.map((guest) => ({ ...guest, title: '' }));

@@ -1,4 +1,4 @@
-/** The common parts of commands that move one container at a person's request. */
+/** Code shared by the commands that move one guest manually. */
 import { terminalPrompter } from '../terminal/prompt.ts';
 import type { Invocation } from '../command.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
@@ -19,11 +19,11 @@ export interface MoveArgs {
   readonly dryRun: boolean;
   readonly json: boolean;
   readonly yes: boolean;
-  /** With a plan nobody is asked, since the plan has shown the actions. */
+  /** A saved plan needs no prompt, because it has already shown the actions. */
   readonly plan?: string | undefined;
 }
 
-/** Asks at a terminal before a running container is stopped, since at night it is easy to type the wrong name. Scripts are not asked. */
+/** Prompts on a terminal before a running guest is stopped, in case of a wrong name. Scripts are not prompted. */
 async function confirmIfRunning(
   { container, action, why }: Decision,
   args: MoveArgs,
@@ -37,7 +37,7 @@ async function confirmIfRunning(
     );
 }
 
-/** Whether a person was asked, and has agreed. Throws InputError when they don't agree. */
+/** Whether the operator was prompted and agreed. Throws InputError if they decline. */
 export async function confirmAtTerminal(
   what: string,
   { json, yes, plan }: MoveArgs,
@@ -90,7 +90,7 @@ export async function moveGuest(
   return finishAndPrint(session, await beginOperation(session, { guest, decision }), json);
 }
 
-/** Carries an operation to its end and prints the result. Throws the operation's error. */
+/** Runs an operation to completion and prints the result. Throws the operation's error. */
 export async function finishAndPrint(session: Session, op: Operation, json: boolean): Promise<ExitCode> {
   const outcome = await executeOperation(session, op);
   if (outcome.status === 'done') await checkJobCoverage(session);

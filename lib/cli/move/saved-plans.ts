@@ -14,7 +14,7 @@ import { loadPlan, savePlan } from '../../state/plans.ts';
 import { decisionText } from '../../tell/progress/format.ts';
 import { requireGuest, type Session } from '../session.ts';
 
-/** Stores the findings of a dry run, for `--plan ID`; null: it would do nothing. */
+/** Stores a dry run's plan for `--plan ID`. Returns null if it has no actions. */
 export function saveDryRunPlan(
   { inventory, state, runtime }: Session,
   decisions: readonly Decision[],
@@ -27,7 +27,7 @@ export function saveDryRunPlan(
   return plan;
 }
 
-/** The plan's decisions on these containers, if a fresh look leads to the very same ones. Else throws BlockedError. */
+/** The plan's decisions for these guests. Throws BlockedError unless a fresh poll leads to the same ones. */
 export async function decisionsFromPlan(
   session: Session,
   id: string,
@@ -77,7 +77,7 @@ async function decideAgain(session: Session, { request, requests }: Plan): Promi
   );
 }
 
-/** The command that makes the plan anew. */
+/** The command that creates the plan again. */
 function replanHint({ request, requests = request === undefined ? [] : [request] }: Plan): string {
   const names = requests.map(({ container }) => container).join(' ');
   return names === ''
@@ -85,7 +85,7 @@ function replanHint({ request, requests = request === undefined ? [] : [request]
     : `run \`failover ${names} --dry-run\` again, with the same flags`;
 }
 
-/** The automatic decisions that are due now, by a fresh look. */
+/** The automatic decisions that are due now, based on a fresh poll. */
 async function decideNow(session: Session): Promise<Decision[]> {
   const { inventory, state, apis, runtime, signal } = session;
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal });

@@ -9,13 +9,13 @@ import { type CommonArgs, directoryFlags } from '../directories.ts';
 /** Set for a process that has to take over an operation from its parent. */
 const HANDOVER_VARIABLE = 'PROXWARDEN_HANDOVER';
 
-/** The first process may still be sending messages to people. */
+/** The parent process may still be sending notifications. */
 const WAIT_MS = 120_000;
 const POLL_MS = 500;
 
 /**
- * Starts a process for each operation. This comes last, since the new process waits for the end of this one, which holds the
- * leases. Returns why that was impossible; then the next run takes the operations over.
+ * Starts a process for each operation. Call this last: the new process waits for this one, which holds the leases, to
+ * exit. Returns any errors; the next run then takes those operations over.
  */
 export async function handOver(
   operations: readonly Operation[],
@@ -36,7 +36,7 @@ export async function handOver(
   return problems;
 }
 
-/** Takes the operation over. If it is being handed over, this first waits for the end of its owner. Throws LockedError. */
+/** Takes the operation over. During a handover, first waits for its owner to exit. Throws LockedError. */
 export async function takeOverWhenFree(context: ActContext, op: Operation): Promise<void> {
   const { runtime, signal } = context;
   const waitMs = runtime.env[HANDOVER_VARIABLE] === undefined ? 0 : WAIT_MS;

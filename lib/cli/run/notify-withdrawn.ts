@@ -10,9 +10,8 @@ import type { Invocation } from '../command.ts';
 import { loadFallbackInventory, type RunDirs } from '../last-valid.ts';
 
 /**
- * Tells people that the inventory folder is empty or gone, which means that it was withdrawn: ProxWarden looks after nothing
- * any more. It may also be a disk that is not mounted, so the people that it named last are told, once. Returns why that
- * failed.
+ * Reports that the inventory directory is empty or missing. That counts as withdrawing it, so nothing is protected. The
+ * cause may also be an unmounted disk, so the last valid inventory's targets are notified once. Returns any errors.
  */
 export async function notifyInventoryWithdrawn(
   error: InventoryError,

@@ -1,6 +1,6 @@
 /**
- * Makes quick looks between the runs of one command (`--for 55s --every 10s`): as long as all is well, it is enough to ask the
- * services. A whole run comes once a minute, and as soon as a service does not answer.
+ * Performs quick polls between the runs of one command (`--for 55s --every 10s`). While all is healthy, checking the
+ * services is enough. A full run follows once a minute, and as soon as a check fails.
  */
 import type { RunResult } from '../../act/check-and-failover.ts';
 import { guestsIfAllHealthy } from '../../decide/health/next-poll.ts';
@@ -17,10 +17,10 @@ export class QuickPoller {
   readonly #folder: string;
   #last: { readonly at: number; readonly run: IterationResult; readonly guests: ProtectedGuest[] } | null =
     null;
-  /** When everything last answered in a quick look, epoch ms; null: there was none since the last run. */
+  /** When all checks last passed in a quick poll, epoch ms; null if there was none since the last run. */
   lastHealthyAt: number | null = null;
 
-  /** `folder`: the one with files that only this machine's runs use. */
+  /** `folder`: the directory for files that are local to this host. */
   constructor(
     pace: RepeatSchedule,
     { runtime, signal, folder }: { runtime: Runtime; signal: AbortSignal; folder: string },
@@ -31,7 +31,7 @@ export class QuickPoller {
     this.#signal = signal;
   }
 
-  /** The result of the last run, if it still holds; null: another run is needed. */
+  /** The result of the last run if it is still valid; null if a full run is needed. */
   async pollIfHealthy(): Promise<IterationResult | null> {
     const { clock } = this.#runtime;
     const startedAt = clock.now();
@@ -43,7 +43,7 @@ export class QuickPoller {
     return this.#last.run;
   }
 
-  /** Notes a whole run that began at `at`. */
+  /** Records a full run that started at `at`. */
   recordFullRun(at: number, run: IterationResult, inventory: Inventory, result: RunResult): void {
     this.lastHealthyAt = null;
     const isQuiet = result.outcomes.length + result.findings.length + result.problems.length === 0;

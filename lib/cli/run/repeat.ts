@@ -1,4 +1,4 @@
-/** Makes several runs within a minute, more often than cron can: `--for 55s --every 10s`. */
+/** Repeats runs within a minute, more often than cron can: `--for 55s --every 10s`. */
 import type { Clock } from '../../util/clock.ts';
 import {
   EXIT,
@@ -18,7 +18,7 @@ export interface RepeatSchedule {
   readonly everyMs: number;
 }
 
-/** The pace in the flags; null: a single run. Throws InputError for one flag without the other, and for senseless values. */
+/** The schedule in the flags; null for a single run. Throws InputError for a lone flag or an invalid value. */
 export function parseSchedule(flags: {
   readonly for?: string | undefined;
   readonly every?: string | undefined;
@@ -38,7 +38,9 @@ export function parseSchedule(flags: {
   return schedule;
 }
 
-/** The pace for the container with the shortest interval, for this long (`55s`); null: one run is enough. Throws InputError. */
+/**
+ * A schedule at the shortest guest interval, lasting `forFlag` (`55s`); null if one run is enough. Throws InputError.
+ */
 export function scheduleFromIntervals(
   forFlag: string,
   { guests }: Pick<Inventory, 'guests'>,
@@ -53,14 +55,14 @@ export interface IterationResult {
   readonly code: ExitCode;
   /** No other run may follow. */
   readonly last: boolean;
-  /** After this time (ms) another run can count new failures; undefined: there is no hurry. */
+  /** The delay (ms) after which another run can count new failures; undefined: keep to the schedule. */
   readonly soonMs?: number | undefined;
 }
 
 /**
- * Repeats `run` at a fixed pace, and begins no run that would end too late, by the longest so far. Most errors of a run go to
- * `failed`, and the next one is tried; wrong usage, a bad inventory and bugs end the series. So does the signal: between runs
- * with the code of the earlier ones, during a run with its error. Returns the most severe code of all.
+ * Repeats `run` at a fixed interval, and starts no run that would end too late, judging by the longest so far. Most
+ * errors go to `failed`, and the series continues; usage errors, an invalid inventory and bugs end it. So does the
+ * signal: between runs with the code so far, during a run with that run's error. Returns the most severe exit code.
  */
 export async function repeatRuns(
   { forMs, everyMs }: RepeatSchedule,
@@ -85,8 +87,7 @@ export async function repeatRuns(
     codes.push(code);
     const now = clock.now();
     longest = Math.max(longest, now - at);
-    // Runs begin at fixed intervals after the first. A run that takes longer than an interval skips the beats that it has
-    // missed.
+    // Runs start at fixed intervals after the first. A run that overruns its interval skips the missed ticks.
     const nextTick = startedAt + (Math.floor((now - startedAt) / everyMs) + 1) * everyMs;
     const next = soonMs < everyMs ? now + soonMs : nextTick;
     // If the clock is set back, this must still end in time.
@@ -103,7 +104,7 @@ export async function repeatRuns(
   return mostSevereCode(codes);
 }
 
-/** The most severe code comes first. The code for a lock that another run had comes last, since it says nothing about the containers. */
+/** Most severe first. `locked` comes last, because it says nothing about the guests. */
 const EXIT_CODE_PRIORITY: readonly ExitCode[] = [
   EXIT.failed,
   EXIT.usage,

@@ -1,4 +1,4 @@
-/** Colours words about trouble, on terminals only. Other escape sequences have been removed from the text by then. */
+/** Colors words that indicate problems, on terminals only. Other escape sequences have already been removed. */
 
 const RED =
   /\b(?:FAILS?|FAILED|unhealthy|blocked|error|HANDS OFF)\b|(?<= {2})offline(?= {2})|(?<=^|\n)proxwarden:/g;
@@ -12,9 +12,9 @@ export function supportsColor(
   return isTTY === true && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
 }
 
-/** Returns the text with words about trouble in red and yellow: in tables, gates and messages alike. */
+/** Highlights problem words in red and yellow, in tables, gates and messages alike. */
 export function colorize(text: string): string {
-  // People copy JSON from a terminal.
+  // Leave JSON uncolored, because users copy it from the terminal.
   if (/^[{[]/.test(text)) return text;
   return text
     .replaceAll(RED, (word) => `\u001B[31m${word}\u001B[39m`)

@@ -1,4 +1,4 @@
-/** Writes a result into a file that a person has named. */
+/** Writes a result to a file that the user has named. */
 import { FailedError } from '../../util/errors.ts';
 import { errnoOf } from '../../state/durable.ts';
 import { rewriteFile } from '../../util/write-file.ts';
@@ -14,7 +14,10 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOSPC: 'no space left on device',
 };
 
-/** Replaces the file in one step (util/write-file.ts). Throws FailedError with the next step for a person, and leaves the old file. */
+/**
+ * Replaces the file atomically (util/write-file.ts). On failure, keeps the old file and throws FailedError with
+ * `advice`.
+ */
 export function writeOutputFile(file: string, text: string, advice: string): void {
   try {
     rewriteFile(file, text);

@@ -6,26 +6,23 @@ import { wrapLines } from '../../tell/formats/wrap.ts';
 import { oneLine } from '../../util/text.ts';
 import type { Io } from '../command.ts';
 
-/** Prints a sentence for people on stderr: without secrets, and on a terminal broken between words. */
+/** Prints a message on stderr, redacted, and word-wrapped on a terminal. */
 export function printErr(io: Io, text: string): void {
   const clean = redact(text);
   io.err(io.tty ? wrapLines(clean, io.columns, true) : clean);
 }
 
-/**
- * Prints a result in sentences on stdout; on a terminal it is broken between words, unless it is JSON. Tables go to `io.out`
- * directly.
- */
+/** Prints a result on stdout, word-wrapped on a terminal unless it is JSON. Tables go to `io.out` directly. */
 export function printOut(io: Io, text: string): void {
   io.out(io.tty && io.json !== true ? wrapLines(text, io.columns, true) : text);
 }
 
-/** Prints the result of an operation for pipes and programs. A terminal has just shown its end. */
+/** Prints an operation's result for pipes and programs. A terminal has already shown it. */
 export function printOutcome(io: Io, text: string): void {
   if (!io.tty || io.json === true) io.out(text);
 }
 
-/** Prints warnings about the whole run; as JSON they have the same form as those about a container. */
+/** Prints warnings about the whole run. In JSON they have the same form as those about a guest. */
 export function printWarnings(io: Io, texts: readonly string[]): void {
   for (const text of texts.map(oneLine))
     if (io.json === true)
@@ -39,7 +36,7 @@ interface CommandFailure {
   readonly exitCode: ExitCode;
 }
 
-/** Prints why a command has failed, and what to do next: for people, or as one line of JSON. */
+/** Prints a command's error and the next step, as text or as one line of JSON. */
 export function printFailure(io: Io, { message, hint, exitCode }: CommandFailure): void {
   if (io.json === true) return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint }));
   printErr(io, `proxwarden: ${message}`);

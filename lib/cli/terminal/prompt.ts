@@ -1,4 +1,4 @@
-/** Asks a person at a terminal, with or without echo. Ctrl-C and the end of the input end a question. */
+/** Prompts on a terminal, with or without echo. Ctrl-C or the end of input aborts a prompt. */
 import { createInterface, type Interface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { FailedError, InterruptedError } from '../../util/errors.ts';
@@ -6,15 +6,15 @@ import { plainText } from '../../util/text.ts';
 import { reserveTerminal } from '../../util/waits.ts';
 
 export interface Prompter {
-  /** Returns the answer without blanks around it, or `fallback`, which is shown, when it is empty. */
+  /** Returns the trimmed answer, or `fallback` if it is empty. The prompt shows the fallback. */
   ask(question: string, fallback?: string): Promise<string>;
-  /** Asks for a secret, which is neither echoed, nor remembered, nor shown afterwards. */
+  /** Prompts for a secret, without echo or history. */
   secret(question: string): Promise<string>;
-  /** Asks for a written `yes` or `no`, since this can't be undone. */
+  /** Requires an explicit `yes` or `no`, for irreversible actions. */
   confirm(question: string): Promise<boolean>;
 }
 
-/** Whether the person says yes; Enter means `fallback`. For harmless actions, or those that can be undone. */
+/** Prompts for yes or no; Enter means `fallback`. For harmless or reversible actions. */
 export async function askYesNo(asker: Prompter, question: string, fallback: boolean): Promise<boolean> {
   for (let text = question; ; text = 'Please type yes or no:') {
     const answer = (await asker.ask(text, fallback ? 'yes' : 'no')).toLowerCase();
@@ -26,8 +26,8 @@ export async function askYesNo(asker: Prompter, question: string, fallback: bool
 export const INTERRUPTED = 'interrupted: nothing was changed';
 
 /**
- * Asks on a terminal. Each question opens and closes it, so that Ctrl-C works as usual in between. `interrupted`: the message
- * when a question is interrupted.
+ * Prompts on a terminal. Each prompt opens and closes readline, so that Ctrl-C works as usual in between.
+ * `interrupted`: the error message for an interrupted prompt.
  */
 export function terminalPrompter(
   input: NodeJS.ReadableStream,
@@ -49,7 +49,7 @@ export function terminalPrompter(
     try {
       const answer = rejectOnClose(readline, signal, interrupted);
       const pendingAnswer = readline.question(`${text} `, { signal });
-      // The question is on the screen, and the answer follows.
+      // Mute only now that the prompt has been printed.
       muted = !echo;
       return (await Promise.race([pendingAnswer, answer])).trim();
     } catch (error) {
@@ -77,7 +77,7 @@ export function terminalPrompter(
   };
 }
 
-/** Asks through the invocation's own asker, or else at this process's terminal; null: there is neither. */
+/** The invocation's own prompter, else one for this process's terminal, else null. */
 export function prompterFor(
   {
     signal,
@@ -90,7 +90,7 @@ export function prompterFor(
   return stdin.isTTY && stderr.isTTY ? terminalPrompter(stdin, stderr, signal, interrupted) : null;
 }
 
-/** Rejects when nobody can answer any more. */
+/** Rejects on Ctrl-C or when the input closes. */
 function rejectOnClose(readline: Interface, signal: AbortSignal, interrupted: string): Promise<never> {
   return new Promise((_, reject) => {
     readline.once('SIGINT', () => reject(new InterruptedError(interrupted)));

@@ -9,7 +9,7 @@ interface Terminal {
 }
 
 export interface WaitLine {
-  /** Call this before anything else is written. The line comes back by itself. */
+  /** Call this before writing anything else. The line is redrawn automatically. */
   clear(): void;
   end(): void;
 }

@@ -1,4 +1,4 @@
-/** `status --watch`: draws a screen again and again, until q or Ctrl-C. The terminal is left as it was. */
+/** `status --watch`: redraws the screen until q or Ctrl-C, then restores the terminal. */
 import { emitKeypressEvents, type Key } from 'node:readline';
 import { ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
@@ -15,12 +15,12 @@ const REFRESH_MS = 1000;
 /** Reading takes at most this share of the time, so a large fleet is read less often. */
 const MAX_READ_TIME_SHARE = 0.2;
 
-/** Switches to the terminal's other screen, without a cursor, and without automatic line breaks. */
+/** Switches to the alternate screen, hides the cursor and disables line wrapping. */
 const ENTER_ALT_SCREEN = '\u001B[?1049h\u001B[?25l\u001B[?7l';
 const LEAVE_ALT_SCREEN = '\u001B[?7h\u001B[?25h\u001B[?1049l';
 const [HOME, CLEAR_LINE] = ['\u001B[H', '\u001B[K'];
 
-/** Shows the result of `read` again and again, until a person quits. If `read` fails, the reason is shown, and it is tried again. */
+/** Shows the result of `read` repeatedly until the user quits. If `read` fails, shows the error and retries. */
 export async function watchStatus(
   read: () => Promise<Status>,
   { runtime, signal }: Invocation,
@@ -72,7 +72,7 @@ export async function watchStatus(
       try {
         seen = await read();
       } catch (error) {
-        // Somebody may be editing the inventory, or a folder may be away for a moment.
+        // The inventory may be being edited, or a directory may be briefly unavailable.
         if (!(error instanceof ProxwardenError)) throw error;
         seen = error;
       }
@@ -96,10 +96,7 @@ function failureScreen(error: ProxwardenError, { columns }: { readonly columns: 
   return { head: ['nothing can be shown now'], body: wrapLines(text, columns).split('\n') };
 }
 
-/**
- * The lines that fit on the screen: the head, as much of the body as there is room for from line `top` on, and the help for the
- * keys. Pure.
- */
+/** The lines that fit on the screen: the head, the body from line `top` on, and the key help. Pure. */
 export function layoutFrame(
   { head, body }: StatusScreen,
   { rows, top }: { readonly rows: number; readonly top: number },

@@ -1,4 +1,4 @@
-/** Asks a check of a virtual machine's test copy through its guest agent, with programs that run in the copy itself. */
+/** Runs a check inside a VM's test copy through the guest agent, using programs in the guest. */
 import type { Clock } from '../../../util/clock.ts';
 import {
   lacksOption,
@@ -14,7 +14,7 @@ import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
 /** The message when the copy's system is not up, or has no running agent. */
 export const AGENT_NOT_RESPONDING = 'its guest agent does not answer';
 
-/** The programs have shorter limits of their own. */
+/** The programs also have their own, shorter timeouts. */
 const PROGRAM_TIMEOUT_MS = 20_000;
 const POLL_INTERVAL_MS = 500;
 /** The shell's exit code for a missing program. */
@@ -46,13 +46,13 @@ export async function checkViaAgent(via: AgentContext, spec: ProbeSpec): Promise
   }
 }
 
-/** Asks with the first program that the copy's system has. */
+/** Runs the check with the first program that the guest has. */
 async function runFirstAvailable(
   via: AgentContext,
   programs: readonly CheckProgram[],
 ): Promise<CheckOutcome> {
   for (const { command, read } of programs) {
-    // The API needs five seconds to fail for a missing program, so a shell looks for it. Windows has no sh.
+    // The API takes five seconds to fail on a missing program, so run it through a shell. Windows has no sh.
     const ended = (await run(via, ['sh', '-c', 'exec "$@"', 'sh', ...command])) ?? (await run(via, command));
     if (ended !== null && ended.exitCode !== NOT_FOUND && !lacksOption(ended)) return read(ended);
   }

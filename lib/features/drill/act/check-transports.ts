@@ -1,7 +1,7 @@
 /**
- * The ways to ask a test copy its checks while it is cut off from the network. For a container, a root shell asks from inside
- * the copy's own network. For a virtual machine, its guest agent asks or, if it can't, a root shell asks at the copy's real
- * address, in a network without any other machine.
+ * Transports that run checks against a network-isolated test copy. For a container, a root shell runs them inside the
+ * copy's network namespace. For a VM, the guest agent runs them; failing that, a root shell probes the copy's real
+ * address in a network that has no other machine.
  */
 import { isIP } from 'node:net';
 import { isolatedCheckFailure, type IsolatedCheck } from '../decide/isolated-checks.ts';
@@ -25,7 +25,7 @@ export interface CheckTransport {
 
 type Send = (order: ShellCommand, question: IsolatedCheck) => Promise<CheckOutcome>;
 
-/** Returns a sentence if the shell can't be used for this. Throws PveError. */
+/** Returns the reason as a string if the shell cannot be used. Throws PveError. */
 export async function lxcTransport(
   context: OperationContext,
   { copy }: DrillPlan,
@@ -42,7 +42,7 @@ export async function lxcTransport(
   };
 }
 
-/** The same for a virtual machine with one of these addresses. */
+/** Like `lxcTransport`, for a VM that has one of the addresses `ips`. */
 export async function vmTransport(
   context: OperationContext,
   { copy, backup }: DrillPlan,
@@ -57,7 +57,7 @@ export async function vmTransport(
   const send = await shellSender(context, copy);
   if (typeof send === 'string')
     return hasAgent ? { supports: isForAgent, ask: byAgent, isVague: false } : `${NO_AGENT}, and ${send}`;
-  // An agent that is configured but was never installed is silent in the original, too.
+  // An agent that is configured but was never installed does not respond in the original either.
   const isUsable = hasAgent && (await originalAgentResponds(context));
   const addresses = ips.filter((ip) => isIP(ip) !== 0);
   return {
@@ -98,7 +98,7 @@ async function shellSender(context: OperationContext, copy: AttemptCopy): Promis
   };
 }
 
-/** Whether the original's agent answers. If so, the copy's silence doesn't mean that no agent is installed. */
+/** Whether the original's agent responds. If so, an unresponsive copy is not explained by a missing agent. */
 export async function originalAgentResponds({ apis, op, state, signal }: OperationContext): Promise<boolean> {
   const current = state.read().containers[op.container]?.current ?? null;
   const api = current === null ? undefined : apis.get(current.cluster);
@@ -113,8 +113,8 @@ export async function originalAgentResponds({ apis, op, state, signal }: Operati
 }
 
 /**
- * The step that removes the network in which a virtual machine was asked, if there is one. An empty network harms nobody, so
- * nothing waits for this step.
+ * The step that removes a VM's test network, if there is one. An empty network is harmless, so nothing waits for this
+ * step.
  */
 export function removeTestNetworkSteps(
   { inventory, op }: Pick<OperationContext, 'inventory' | 'op'>,

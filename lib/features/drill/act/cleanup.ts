@@ -1,4 +1,6 @@
-/** Removes test copies: at the end of their test, or in a later run if the test was cut off or its node was silent. */
+/**
+ * Removes test copies: at the end of the test, or in a later run if the test was interrupted or its node unreachable.
+ */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { drillResultText } from '../../../model/copies/drill-text.ts';
 import { isDrillOf } from '../../../model/copies/drill.ts';
@@ -25,7 +27,7 @@ import { stopTestedStandby } from './standby.ts';
 import { removeTestNetworkSteps } from './check-transports.ts';
 import type { StepNote } from '../../../model/step-note.ts';
 
-/** Stops and deletes the copy of a test; a standby waits again. Returns and throws as `cleanUpOrDefer`. */
+/** Stops and deletes a test copy; a standby is only stopped. Returns and throws like `cleanUpOrDefer`. */
 export async function cleanUpDrill(context: OperationContext): Promise<string | null> {
   const { target, vmid, type, standbyOf } = context.op.data;
   if (target === null || vmid === null) return null;
@@ -46,7 +48,7 @@ export async function cleanUpDrill(context: OperationContext): Promise<string | 
   );
 }
 
-/** Notes the result of a test, and that it has ended; `otherwise`: why there is no result. */
+/** Records a test's result and ends its operation. `otherwise`: the reason if there is no result. */
 export function endDrill(context: OperationContext, otherwise: string): void {
   const { op, state, runtime } = context;
   const { drill } = op.data;
@@ -61,8 +63,8 @@ export function endDrill(context: OperationContext, otherwise: string): void {
 }
 
 /**
- * The copy, if it exists and this test has made it. A root shell removes the lock of a backup that was cut short, with which
- * nobody can stop or delete the copy.
+ * The copy, if it exists and this test created it. Uses a root shell to remove the lock of an interrupted backup, which
+ * would prevent stopping or deleting the copy.
  */
 async function findTestCopy(
   context: OperationContext,
@@ -76,7 +78,7 @@ async function findTestCopy(
   return there;
 }
 
-/** Stops a copy if the operation has made it. */
+/** Stops a copy if the operation created it. */
 export async function stopTestCopy(
   context: OperationContext,
   record: StepRecord,
@@ -84,7 +86,7 @@ export async function stopTestCopy(
 ): Promise<string> {
   const { signal } = context;
   const there = await findTestCopy(context, await quorateApi(context, copy.cluster), copy);
-  // A backup that was cut short leaves a QEMU without a guest.
+  // An interrupted backup leaves a QEMU process without a running guest.
   if (there?.status !== 'running' && there?.savedStopped !== true) return `${guestLabel(copy)} does not run`;
   await runTask(context, record, {
     ...copy,
@@ -96,7 +98,7 @@ export async function stopTestCopy(
   return `${guestLabel(copy)} is stopped`;
 }
 
-/** Deletes a stopped copy if the operation has made it, and nobody wants to keep it. */
+/** Deletes a stopped copy if the operation created it and nobody has protected it. */
 export async function removeTestCopy(
   context: OperationContext,
   record: StepRecord,
@@ -123,7 +125,7 @@ export async function removeTestCopy(
   return instead ?? `the test copy ${guestLabel(copy)} is deleted`;
 }
 
-/** Cleans up after tests that were cut off; with `seen` also after those whose journal is lost. */
+/** Cleans up after interrupted tests; with `seen`, also after those whose journal is lost. */
 export async function cleanUpInterruptedDrills(context: ActContext, seen?: CleanupScope): Promise<void> {
   if (seen !== undefined) await adoptLostDrills(context, seen.observation);
   const clear = async (own: OperationContext): Promise<string | null> => {

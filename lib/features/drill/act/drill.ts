@@ -1,7 +1,7 @@
 /**
- * Tests whether a container would come back: restores the backup that a failover would use, on the node where it would go, cut
- * off from the network, starts the copy, and deletes it again. If a failover would start a standby, the test starts that, and
- * lets it wait again. The original is not touched, and no test copy counts as one that may serve.
+ * Runs a drill (test restore): restores the backup that a failover would use, on the node that it would choose, without
+ * network access; then starts the copy and deletes it. If a failover would start a standby, the drill starts and stops
+ * that instead. The original is not touched, and a test copy never counts as one that may serve.
  */
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
 import {
@@ -35,9 +35,9 @@ import type { DrillPlan } from './plan.ts';
 const POLL_INTERVAL_MS = 1_000;
 
 /**
- * Tests one container, and in any case deletes the copy, or stops the standby. Throws when the test has no result: BlockedError
- * when a failover has begun meanwhile, FailedError after an interruption, LockedError when the container is being tested
- * already. `keepMs`: for how long people may look into the copy first.
+ * Tests one guest, and always deletes the copy or stops the standby afterwards. Throws if there is no result:
+ * BlockedError if a failover has started, FailedError after an interruption, LockedError if the guest is already being
+ * tested. `keepMs`: how long the copy is kept for inspection first.
  */
 export async function runDrill(
   context: ActContext,
@@ -150,13 +150,13 @@ function begin(
   );
 }
 
-/** Ends the test when a real failover needs its time, its room and its storage. Throws Cancelled. */
+/** Throws CancelledError when a real failover needs the time, capacity and storage. */
 function yieldToFailover(context: ActContext): void {
   const real = failoverUnderWay(context);
   if (real !== null) throw new CancelledError(real);
 }
 
-/** Whether the error says something about the container: its restore or its start was begun and has failed, or it did not stay up. */
+/** Whether the error is the guest's: its restore or start task ran and failed, or it did not stay up. */
 function isGuestFailure(error: unknown, { steps }: Operation): boolean {
   const task = steps.findLast(({ status }) => status === 'failed')?.task ?? null;
   return (
@@ -194,7 +194,7 @@ function resultOf(
   };
 }
 
-/** Checks that the copy stays up. A container whose first process ends stops by itself within seconds. */
+/** Checks that the copy stays up. A container whose init process exits stops within seconds. */
 async function verifyStaysUp(
   context: OperationContext,
   { name: step }: StepRecord,

@@ -1,4 +1,4 @@
-/** Cleans up after operations beside the running originals (tests, standbys) that were cut off. */
+/** Cleans up after interrupted operations that run alongside the originals (tests, standbys). */
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
@@ -8,15 +8,15 @@ import { guestFromJournal } from '../../../act/operation/journal-guest.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { OperationContext } from '../../../act/operation/steps.ts';
 
-/** The latest look, and the containers that people have put a brake on. */
+/** The latest observation, and which guests are paused or in maintenance. */
 export interface CleanupScope {
   readonly observation: Observation;
   readonly isHeld: (guest: string) => boolean;
 }
 
 /**
- * Lets `clear` end each operation of `store` whose owner is dead. `clear` returns null, or why it has to wait: that troubles no
- * container, and the next run tries again. With `seen`, nothing waits for a silent node.
+ * Calls `clear` to end each operation in `store` whose owner process is gone. `clear` returns null, or why it must
+ * wait; that affects no guest, and the next run retries. With `seen`, operations on unreachable nodes are skipped.
  */
 export async function cleanUpInterrupted(
   context: ActContext,
@@ -34,7 +34,7 @@ export async function cleanUpInterrupted(
   await Promise.all(interrupted.map((op) => cleanUpOperation({ ...context, operations: store }, op, clear)));
 }
 
-/** Whether a node is silent. One that has been removed from its cluster is not waited for. */
+/** False for a node that has been removed from its cluster, so that nothing waits for it. */
 function isNodeUnreachable({ clusters }: Observation, { cluster, node }: Target): boolean {
   const view = clusters[cluster];
   const there = view?.nodes.find(({ name }) => name === node);

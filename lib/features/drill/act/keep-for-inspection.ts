@@ -1,4 +1,4 @@
-/** Keeps a test copy for a while, so that people can look into it. */
+/** Keeps a test copy for a while, so that an operator can inspect it. */
 import { formatDuration } from '../../../util/units.ts';
 import type { AttemptCopy } from '../../../act/copy/restore-once.ts';
 import { runStep, type OperationContext } from '../../../act/operation/steps.ts';
@@ -6,7 +6,7 @@ import { runStep, type OperationContext } from '../../../act/operation/steps.ts'
 export const INSPECTION_STEP = { name: 'kept' };
 const REPORT_INTERVAL_MS = 1_000;
 
-/** Resolves after `keepMs`, when `isOver` says so, or when the signal aborts. */
+/** Resolves after `keepMs`, when `isOver` returns true, or when the signal aborts. */
 export async function keepForInspection(
   context: OperationContext,
   { node, vmid, type }: AttemptCopy,

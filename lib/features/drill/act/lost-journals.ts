@@ -1,4 +1,4 @@
-/** Finds test copies whose journal is gone together with its state folder. */
+/** Finds test copies whose journal was lost with the state directory. */
 import { storedKind, taskType } from '../../../model/cluster/guest-kind.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
@@ -10,12 +10,12 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { createOperation } from '../../../act/operation/create.ts';
 import { drillJournals } from '../../../act/operation/journals.ts';
 
-/** No test takes this long. Until then another machine, with a state of its own, may still use the copy. */
+/** No test takes this long. Until then, another host with a separate state may still be using the copy. */
 const ABANDONED_AFTER_MS = 86_400_000;
 
 /**
- * Writes a new journal for each copy that nobody can be testing any more, so that it is removed like any other that was cut
- * off. If a copy can't be read now, the next run reads it.
+ * Writes a new journal for each abandoned copy, so that it is removed like that of any interrupted test. A copy that
+ * cannot be read now is left to the next run.
  */
 export async function adoptLostDrills(context: ActContext, { clusters }: Observation): Promise<void> {
   const copies = Object.values(clusters).flatMap((view) =>

@@ -1,4 +1,4 @@
-/** Plans a test, from a fresh look: the backup that a failover would use now, on the node where it would go. */
+/** Plans a test from a fresh poll: the backup that a failover would use now, on the node that it would choose. */
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { parseTarget, volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
@@ -26,13 +26,13 @@ export interface DrillOptions {
   readonly backup?: string | undefined;
   /** A node that must not be used. */
   readonly not?: Target | undefined;
-  /** For how long people may look into the copy; undefined: it is not kept. */
+  /** How long the copy is kept for inspection; undefined: it is not kept. */
   readonly keepMs?: number | undefined;
 }
 
-/** The plan of a test. All network cards of the copy are cut off. */
+/** The plan of a test. All network interfaces of the copy are disconnected. */
 export interface DrillPlan extends SideCopyPlacement {
-  /** The container's entry, as it applies to the copy: see TestCopy. */
+  /** The guest's entry as it applies to the copy; see TestCopy. */
   readonly guest: ProtectedGuest;
   readonly backup: BackupView;
   readonly without: readonly string[];
@@ -80,8 +80,8 @@ export async function planDrill(
 }
 
 /**
- * The standby that a failover would start now, if the person has no other wish. A container that needs other machines may write
- * down that they are missing, so it is tested on a copy of its own.
+ * The standby that a failover would start now, unless the options ask for something else. A guest that needs other
+ * machines may persist the fact that they are unreachable, so it is tested on a disposable copy.
  */
 function standbyFor(
   { state }: ActContext,
@@ -92,7 +92,7 @@ function standbyFor(
   if (on !== undefined || named !== undefined || keepMs > 0 || guest.needsNetwork === true) return undefined;
   // A second Zigbee coordinator would disturb the original's network, and a standby has its stick.
   if (config.devices.some((device) => isUsbKey(device) && !isHostUsbDevice(device))) return undefined;
-  // A standby waits under other MACs. cloud-init would take it for a new instance, and replace its SSH host keys.
+  // A standby has different MACs. cloud-init would take it for a new instance and replace its SSH host keys.
   if (config.vm !== undefined && config.vm.cloudInit !== false) return undefined;
   const macs = knownMacs(guest, current, observation, state.read().containers[guest.name]);
   return usableStandbys(guest, observation, macs).ready.find(

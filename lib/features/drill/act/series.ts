@@ -1,4 +1,4 @@
-/** Runs several tests, one after the other, so that there is room for the restores that people need. */
+/** Runs tests one at a time, to leave capacity for real restores. */
 import {
   BlockedError,
   FailedError,
@@ -16,22 +16,22 @@ import { drillJournals } from '../../../act/operation/journals.ts';
 import { planDrill, type DrillPlan, type DrillOptions } from './plan.ts';
 
 export interface DrillSeriesOptions extends DrillOptions {
-  /** No test begins after this time (epoch ms); null: all tests run. */
+  /** No test starts after this time (epoch ms); null: all tests run. */
   readonly until: number | null;
-  /** How long each copy stays for people to look into it. */
+  /** How long each copy is kept for inspection. */
   readonly keepMs: number;
 }
 
 export interface DrillSeriesResult {
   readonly tested: readonly { readonly container: string; readonly result: DrillResult }[];
   readonly problems: readonly { readonly container: string; readonly error: ProxwardenError }[];
-  /** Containers that were not tested, since time was short, or a failover has begun. */
+  /** Guests that were not tested, because time ran out or a failover started. */
   readonly left: readonly string[];
 }
 
 /**
- * Tests the containers one after the other. If one can't be tested, the others still are. Throws errors that say nothing about
- * the world, and when the signal aborts.
+ * Tests the guests in sequence, and continues if one cannot be tested. Throws unexpected errors, and when the signal
+ * aborts.
  */
 export async function drillSeries(
   context: ActContext,
@@ -61,8 +61,8 @@ export async function drillSeries(
 }
 
 /**
- * If the restore of a test breaks off inside its backup, the test is repeated on another node, or on the same one if no other
- * can take it, since the node itself may be broken. The second result counts.
+ * If the restore fails while reading the backup, the node may be at fault. The test is therefore repeated on another
+ * node, or on the same one if no other is suitable. The second result counts.
  */
 async function tryOnTwoNodes(
   context: ActContext,
@@ -89,7 +89,7 @@ async function tryOnTwoNodes(
   return runDrill(context, again, options);
 }
 
-/** If a container can't be tested, the reason is noted, so that it is not tried again and again. */
+/** Records why a guest cannot be tested, so that it is not retried in every run. */
 async function planOrRecordFailure(
   context: ActContext,
   guest: ProtectedGuest,

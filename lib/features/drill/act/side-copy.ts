@@ -1,6 +1,6 @@
 /**
- * Prepares a copy beside a container that runs on: a test copy, or a standby. A fresh look finds the backup that a failover
- * would use now, and a node with room for it.
+ * Prepares a copy alongside a running guest: a test copy or a standby. A fresh poll finds the backup that a failover
+ * would use now, and a node with capacity for it.
  */
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
@@ -50,15 +50,15 @@ export async function observeSideCopySource(
 }
 
 export interface SideCopyRequest {
-  /** The beginning of a refusal: `dns can't be tested`, `dns gets no standby`. */
+  /** The prefix of the error message: `dns can't be tested`, `dns gets no standby`. */
   readonly refusal: string;
-  /** The container's entry, as it applies to the copy. */
+  /** The guest's entry as it applies to the copy. */
   readonly guest: ProtectedGuest;
   /** Reasons against any copy at all. */
   readonly bars: readonly Pick<RestoreIssue, 'what' | 'fix'>[];
-  /** Chooses a free vmid of those that the copy may have; null: none is free. `taken`: the vmids of all guests in the cluster. */
+  /** Chooses a free vmid among those allowed for the copy, or null. `taken`: all vmids in the cluster. */
   readonly vmidOf: (taken: readonly number[]) => number | null;
-  /** Why a node has no room for the copy. */
+  /** Why a node lacks capacity for the copy, or null. */
   readonly roomProblem: (input: PlacementInput, target: Target) => string | null;
   /** The only node that may take the copy; undefined: where a failover would go. */
   readonly only: Target | undefined;
@@ -70,11 +70,11 @@ export interface SideCopyPlacement {
   readonly copy: AttemptCopy;
   /** The backup's volid in the copy's cluster. */
   readonly volid: string;
-  /** The network cards in the backup's config, on the bridges of the copy's node. */
+  /** The network interfaces in the backup's config, mapped to the bridges of the copy's node. */
   readonly nets: Nets;
 }
 
-/** Throws BlockedError with the obstacle, and LockedError when waiting is enough. */
+/** Throws BlockedError with the obstacle, or LockedError if the obstacle is temporary. */
 export async function placeSideCopy(
   context: ActContext,
   { observation, current, backup, config }: SideCopySource,

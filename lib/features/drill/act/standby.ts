@@ -1,6 +1,6 @@
 /**
- * Tests a standby itself: it is started as it waits, cut off from the network, and then waits again. Its notes name the start
- * that was a test; any other start means that somebody may have worked in it.
+ * Tests a standby in place: starts it with its network disconnected, then stops it again. Its notes record which start
+ * was a test; any other start means that somebody may have modified it.
  */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { StepRecord } from '../../../model/operation.ts';
@@ -11,13 +11,10 @@ import { setConfig } from '../../../act/operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { adoptTask, runTask } from '../../../act/operation/task.ts';
 
-/**
- * Databases need time to close their files. A standby that does not shut down by then is stopped, since it holds nothing that
- * anybody needs.
- */
+/** Databases need time to close their files. After this time the standby is stopped hard; it has no unique data. */
 const SHUTDOWN_SECONDS = 30;
 
-/** Notes that this start (a UPID) was a test. */
+/** Records that this start (a UPID) was a test. */
 export async function recordTestStart(
   context: OperationContext,
   copy: AttemptCopy,
@@ -31,7 +28,7 @@ export async function recordTestStart(
     await setConfig(context, api, there, { description: withTestStart(there.description, standby, upid) });
 }
 
-/** Stops the standby, unless somebody has worked on it since its test was cut off. */
+/** Stops the standby, unless somebody has used it since its test was interrupted. */
 export async function stopTestedStandby(
   context: OperationContext,
   record: StepRecord,

@@ -68,7 +68,7 @@ export async function startTestCopy(
   return `${guestLabel(copy)} started on ${copy.node}`;
 }
 
-/** Checks the copy once more before the start: it is ours, and can reach neither the network nor the node's own data. */
+/** Rechecks before the start that the copy is ours, and can reach neither the network nor the node's data. */
 async function assertIsolated(
   context: OperationContext,
   api: PveApi,
@@ -79,7 +79,7 @@ async function assertIsolated(
   const what = `${guestLabel(copy)} on ${copy.node} is not started`;
   const foreign = there === null ? 'it is not there' : whyForeign(there, op);
   if (there === null || foreign !== null) throw new BlockedError(`${what}: ${foreign ?? ''}`);
-  // A backup job over all guests is saving the copy.
+  // For example, a backup job for all guests is backing up the copy.
   if (there.lock !== null) throw new BlockedError(`${what}: it is locked (${there.lock})`);
   const now = await api.nets(copy.node, { vmid: copy.vmid }, { signal });
   const open = firstConnectedNet(now);
@@ -89,12 +89,12 @@ async function assertIsolated(
   const path = there.config.mounts.find(({ kind }) => kind !== 'volume');
   const ofNode = path?.key ?? rootHookSetting(there.config);
   if (ofNode !== null) throw new BlockedError(`${what}: it has ${ofNode} of its node`);
-  // The protection came with the archive. From now on it means that a person wants to keep the copy.
+  // The protection flag came from the archive. From now on it means that an operator wants to keep the copy.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);
 }
 
-/** Why the guest is neither the copy that this test has restored, nor the unchanged standby that it has to start; null: it is. */
+/** Why the guest is neither this test's restored copy nor the unmodified standby; null if it is one of them. */
 function whyForeign(
   { description, standby, protection }: GuestDetail,
   { id, data }: Operation,

@@ -1,4 +1,4 @@
-/** Waits for the first answer of a test copy, which is asked its container's own checks without a network (check-transports.ts). */
+/** Waits until a network-isolated test copy passes its guest's checks (check-transports.ts). */
 import { addressesOfVm, toIsolatedCheck, type IsolatedCheck } from '../decide/isolated-checks.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { STATUS_ONLY_TEXT } from '../../../model/inventory/status-only-check.ts';
@@ -9,22 +9,22 @@ import { AGENT_NOT_RESPONDING } from './agent-check.ts';
 import type { DrillPlan } from './plan.ts';
 import { originalAgentResponds, lxcTransport, vmTransport } from './check-transports.ts';
 
-/** Debian waits a minute for an address that DHCP does not give (recorded on 9.1). */
+/** Debian waits a minute for a DHCP lease that never comes (recorded on 9.1). */
 const MIN_WAIT_MS = 120_000;
 const RETRY_MS = 1_000;
 
-/** The failure is the container's, and not the test's. */
+/** A failure of the guest, not of the test procedure. */
 export class DrillFailedError extends FailedError {}
 
 export interface DrillCheckResult {
   readonly answers: boolean;
-  /** Checks that could not be asked, or that ask something else than the container. */
+  /** Checks that could not be run, or that target something other than the guest. */
   readonly unasked: readonly string[];
   /** The result, in a sentence. */
   readonly note: string;
 }
 
-/** Throws DrillFailedError when a check that goes to the container itself does not pass in time, and the errors of `look`. */
+/** Throws DrillFailedError if a check of the guest itself does not pass in time. Propagates the errors of `look`. */
 export async function waitForDrillChecks(
   context: OperationContext,
   { name: step }: StepRecord,

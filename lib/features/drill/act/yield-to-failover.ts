@@ -1,4 +1,4 @@
-/** Ends a restore that nobody needs yet as soon as a failover begins, since that needs the node, the storage and the time. */
+/** Stops a background restore as soon as a failover starts, which needs the node, the storage and the time. */
 import { ProxwardenError } from '../../../util/errors.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { CancelledError } from '../../../act/operation/outcome.ts';
@@ -7,8 +7,8 @@ import { quorateApi, type OperationContext } from '../../../act/operation/steps.
 const POLL_INTERVAL_MS = 2_000;
 
 /**
- * Runs `work`, which waits for the task of `record`, and stops that task when `failover` names a failover. Throws the error of
- * `work`, or Cancelled if the task was stopped.
+ * Runs `work`, which waits for the task of `record`, and stops that task when `failover` reports one. Throws the error
+ * of `work`, or CancelledError if the task was stopped.
  */
 export async function yieldingToFailover<T>(
   context: OperationContext,
@@ -30,7 +30,7 @@ export async function yieldingToFailover<T>(
     }
   };
   const watching = watch().catch((error: unknown) => {
-    // A task that can't be stopped ends by itself.
+    // A task that cannot be stopped is left to finish.
     if (!over.signal.aborted && !(error instanceof ProxwardenError)) throw error;
   });
   try {

@@ -61,14 +61,14 @@ export async function runDrill(args: DrillArgs, invocation: Invocation): Promise
       ...(left.length === 0 ? [] : [`not tested this time: ${left.join(', ')}`]),
     ]);
     if (said.some(({ failure }) => failure !== null)) return EXIT.failed;
-    // Some containers can never be tested, and with an error code every night would end badly.
+    // Some guests can never be tested, which must not make every nightly `--all` run fail.
     return args.all ? EXIT.ok : (only?.error.exitCode ?? EXIT.ok);
   } finally {
     await session.close();
   }
 }
 
-/** Throws InputError when nobody is named, or when several are named but only one is allowed. */
+/** Throws InputError if no guest is named, or several where only one is allowed. */
 function chosen(
   { inventory, state }: Session,
   {

@@ -1,4 +1,4 @@
-/** Begins the tests that check-and-failover makes automatically. Each gets a process of its own, so no check waits for it. */
+/** Starts the scheduled tests of check-and-failover, each in a separate process so that no check is delayed. */
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
 import { dueForDrill } from '../decide/due.ts';
@@ -7,10 +7,10 @@ import { recordUntested, readDrillResults, readUntested } from '../../../state/d
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 
-/** Begins the test that is due, if nothing matters more now. Returns why one could not be begun. */
+/** Starts the due test, unless other work takes priority. Returns any errors. */
 export async function startDueDrill(session: Session, result: RunResult): Promise<string[]> {
   const { inventory, state, runtime, args, invocation } = session;
-  // If no container is tested automatically, nothing is read.
+  // Without scheduled tests, avoid reading any files.
   if (Object.values(inventory.guests).every(({ drill }) => drill == null)) return [];
   const now = runtime.clock.now();
   const localTime = new Date(now);

@@ -1,6 +1,6 @@
 /**
- * Chooses programs with which a virtual machine's guest agent can ask its checks, since nothing outside can reach a test copy.
- * Nobody knows which programs its system has, so there are several for each check. Pure.
+ * Chooses the programs with which a VM's guest agent runs the checks, because a test copy is unreachable from outside.
+ * The installed programs are unknown, so each check has several candidates. Pure.
  */
 import { isIP } from 'node:net';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
@@ -26,14 +26,14 @@ export interface CheckProgram {
 
 type HttpCheck = Extract<ProbeSpec, { kind: 'http' }>;
 
-/** Seconds for a question, its answer included. */
+/** The timeout of a check, including its response. */
 const TIMEOUT_SECONDS = '10';
 /** curl's exit code when nobody accepts the connection. */
 const NO_CONNECTION = 7;
 
 /**
- * For each address at which the service may listen, programs of which one is enough; empty: the check can't be asked there. A
- * system that gets its address by DHCP has only 127.0.0.1 without a network.
+ * For each address on which the service may listen, a list of alternative programs; empty if the check cannot run in
+ * the guest. Without a network, a system that uses DHCP has only 127.0.0.1.
  */
 export function checkProgramsFor(spec: ProbeSpec): readonly (readonly CheckProgram[])[] {
   if (spec.kind === 'tcp') return addressesFor(spec.host).map((host) => tcpPrograms(host, spec.port));
@@ -65,7 +65,7 @@ function tcpPrograms(host: string, port: number): CheckProgram[] {
         '%{num_connects}',
         `http://${urlHost(host)}:${port}/`,
       ],
-      // A service that says nothing, and a firewall that drops the request, both end it after the same time.
+      // An unresponsive service and a firewall that drops the request both end in the same timeout.
       read: ({ exitCode, stdout, stderr }) => ({
         flaw: exitCode === NO_CONNECTION || stdout === '0' ? outputOr(stderr, 'no connection') : null,
       }),
@@ -124,7 +124,7 @@ function readWget(spec: HttpCheck, ended: ProgramExit, needsName: boolean): Chec
   return { flaw };
 }
 
-/** Whether the program doesn't know one of its options, as small builds of busybox don't. Then it has asked nothing. */
+/** Whether the program rejected an option, as minimal BusyBox builds do. The check has then not run. */
 export function lacksOption({ exitCode, stderr }: ProgramExit): boolean {
   return exitCode !== 0 && /(?:invalid|unrecognized|unknown|illegal) option/.test(stderr);
 }

@@ -1,7 +1,4 @@
-/**
- * Whether a test, a new standby or a rehearsal may begin by itself now: nothing else may need the room and the time
- * more. Pure.
- */
+/** Decides whether a test, standby refresh or rehearsal may start automatically. Other work takes priority. Pure. */
 import type { Decision } from '../../../model/decision.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Operation } from '../../../model/operation.ts';
@@ -18,7 +15,7 @@ export interface BackgroundWorkInput {
   readonly running: readonly Operation[];
 }
 
-/** Why a test or a standby has to wait now, in a sentence; null: it needn't. A container that merely stays down is no reason. */
+/** Why a test or standby refresh must wait, or null. A guest that merely stays down is no reason. */
 export function whyBackgroundWorkWaits({
   state,
   decisions,
@@ -32,15 +29,15 @@ export function whyBackgroundWorkWaits({
 }
 
 /**
- * Whether the container may be acted on soon. One that is blocked, inconclusive or in maintenance may stay so for
- * weeks, so it holds nothing up.
+ * Whether the guest may be acted on soon. One that is blocked, inconclusive or in maintenance may stay so for weeks, so
+ * it does not delay background work.
  */
 function isAboutToAct({ kind, verdict, gates }: Decision): boolean {
   if (kind !== 'wait') return kind !== 'none' && kind !== 'blocked';
   return verdict.kind !== 'inconclusive' && !gates.some(({ gate, ok }) => gate === 'maintenance' && !ok);
 }
 
-/** Whether the container is well, in a cluster with quorum, and nobody is at work on it or on its node. */
+/** Whether the guest is healthy, its cluster has quorum, and neither the guest nor its node is being worked on. */
 export function isHealthyAndIdle(
   { state, observation, decisions }: BackgroundWorkInput,
   container: string,
@@ -56,7 +53,7 @@ export function isHealthyAndIdle(
   );
 }
 
-/** Why nothing can be restored on a node now, in a sentence; null: a restore can begin. */
+/** Why nothing can be restored on a node now, or null. */
 export function whyNodeCannotRestore(
   { state, observation }: Pick<BackgroundWorkInput, 'state' | 'observation'>,
   place: { readonly cluster: string; readonly node: string },

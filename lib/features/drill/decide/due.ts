@@ -1,4 +1,4 @@
-/** Chooses the next container to test. Pure. */
+/** Chooses the next guest to test. Pure. */
 import type { Decision } from '../../../model/decision.ts';
 import type { DrillHistory } from '../../../model/copies/drill.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
@@ -8,12 +8,12 @@ import type { State } from '../../../model/state/state.ts';
 import { isHealthyAndIdle, whyBackgroundWorkWaits } from './background-work.ts';
 
 const DAY_MS = 86_400_000;
-/** A test that has just begun may have no journal yet. */
+/** A test that has just started may have no journal yet. */
 const JOURNAL_DELAY_MS = 5 * 60_000;
 
 type ByName<T> = Readonly<Record<string, T>>;
 
-/** Containers that were never tested come first, then those with the oldest test. */
+/** Guests that were never tested come first, then those with the oldest test. */
 export function leastRecentlyTestedFirst(
   guests: readonly ProtectedGuest[],
   drilled: ByName<DrillHistory>,
@@ -30,14 +30,14 @@ export interface DrillDueInput {
   /** All operations that are under way. */
   readonly running: readonly Operation[];
   readonly drilled: ByName<DrillHistory>;
-  /** When a test of a container without a result was last begun, or was impossible. */
+  /** By guest: when a test without a result was last started or found impossible. */
   readonly untested: ByName<{ readonly at: number }>;
   readonly now: number;
-  /** The time of day on ProxWarden's machine, in minutes. */
+  /** The time of day on the ProxWarden host, in minutes. */
   readonly minute: number;
 }
 
-/** The container to test now; null: none, or something else matters more. */
+/** The guest to test now; null if none is due or other work takes priority. */
 export function dueForDrill(input: DrillDueInput): ProtectedGuest | null {
   const { inventory, drilled, untested, now, minute } = input;
   const begun = Object.values(untested).some(({ at }) => Math.abs(now - at) < JOURNAL_DELAY_MS);
@@ -53,7 +53,7 @@ export function dueForDrill(input: DrillDueInput): ProtectedGuest | null {
     : (leastRecentlyTestedFirst(due, drilled)[0] ?? null);
 }
 
-/** If `from` is after `to`, the time goes over midnight. */
+/** If `from` is after `to`, the window spans midnight. */
 function isWithinWindow(minute: number, between: NonNullable<ProtectedGuest['drill']>['between']): boolean {
   if (between === null) return true;
   const { from, to } = between;

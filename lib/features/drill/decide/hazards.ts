@@ -1,4 +1,6 @@
-/** Finds parts that a second copy of a running container must not have, since it would reach real data or hardware. Pure. */
+/**
+ * Finds settings that a second copy of a running guest must not have, because they reach real data or hardware. Pure.
+ */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';

@@ -1,4 +1,6 @@
-/** Translates a container's own checks into questions that are asked from inside its test copy's network, and reads the answers. Pure. */
+/**
+ * Translates a guest's checks into probes that run inside its test copy's network, and evaluates the responses. Pure.
+ */
 import { isIP } from 'node:net';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
@@ -10,16 +12,16 @@ import { hostIn } from '../../../util/url.ts';
 
 export interface IsolatedCheck {
   readonly spec: ProbeSpec;
-  /** Null: only a guest agent can ask this. */
+  /** Null: only a guest agent can run this check. */
   readonly ask: InGuestProbe | null;
   /**
-   * A failure speaks against the container. false: the check may go to something else, such as a reverse proxy, or miss
-   * something that only the original has.
+   * Whether a failure counts against the guest. False if the check may target something else, such as a reverse proxy,
+   * or depend on something that only the original has.
    */
   readonly sure: boolean;
 }
 
-/** Addresses at which a virtual machine answers. Its config names them only for cloud-init; otherwise they come from its checks. */
+/** A VM's addresses. Its config has them only with cloud-init; otherwise they come from its checks. */
 export function addressesOfVm(
   { checks }: Pick<ProtectedGuest, 'checks'>,
   { archived }: Pick<BackupView, 'archived'>,
@@ -30,8 +32,8 @@ export function addressesOfVm(
 }
 
 /**
- * Null: the check can't be asked there. `ips`: the copy's addresses; without any it only has 127.0.0.1. `isVm`: the copy is
- * asked at its address from outside, also by a ping.
+ * Null if the check cannot run in isolation. `ips`: the copy's addresses; without any it has only 127.0.0.1. `isVm`:
+ * the copy is probed at its address from outside, which allows pings too.
  */
 export function toIsolatedCheck(
   spec: ProbeSpec,
@@ -56,7 +58,7 @@ export function toIsolatedCheck(
       const name = hostIn(url);
       const to = at(name);
       const secure = url.protocol === 'https:';
-      // With HTTP 1.0 the answer comes in one piece and ends with the connection.
+      // With HTTP/1.0 the response is not chunked, and ends when the connection closes.
       const text = `${spec.method} ${url.pathname}${url.search} HTTP/1.0\r\nHost: ${url.host}\r\nUser-Agent: proxwarden\r\nAccept: */*\r\n\r\n`;
       return (
         to && {
@@ -84,13 +86,13 @@ export function toIsolatedCheck(
     case 'exec':
       return { spec, sure: false, ask: { how: 'exec', path: spec.path, args: spec.args } };
     case 'ping': {
-      // A container's own kernel would answer the ping, whatever happens to the network.
+      // For a container the kernel would answer the ping, whatever the state of the network.
       const to = isVm ? at(spec.host) : null;
       return to && { spec, sure: to.sure, ask: { how: 'ping', host: to.host } };
     }
     case 'runs':
     case 'ups':
-      // The copy visibly runs, so there is nothing to ask.
+      // The copy is known to be running, so there is nothing to probe.
       return null;
   }
 }
@@ -120,7 +122,7 @@ export function httpResponseFailure(
 
 const DNS_RECORD_TYPES = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, MX: 15, TXT: 16, AAAA: 28 } as const;
 
-/** A DNS query by RFC 1035, 4.1: a header with one question that wants recursion, then the question. */
+/** A DNS query per RFC 1035, 4.1: a header (one question, recursion desired), then the question. */
 function dnsQuery(name: string, type: keyof typeof DNS_RECORD_TYPES): Buffer {
   const labels = name.split('.').filter((label) => label !== '');
   return Buffer.concat([
@@ -130,7 +132,7 @@ function dnsQuery(name: string, type: keyof typeof DNS_RECORD_TYPES): Buffer {
   ]);
 }
 
-/** Reads the header of a DNS answer: the result is in the last four bits of its first half, followed by the number of records. */
+/** Evaluates a DNS response header: RCODE is the low four bits of byte 3, and ANCOUNT is at byte 6. */
 function dnsResponseFailure(answer: Buffer): string | null {
   if (answer.length < 12) return 'no answer';
   const result = answer.readUInt8(3) % 16;

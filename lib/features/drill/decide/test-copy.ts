@@ -1,6 +1,6 @@
 /**
- * Decides how far a container can be tested while its original runs: which parts the copy must not have, since it would reach
- * real data or hardware, and which it does without. Pure.
+ * Decides how far a guest can be tested while its original runs: which settings rule a test out because they reach real
+ * data or hardware, and which the copy omits. Pure.
  */
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
@@ -19,12 +19,9 @@ import { restoreContentOf, resourceDemandOf } from '../../../decide/target/resou
 import { diskKey } from '../../../decide/target/reservations.ts';
 
 export interface TestCopy {
-  /**
-   * The container's entry for the copy: it is restored by the API, whatever a failover uses, and without things that only its
-   * node has.
-   */
+  /** The guest's entry for the copy: always restored through the API, and without node-specific resources. */
   readonly guest: ProtectedGuest;
-  /** Why the container is not tested; empty: it can be. */
+  /** Why the guest cannot be tested; empty if it can. */
   readonly bars: readonly Pick<RestoreIssue, 'what' | 'fix'>[];
   /** Parts that the copy lacks, or has empty. */
   readonly without: readonly string[];
@@ -65,8 +62,8 @@ export function testCopyOf(
 }
 
 /**
- * Why a node has no room for a copy that nobody needs yet, or null. A failover may hope that disks never fill up, but a test or
- * a standby must not fill a storage that others need. `copies`: how many there will be at the same time.
+ * Why a node lacks capacity for a background copy, or null. A failover may overcommit storage, but a test or a standby
+ * must not fill a storage that others need. `copies`: how many will exist at the same time.
  */
 export function capacityProblem(input: PlacementInput, target: Target, copies = 1): string | null {
   const { guest, config, observation, reserved } = input;
@@ -93,7 +90,10 @@ export function capacityProblem(input: PlacementInput, target: Target, copies = 
   return null;
 }
 
-/** The data on volumes without a size, which takes the place of that size; null: unknown. A compressed archive doesn't tell. */
+/**
+ * The data on volumes without a size, used in place of that size; null if unknown. A compressed archive's size does not
+ * reveal it.
+ */
 function unsizedVolumeBytes(volumes: readonly Mount[], { backup, rootUsed }: RestoreContent): number | null {
   if (volumes.length === 0) return 0;
   if (backup !== null && isPbsSnapshot(backup.volid)) return backup.size;

@@ -15,7 +15,7 @@ import { quorateApi, runStep, type OperationContext, type Step } from '../../../
 import { runTask } from '../../../act/operation/task.ts';
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 
-/** Windows takes its time. A shutdown is never turned into a stop. */
+/** Windows is slow to shut down. A shutdown is never escalated to a hard stop. */
 const SHUTDOWN_SECONDS = 180;
 
 /** Shuts the guests down, all at the same time. Throws BlockedError when one does not go down in time. */
@@ -41,7 +41,7 @@ export async function shutDownGuests(
           });
         } catch (error) {
           if (!(error instanceof PveError) || error.outcome !== 'refused') throw error;
-          // Somebody was faster.
+          // Somebody else may have stopped it first.
           const [down] = await stoppedAmong(c, await quorateApi(c, cluster), [guest]);
           if (down === undefined) throw error;
         }
@@ -79,7 +79,10 @@ export function runningAmong<T extends GuestOnNode>(
   return filterByStatus(context, api, guests, (status) => status === 'running');
 }
 
-/** The guests as their own nodes see them, since the cluster's lists are some ten seconds old. `status` null: the guest is gone. */
+/**
+ * Filters guests by the status on their own nodes, because the cluster-wide list lags by about ten seconds. A null
+ * `status` means that the guest is gone.
+ */
 async function filterByStatus<T extends GuestOnNode>(
   { signal }: Pick<OperationContext, 'signal'>,
   api: PveApi,
@@ -106,7 +109,7 @@ export interface RestartResult {
   readonly late: readonly RunningGuest[];
 }
 
-/** Starts the guests that don't run. If a person has stopped or started one since, it is left alone. */
+/** Starts the guests that are not running, except those that an operator has stopped or started since. */
 export async function restartGuests(
   context: OperationContext,
   guests: readonly RunningGuest[],
@@ -143,8 +146,10 @@ function startStepName(guest: RunningGuest): string {
 }
 
 /**
- * Whether a guest may still go down. `slow`: it was told to shut down and has not been seen down; Proxmox VE gives up waiting,
- * but the guest goes on with it. `theirs`: somebody else has stopped or started it since. Null: neither.
+ * Whether a guest may still go down.
+ * - `slow`: a shutdown was requested but not seen to finish. Proxmox VE stops waiting, but the guest continues.
+ * - `theirs`: somebody else has stopped or started it since.
+ * - null: neither.
  */
 async function pendingShutdown(
   { op, signal }: OperationContext,
@@ -159,7 +164,7 @@ async function pendingShutdown(
     .filter(({ type }) => /^(vz|qm)(start|stop|shutdown|reboot|reset)$/.test(type))
     .toSorted((a, b) => b.startedAt - a.startedAt);
   const own = tasks.findIndex(({ type, ours, upid }) => type === shutdown && ours && !before.includes(upid));
-  // The guest was about to get the order.
+  // The shutdown request was never sent.
   if (own === -1) return null;
   return tasks.slice(0, own).some(({ ours }) => !ours) ? 'theirs' : 'slow';
 }
@@ -172,7 +177,7 @@ async function start(context: OperationContext, record: StepRecord, ref: Running
   const current = guest === undefined ? null : (state.read().containers[guest.name]?.current ?? null);
   if (current !== null && (current.vmid !== vmid || current.node !== node))
     return `${name} has been failed over, and runs as ${guestLabel(current)} on ${current.node}`;
-  // The last try may have failed. PVE refuses to start a guest that runs.
+  // The last attempt may have failed. Retrying is safe: PVE refuses to start a running guest.
   if (record.task?.exitstatus != null) record.task = null;
   try {
     await runTask(context, record, {

@@ -1,7 +1,4 @@
-/**
- * Ends the tasks that Proxmox VE is still carrying out for a rehearsal whose runner is gone. They have to end before anything
- * is put back.
- */
+/** Ends the Proxmox VE tasks of a rehearsal whose process is gone. They must end before teardown starts. */
 import { isTask } from '../../../model/cluster/guest-kind.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
@@ -15,7 +12,7 @@ const LIMIT_MS = 5 * 60_000;
 /** Nobody needs the results of these tasks. */
 const STOPPABLE_VERBS = ['create', 'restore', 'dump'] as const;
 
-/** Also ends the tasks of failovers of the rehearsal's own container, and their journals. */
+/** Also ends the tasks and journals of the rehearsal guest's failovers. */
 export async function endInterruptedTasks(context: OperationContext): Promise<void> {
   const { op, operations } = context;
   const { cluster } = rehearsalDataOf(op);
@@ -40,7 +37,7 @@ async function endTasks(context: OperationContext, cluster: string): Promise<voi
       await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
       await awaitTask(context, record, { cluster, endsWithNode: true, limitMs: LIMIT_MS });
     } catch (error) {
-      // Only the look afterwards counts, not this answer.
+      // Only the status that is read afterwards counts, not this response.
       rethrowUnlessRequestFailed(error, signal);
     }
     record.status = 'done';

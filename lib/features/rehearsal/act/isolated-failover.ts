@@ -1,6 +1,6 @@
 /**
- * Runs the failover of the rehearsal's own container with the same code as for all others, but only for that one: with an
- * inventory that names nothing else, and a state that nobody else sees.
+ * Fails the rehearsal guest over with the regular failover code, but in isolation: with an inventory that contains only
+ * that guest, and a private state.
  */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { decide } from '../../../decide/decide.ts';
@@ -23,13 +23,13 @@ import { rehearsalJournals } from '../../../act/operation/journals.ts';
 import { checkPairs } from '../../../act/fence/check-pairs.ts';
 
 const POLL_INTERVAL_MS = 10_000;
-/** An obstacle that lasts this long is more than trouble of the first moments. */
+/** An obstacle that lasts this long is not transient. */
 const BLOCKED_MS = 90_000;
 /** A stand-alone node without power must not make the other reads too old for a proof. */
 const LIST_TIMEOUT_MS = 4_000;
 const RECOVERY_TIMEOUT_MS = 15 * 60_000;
 
-/** A context with only this container. It knows about the nodes what the real state knows. */
+/** A context with only this guest. Its node state is copied from the real state. */
 export function isolatedContext(context: ActContext, guest: ProtectedGuest): ActContext {
   const { inventory, runtime, state } = context;
   return {
@@ -46,7 +46,9 @@ export function isolatedContext(context: ActContext, guest: ProtectedGuest): Act
   };
 }
 
-/** Tells the rehearsal's own state that a fence takes its node down, as the real state has learnt. Otherwise the own state is newer. */
+/**
+ * Copies the fence verifications from the real state to the rehearsal's state, which is newer in all other respects.
+ */
 export async function syncVerifiedFences(own: ActContext, { state }: ActContext): Promise<void> {
   const { fenced, takesDown } = structuredClone(state.read());
   await own.state.update((s) => void Object.assign(s, { fenced, takesDown }));
@@ -68,7 +70,7 @@ function nodeStateOnly(from: State, to: State): State {
   });
 }
 
-/** A state in memory. If this process ends, the state is lost: then everything is cleaned up, and nothing is resumed. */
+/** An in-memory state. If the process exits, the state is lost, and the rehearsal is torn down, not resumed. */
 function inMemoryStateStore(main: StateStore, first: State): StateStore {
   let state = first;
   return {
@@ -83,7 +85,7 @@ function inMemoryStateStore(main: StateStore, first: State): StateStore {
   };
 }
 
-/** Whether a copy of the container runs, as that copy's own node says. */
+/** Whether a copy of the guest is running, according to that copy's node. */
 async function probeRunning(context: ActContext, guest: ProtectedGuest): Promise<ProbeResult> {
   const [home, ...others] = await Promise.all([
     probeRunningIn(context, guest, guest.cluster),
@@ -121,7 +123,7 @@ async function probeRunningIn(
   }
 }
 
-/** Makes a run of check-and-failover for this container alone. */
+/** Performs a run of check-and-failover for this guest alone. */
 export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
   const { inventory, apis, runtime, signal, silences, state, reporter } = own;
   const observation = await observe({ inventory, state: state.read(), apis, runtime, signal, silences });
@@ -147,7 +149,10 @@ export async function pollRehearsalGuest(own: ActContext): Promise<Decision> {
   return decision;
 }
 
-/** Makes runs until the container runs on another node; returns that node. Throws FailedError or BlockedError with the obstacle. */
+/**
+ * Polls until the guest runs on another node, and returns that node. Throws FailedError or BlockedError with the
+ * obstacle.
+ */
 export async function pollUntilFailedOver(own: ActContext, guest: ProtectedGuest): Promise<string> {
   const { clock } = own.runtime;
   const begun = clock.now();

@@ -1,4 +1,4 @@
-/** Plans a rehearsal, from a fresh look at everything. */
+/** Plans a rehearsal from a fresh poll. */
 import { assess, decide } from '../../../decide/decide.ts';
 import { rehearsalObstacle } from '../decide/obstacle.ts';
 import { unverifiedFences } from '../../../decide/nodes/verified-fences.ts';
@@ -20,22 +20,22 @@ import { guestsOn } from './teardown.ts';
 import { planRehearsalGuest, smallestGuests } from './template.ts';
 import { fencesOf } from '../../../model/cluster/node-key.ts';
 
-/** The vmids for the rehearsal's own container and its copies: the first one, one for each node that is tried, and one to spare. */
+/** The vmids for the rehearsal guest and its copies: the original, one per node that is tried, and a spare. */
 const VMID_COUNT = 4;
 const FIRST_VMID = 990_000;
 
 export interface RehearsalPlan {
   readonly place: NodeRef;
-  /** How the rehearsal's own guest is made. */
+  /** How the rehearsal guest is created. */
   readonly make: DrillPlan | RehearsalVmPlan;
   readonly vmids: readonly number[];
-  /** The fence that is tried. */
+  /** The fence under test. */
   readonly fence: FenceConfig;
   /** The fence can also switch the power on again. */
   readonly givesPower: boolean;
   /** All guests that run in the cluster. */
   readonly guests: readonly RunningGuest[];
-  /** Containers of the inventory on the node. */
+  /** The inventory's guests on the node. */
   readonly held: readonly string[];
 }
 
@@ -108,7 +108,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   };
 }
 
-/** Throws BlockedError when this machine would lose its power, too, since it could not watch the rest. */
+/** Throws BlockedError if the ProxWarden host would lose power too, and so could not finish the rehearsal. */
 async function assertHostNotOnNode(
   { runtime, signal }: ActContext,
   api: PveApi,

@@ -1,6 +1,7 @@
 /**
- * Rehearses a node's death: its guests are shut down, its fence cuts its power, and a small guest that was made for this
- * has to come back on another node. In any case, all guests that ran before run again in the end (teardown.ts).
+ * Rehearses a node failure: shuts down the node's guests, cuts its power through its fence, and expects a small
+ * purpose-built guest to recover on another node. Whatever the result, all guests that were running are started again
+ * (teardown.ts).
  */
 import { BlockedError, FailedError, messageOf, ProxwardenError } from '../../../util/errors.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
@@ -28,7 +29,7 @@ import type { RehearsalPlan } from './plan.ts';
 import { guestsOn, slowShutdownText, tearDownRehearsal } from './teardown.ts';
 import * as steps from './steps.ts';
 
-/** When a person ends the rehearsal, guests that are shutting down get this long. After that the next runs take care of them. */
+/** After an operator aborts, how long to wait for guests that are shutting down. Later runs handle the rest. */
 const SLOW_SHUTDOWN_MS = 60_000;
 /** How long the starts of all guests may take once their node is back. */
 const TEARDOWN_TIMEOUT_MS = 30 * 60_000;
@@ -37,23 +38,23 @@ export interface RehearsalResult {
   readonly operation: string;
   readonly cluster: string;
   readonly node: string;
-  /** The node on which the container came back. */
+  /** The node on which the guest recovered. */
   readonly to: string;
-  /** The times from the power cut until the container ran there, and until the node had started its guests, ms. */
+  /** The time in ms from the power cut until the guest ran there, and until the node had started its guests. */
   readonly backMs: number;
   readonly nodeMs: number;
   readonly text: string;
-  /** Everything that is not as it was before. */
+  /** Everything that could not be restored to its previous state. */
   readonly problems: readonly string[];
 }
 
 export interface RehearsalCallbacks {
   readonly operator: steps.Operator;
-  /** Why this container would not come back by itself if its node died now; null: it would. */
+  /** Why this guest would not recover automatically if its node failed now; null if it would. */
   readonly predict: (own: ActContext, guest: ProtectedGuest) => Promise<string | null>;
 }
 
-/** Throws the rehearsal's error when everything has been put back as far as possible. */
+/** On failure, tears down as far as possible before it throws. */
 export async function rehearse(
   context: ActContext,
   plan: RehearsalPlan,
@@ -149,7 +150,7 @@ async function runRehearsalSteps(
   return { operation: op.id, cluster, node, to, backMs, nodeMs, text, problems };
 }
 
-/** Puts everything back, or leaves that to the next runs; returns the error to throw. */
+/** Tears the rehearsal down, or leaves that to later runs. Returns the error to throw. */
 async function abortRehearsal(
   own: OperationContext,
   plan: RehearsalPlan,

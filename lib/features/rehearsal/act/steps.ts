@@ -24,7 +24,7 @@ import { pollRehearsalGuest } from './isolated-failover.ts';
 import type { RehearsalPlan } from './plan.ts';
 import { endRehearsalMaintenance, whyTeardownWaits } from './teardown.ts';
 
-/** How long the node may be without power. After that its containers are failed over like those of any dead node. */
+/** How long the node may be without power. After that its guests are failed over as for any failed node. */
 export const MAX_POWER_OFF_MS = 30 * 60_000;
 /** An LRM closes its watchdog ten minutes after its last HA entry is gone, and the manager takes some time, too. */
 const ARMED_MS = 15 * 60_000;
@@ -32,21 +32,21 @@ const ARMED_MS = 15 * 60_000;
 const LISTED_WITHIN_MS = 30_000;
 const POLL_INTERVAL_MS = 2_000;
 
-/** The person at the terminal. */
+/** The operator at the terminal. */
 export interface Operator {
   readonly name: string;
-  /** Resolves to true when the person agrees, and to false when they end the rehearsal. Rejects when the signal aborts. */
+  /** Resolves to true if the operator agrees, false if they abort the rehearsal. Rejects when the signal aborts. */
   readonly confirm: (question: string, signal: AbortSignal) => Promise<boolean>;
   readonly hears: (text: string) => void;
 }
 
-/** The person has pressed Ctrl-C at a question. */
+/** The operator pressed Ctrl-C at a prompt. */
 export class OperatorAbortError extends FailedError {}
 
-/** The node has not come back in time. */
+/** The node did not recover in time. */
 export class NodeNotRecoveredError extends FailedError {}
 
-/** Starts the container. Its original starts with its node, if nothing keeps it down, as for the containers that matter. */
+/** Starts the rehearsal guest. Like a real guest, its original starts on boot unless something keeps it stopped. */
 export async function startRehearsalGuest(
   context: OperationContext,
   record: StepRecord,
@@ -58,7 +58,7 @@ export async function startRehearsalGuest(
   return startTestCopy(context, record, make);
 }
 
-/** Throws BlockedError when the container would not come back. Then no guest has to be shut down to find that out. */
+/** Throws BlockedError if the guest would not recover, before any real guest is shut down. */
 export async function assertWouldRecover(
   own: ActContext,
   guest: ProtectedGuest,
@@ -75,9 +75,9 @@ export async function assertWouldRecover(
 }
 
 /**
- * Puts the guests in maintenance: from now on they may be down, and no run takes that for a failure. Before that, a node that
- * would be left alone has to close its watchdog, which would reset it in the middle of the rehearsal. Throws BlockedError when
- * it does not.
+ * Puts the guests in maintenance, so that no run counts their downtime as a failure. First, a node that would be left
+ * alone must close its watchdog, which would otherwise reset it during the rehearsal. Throws BlockedError if it
+ * doesn't.
  */
 export async function beginRehearsalMaintenance(
   context: OperationContext,
@@ -107,7 +107,7 @@ export async function beginRehearsalMaintenance(
   });
 }
 
-/** Closes the watchdogs of these nodes, or waits until they have closed by themselves. Throws BlockedError when one does not. */
+/** Disarms these nodes' watchdogs, or waits until they close on their own. Throws BlockedError if one does not. */
 async function waitUntilDisarmed(
   context: ActContext,
   cluster: string,
@@ -132,7 +132,7 @@ async function waitUntilDisarmed(
   }
 }
 
-/** Looks once more before the power is cut. Throws BlockedError. */
+/** The final check before the power is cut. Throws BlockedError. */
 export async function assertReadyForPowerCut(context: OperationContext, own: number): Promise<string> {
   const { op, runtime, signal } = context;
   const { clock } = runtime;
@@ -157,7 +157,7 @@ export async function assertReadyForPowerCut(context: OperationContext, own: num
   }
 }
 
-/** Cuts the power. Throws FailedError when the node goes on living; then the fence has switched its device on again. */
+/** Cuts the power. Throws FailedError if the node stays online, after switching the fence device on again. */
 export async function cutPower(context: OperationContext, plan: RehearsalPlan): Promise<string> {
   const { op, operations, runtime, signal } = context;
   const { place, fence } = plan;
@@ -173,7 +173,7 @@ export async function cutPower(context: OperationContext, plan: RehearsalPlan): 
     });
   } catch (error) {
     rethrowUnlessExpected(error, signal);
-    // If another node has lost its power instead, that has guests, too.
+    // If another node lost power instead, its guests must be restarted too.
     const online = await readOnlineNodes(context);
     data.down = [...new Set(data.guests.map(({ node }) => node))].filter(
       (node) => node === place.node || !online.includes(node),
@@ -188,7 +188,7 @@ export async function cutPower(context: OperationContext, plan: RehearsalPlan): 
   }
 }
 
-/** The nodes that are online, as all endpoints that answer see them. */
+/** The nodes that any responding endpoint reports as online. */
 async function readOnlineNodes({ apis, op, signal }: OperationContext): Promise<readonly string[]> {
   const api = apis.get(rehearsalDataOf(op).cluster);
   if (api === undefined) return [];
@@ -196,7 +196,7 @@ async function readOnlineNodes({ apis, op, signal }: OperationContext): Promise<
   return views.flatMap((view) => (view.ok ? view.online : []));
 }
 
-/** Switches the fence's device on again, whichever machine has lost its power. Returns a message for people. */
+/** Switches the fence device on again, whichever machine lost power. Returns a suffix for the error message. */
 async function restorePower(context: OperationContext, plan: RehearsalPlan): Promise<string> {
   const { runtime, signal } = context;
   const [power] = powerSwitches([plan.fence], runtime);
@@ -216,8 +216,8 @@ function switchOn(context: OperationContext, { place, fence }: RehearsalPlan): P
 }
 
 /**
- * Waits until the node, and any other that went down, has started its guests. Throws Ended, and NodeNotRecoveredError when the node does
- * not come back in time: then its containers are failed over like those of any dead node.
+ * Waits until the node, and any other that went down, has started its guests. Throws OperatorAbortError, or
+ * NodeNotRecoveredError on timeout; its guests are then failed over as for any failed node.
  */
 export async function waitForNodeRecovery(
   context: OperationContext,
@@ -247,7 +247,7 @@ export async function waitForNodeRecovery(
   }
   const dead = (await apis.get(cluster)?.nodeAnswers(node, { signal })) !== true;
   const asked = dead ? ask() : Promise.resolve();
-  // Nobody has to answer once the node is back by itself.
+  // The prompt needs no answer once the node is online again.
   asked.catch(() => undefined);
   try {
     for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Ends a rehearsal, whatever its result: all guests that ran before run again, and nothing is left of its own guest. Each
- * part first looks at the present state, so that the next run can finish what this one could not.
+ * Tears a rehearsal down, whatever its result: restarts all guests that were running, and deletes the rehearsal guest.
+ * Each part reads the current state first, so that the next run can finish what this one could not.
  */
 import { guestLabel, storedKind, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import { endMaintenance } from '../../../decide/suspensions.ts';
@@ -39,12 +39,12 @@ import { rehearsalJournals } from '../../../act/operation/journals.ts';
 import { notedAs } from '../../../model/step-note.ts';
 import { guestForCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 
-/** For this long after a boot, a node starts its guests by itself, in their order. */
+/** For this long after a boot, a node is still autostarting its guests in their order. */
 const AUTOSTART_WINDOW_S = 90;
 const REMOVAL_LIMIT_MS = 10 * 60_000;
 const POLL_INTERVAL_MS = 2_000;
 
-/** Why the guests can't be started yet, in a sentence; null: they can. */
+/** Why the guests cannot be started yet, or null. */
 export async function whyTeardownWaits(context: OperationContext): Promise<string | null> {
   const { op, operations, signal } = context;
   const data = rehearsalDataOf(op);
@@ -53,7 +53,7 @@ export async function whyTeardownWaits(context: OperationContext): Promise<strin
   try {
     const api = await quorateApi(context, cluster);
     const { nodes } = await api.resources({ signal });
-    // A node that was removed from the cluster does not come back.
+    // A node that was removed from the cluster will not recover.
     const down = data.down.filter((node) => nodes.some(({ name }) => name === node));
     if (down.length < data.down.length) {
       data.down = down;
@@ -89,8 +89,8 @@ export function guestsOn<T extends { readonly node: string }>(
 }
 
 /**
- * Call this when `whyTeardownWaits` returns null. `problems`: sentences about everything that is not as it was. It waits up to
- * `patienceMs` for late guests; if some are still late then, call it again.
+ * Call this once `whyTeardownWaits` returns null. `problems` describes what could not be restored. Waits up to
+ * `patienceMs` for late guests; if some are still late, call it again.
  */
 export async function tearDownRehearsal(
   context: OperationContext,
@@ -117,7 +117,7 @@ export async function tearDownRehearsal(
   });
 }
 
-/** Ends the maintenance that the rehearsal has begun, and no other, but not for containers that are still shutting down. */
+/** Ends only the maintenance that the rehearsal started, except for guests that are still shutting down. */
 export async function endRehearsalMaintenance(
   { op, state }: OperationContext,
   late: readonly RunningGuest[] = [],
@@ -130,7 +130,7 @@ export async function endRehearsalMaintenance(
   });
 }
 
-/** Deletes the rehearsal's own guests and their backups. Returns a sentence for each that stays. */
+/** Deletes the rehearsal's guests and their backups. Returns a message for each that remains. */
 async function deleteRehearsalGuests(context: OperationContext, cluster: string): Promise<readonly string[]> {
   const { op, signal, guest } = context;
   const { vmids } = rehearsalDataOf(op);
@@ -178,7 +178,7 @@ async function deleteRehearsalGuests(context: OperationContext, cluster: string)
   return problems;
 }
 
-/** How a copy is deleted that was cut off in the making; null: it was not. */
+/** The step that deletes a copy whose creation was interrupted; null for any other copy. */
 async function partialCopyRemover(
   context: OperationContext,
   api: PveApi,
@@ -187,7 +187,7 @@ async function partialCopyRemover(
 ): Promise<Step['run'] | null> {
   if (there.lock === 'create') return (c) => discardPartialCopy(c, api, { ...copy, node: there.node }, false);
   if (!isBareVm(there)) return null;
-  // Failovers of the rehearsal's own guest have journals of their own.
+  // Failovers of the rehearsal guest have separate journals.
   for (const op of context.operations.list().operations)
     if (await isInterruptedRestore({ ...context, op }, copy, there))
       return (c, r) => removePartialVm(c, r, copy, { endsWithNode: true });
@@ -219,8 +219,8 @@ export interface UnfinishedRehearsal {
 }
 
 /**
- * Puts back what rehearsals have changed whose runner is gone. Each run does this, until their nodes are back and all guests
- * that were shut down run. Anything that can't be done now is tried again by the next run.
+ * Tears down rehearsals whose process is gone. Every run retries this until their nodes are online and all guests that
+ * were shut down are running.
  */
 export async function endInterruptedRehearsals(context: ActContext): Promise<readonly UnfinishedRehearsal[]> {
   const own = { ...context, operations: rehearsalJournals(context) };
@@ -243,7 +243,7 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
   try {
     if (!operations.claim(op)) return null;
     const waitReason = await whyTeardownWaits(own);
-    // Its containers are failed over by now.
+    // Its guests are being failed over by now.
     if (waitReason !== null && runtime.clock.now() >= until && op.data.left !== true) {
       op.data.left = true;
       operations.save(op);
@@ -261,7 +261,7 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
       };
     const locked = await lockedCopy(own);
     if (locked !== null) {
-      // The next run asks for new tasks, and does not adopt those that have failed.
+      // Drop the failed steps, so that the next run starts new tasks instead of adopting them.
       op.steps = op.steps.filter(({ status }) => status !== 'failed');
       operations.save(op);
       return locked;
@@ -291,7 +291,7 @@ async function lockedCopy(context: OperationContext): Promise<UnfinishedRehearsa
       };
 }
 
-/** Says what happens to guests that are slow to shut down. */
+/** Describes what happens to guests that are slow to shut down. */
 export function slowShutdownText(late: readonly RunningGuest[], until: number, now: number): string {
   return `${listed(late.map(labelWithName))} may still go down: \`proxwarden check-and-failover\` then starts them again, for another ${formatUntil(until, now)}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Chooses how the rehearsal's own guest is made: of the smallest backup of a container that can be restored beside everything
- * else. Where there is none, but a virtual machine, a new one is made.
+ * Chooses how the rehearsal guest is created: from the smallest container backup that can be restored alongside the
+ * running guests. If there is none but there is a VM, a new VM is created.
  */
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
@@ -17,12 +17,12 @@ import type { DrillPlan } from '../../drill/act/plan.ts';
 import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 
-/** How many containers are looked at closely. */
+/** How many containers are examined in detail. */
 const MAX_CANDIDATES = 5;
 
 /**
- * The containers of a cluster that use the least room, smallest first, and then a virtual machine, if possible on the node
- * itself: a new one is made like that. Throws FailedError when none is protected.
+ * The cluster's containers with the least disk usage, smallest first, then one VM (preferably on the node) as the model
+ * for a new one. Throws FailedError if no guest is protected.
  */
 export async function smallestGuests(
   { inventory, state, signal }: ActContext,

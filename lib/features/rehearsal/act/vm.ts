@@ -1,6 +1,6 @@
 /**
- * Makes a rehearsal's own virtual machine: a new one with an empty disk. A copy of somebody's machine would take as long and as
- * much room as that machine, and nobody asks it anything.
+ * Creates the rehearsal VM, with an empty disk. A copy of a real VM would cost its full restore time and space, and no
+ * check needs its contents.
  */
 import { rehearsalGuest, rehearsalVmNets } from '../decide/guest.ts';
 import { guestForTarget } from '../../../decide/copies/clusters-and-vmids.ts';
@@ -22,13 +22,13 @@ import { runTask } from '../../../act/operation/task.ts';
 const DISK_MIB = 8;
 
 export interface RehearsalVmPlan extends Pick<DrillPlan, 'guest' | 'copy' | 'nets' | 'standby'> {
-  /** It is made of no backup. */
+  /** The VM is not restored from a backup. */
   readonly volid: null;
-  /** For its disk. */
+  /** The storage for its disk. */
   readonly storage: string;
 }
 
-/** Throws FailedError when the node has no place for it. */
+/** Throws FailedError if the node cannot host the VM. */
 export async function planRehearsalVm(
   { signal }: ActContext,
   api: PveApi,
@@ -93,7 +93,7 @@ export async function createRehearsalVm(
         { signal },
       ),
   });
-  // If the tag were in that call and the token might not set it, nothing would be made.
+  // A separate call: if the token may not set the tag, including it above would fail the creation.
   await setTags(context, await quorateApi(context, copy.cluster), copy, [DRILL_TAG]);
   return `${guestLabel(copy)} made on ${node}, with an empty disk and without a network`;
 }

@@ -10,7 +10,7 @@ import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { runDiagnosis } from '../../doctor/cli/diagnose.ts';
 
-/** Throws BlockedError when the other nodes would have no quorum without this one. This is checked before a person is asked. */
+/** Throws BlockedError if the other nodes would have no quorum without this one. Checked before the prompt. */
 export async function assertQuorumWithoutNode(
   { inventory, state }: ActContext,
   { cluster, node }: NodeRef,
@@ -36,7 +36,7 @@ export async function assertQuorumWithoutNode(
   );
 }
 
-/** Names the obstacle in a sentence; null: there is none. The node's fences count as tried, since they are about to be. */
+/** Describes the obstacle, or returns null. The node's fences count as tested, because they are about to be. */
 export async function predictRehearsalObstacle(
   { inventory, state, runtime }: ActContext,
   { name, cluster }: ProtectedGuest,

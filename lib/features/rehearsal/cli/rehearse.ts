@@ -70,7 +70,7 @@ export async function runRehearse(args: RehearseArgs, invocation: Invocation): P
 
 type Askers = NonNullable<Invocation['asker']>;
 
-/** Null: there is nobody to answer questions. */
+/** Null if prompting is not possible. */
 function askersOf({ asker }: Invocation): Askers | null {
   if (asker !== undefined) return asker;
   const there = process.stdin.isTTY && process.stderr.isTTY;

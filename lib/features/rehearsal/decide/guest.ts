@@ -1,13 +1,12 @@
 /**
- * Builds the entry for a rehearsal's own guest: a container that is restored from somebody's backup, or a new virtual machine.
- * It is cut off from the network and has MAC addresses of its own, so it is nobody's copy. Otherwise it is failed over like any
- * other. Pure.
+ * Builds the entry for the rehearsal guest: a container restored from another guest's backup, or a new VM. It has no
+ * network access and new MAC addresses, so it counts as no guest's copy. Otherwise it fails over like any other. Pure.
  */
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../../model/inventory/probe.ts';
 import { REHEARSAL_GUEST_NAME } from '../../../model/rehearsal.ts';
 
-/** The container's check: it is well when it runs. The rehearsal itself gives the answer. */
+/** The rehearsal guest's check, which passes while it is running. The rehearsal itself evaluates it. */
 export const RUNNING_CHECK: ProbeSpec = {
   kind: 'exec',
   label: 'status',
@@ -19,7 +18,7 @@ export const RUNNING_CHECK: ProbeSpec = {
 const INTERVAL_MS = 10_000;
 const DAY_MS = 86_400_000;
 
-/** `like`: the entry of the container whose backup is used, as for a test restore, or that of a virtual machine. */
+/** `like`: the entry of the container whose backup is used, as for a test restore, or that of a VM. */
 export function rehearsalGuest(
   like: ProtectedGuest,
   {
@@ -40,7 +39,7 @@ export function rehearsalGuest(
     require: 'all',
     checks: [RUNNING_CHECK],
     intervalMs: INTERVAL_MS,
-    // The rehearsal shuts the node down on purpose, but this container has to treat that as a death.
+    // The rehearsal powers the node off on purpose, but this guest must treat that as a failure.
     rebootGraceMs: 0,
     cleanupMs: null,
     drill: null,
@@ -64,7 +63,7 @@ export function rehearsalGuest(
   };
 }
 
-/** Makes network cards like those in the backup, on the same bridges, but with their links down and without the addresses. */
+/** Network interfaces like those in the backup, on the same bridges, but with links down and no addresses. */
 export function rehearsalNets(nets: Readonly<Record<string, string>>): Record<string, string> {
   const keptOptions = /^(name|bridge|tag|type)=/;
   return Object.fromEntries(
@@ -75,7 +74,7 @@ export function rehearsalNets(nets: Readonly<Record<string, string>>): Record<st
   );
 }
 
-/** Makes such a card for a new virtual machine, on the bridge of another one's first (`virtio=BC:24:11:00:02:01,bridge=vmbr0`). */
+/** The same for a new VM, on the bridge of another VM's first interface (`virtio=BC:24:11:00:02:01,bridge=vmbr0`). */
 export function rehearsalVmNets(nets: Readonly<Record<string, string>>): Record<string, string> {
   const [like = 'link_down=1'] = Object.values(rehearsalNets(nets));
   return { net0: `virtio,${like}` };

@@ -1,4 +1,4 @@
-/** Says why a node's death can't be rehearsed now. Pure. */
+/** Determines why a node failure cannot be rehearsed now. Pure. */
 import { haSid, isHaSidOf } from '../../../model/cluster/guest-kind.ts';
 import { switchesPower } from '../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
@@ -22,7 +22,7 @@ interface NodeRef {
   readonly node: string;
 }
 
-/** The reason why the node's power may not be cut; null: none is visible beforehand. */
+/** Why the node's power must not be cut; null if no reason is known in advance. */
 export function rehearsalObstacle(
   input: BackgroundWorkInput & { readonly inventory: Inventory },
   place: NodeRef,

@@ -1,4 +1,4 @@
-/** Describes a rehearsal to the person who has to agree to it. */
+/** Describes a rehearsal for the operator's confirmation. */
 import type { RehearsalPlan } from '../act/plan.ts';
 import { MAX_POWER_OFF_MS } from '../act/steps.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';

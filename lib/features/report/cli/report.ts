@@ -39,7 +39,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
   const dir = stateDir(args, invocation);
   const only = selectGuests(inventory, args.names, args.cluster);
   const write = (text: string): void => {
-    // Text from outside must not move the cursor or turn the text around, in a page neither.
+    // Untrusted text must not move the cursor or reverse the text direction, in a file either.
     if (args.out === undefined) return io.out(text.trimEnd());
     writeOutputFile(
       resolve(cwd, args.out),

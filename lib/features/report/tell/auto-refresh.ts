@@ -1,16 +1,16 @@
-/** Keeps an open page up to date, and turns it grey when nobody writes it any more. */
+/** Keeps an open page up to date, and turns it grey when it is no longer regenerated. */
 import { createHash } from 'node:crypto';
 import { html, Html } from './html.ts';
 import type { Severity } from './components.ts';
 
-/** How often the page looks for a newer version. */
+/** How often the page polls for a newer version. */
 const EVERY_MS = 60_000;
-/** An older page is grey: this is three times the five minutes after which cron should have written the next one. */
+/** An older page turns grey. This is three times the five-minute interval at which cron should regenerate it. */
 const OLD_MS = 900_000;
 
 /**
- * The script of the page. A page with an unfolded part is being read, and stays. If the server is away for a while, the page
- * must not be replaced by an error, which would never look again, so the script asks first. A file is simply read again.
+ * The page's script. It does not reload while a section is expanded, because somebody is reading it. It probes the
+ * server before reloading, because a browser error page would never refresh. A local file is simply reloaded.
  */
 const SCRIPT = `(() => {
   const root = document.documentElement;
@@ -45,7 +45,7 @@ const POLICY = [
   "form-action 'none'",
 ].join('; ');
 
-/** Icons for the browser's tab: a colour and a sign for each state. */
+/** Favicons: a color and a symbol for each state. */
 const ICONS: Readonly<Record<Severity, readonly [colour: string, sign: string]>> = {
   ok: ['#2da44e', 'm4.5 8.5 2.5 2.5 4.5-5'],
   warn: ['#bf8700', 'M8 4v5m0 3v0'],

@@ -1,4 +1,4 @@
-/** Finds the backup that a failover of each container would use now. Pure. */
+/** Finds the backup that a failover of each guest would use now. Pure. */
 import { backupListProblem } from '../../../decide/backups/fresh-backup.ts';
 import { buildDoctorContext } from '../../doctor/decide/context.ts';
 import type { DoctorFacts } from '../../doctor/decide/facts.ts';
@@ -10,7 +10,7 @@ const LATE = 0.8;
 
 /** The backup that a failover would use. */
 export interface Backup {
-  /** `unknown`: nobody has looked. */
+  /** `unknown`: the backups have not been listed. */
   readonly kind: 'fresh' | 'late' | 'old' | 'none' | 'unknown';
   /** Epoch ms; null: there is none, or it is not known. */
   readonly at: number | null;
@@ -18,7 +18,7 @@ export interface Backup {
   readonly text: string;
 }
 
-/** The backups, chosen as a failover would. For containers in clusters that can't be seen, nothing is known. */
+/** The backups that a failover would choose. Nothing is known for guests in unreachable clusters. */
 export function backupsOf(inventory: Inventory, facts: DoctorFacts): Map<string, Backup> {
   const found = new Map<string, Backup>();
   for (const { view, containers } of buildDoctorContext(inventory, facts).clusters)

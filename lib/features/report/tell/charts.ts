@@ -1,17 +1,17 @@
-/** Draws bars and curves: small pictures without words, each with a label that says the same. Pure. */
+/** Draws small bar and line charts without text, each with an equivalent accessible label. Pure. */
 import { html, type Html } from './html.ts';
 
 const HEIGHT = 24;
 /** The width of a bar with its gap, and without it. */
 const [PLACE, WIDTH] = [4, 3];
 
-/** Bars differ not only by colour: a worse one is higher. */
+/** Bars differ in height as well as color: a worse one is taller. */
 const KINDS = { none: 3, ok: 14, some: 19, bad: HEIGHT } as const;
 type Kind = keyof typeof KINDS;
 
 /**
- * Draws a bar for each share of a time (0 to 1; null: nothing is known), the newest on the right. Shares from `serious` on only
- * count as small trouble. There is one path for each colour, since a page may have thousands of bars.
+ * Draws a bar for each share (0 to 1; null: unknown), the newest on the right. Shares of at least `serious` count as
+ * minor problems. There is one path per color, because a page may have thousands of bars.
  */
 export function bars(shares: readonly (number | null)[], serious: number, label: string): Html {
   const paths: Record<Kind, string> = { none: '', ok: '', some: '', bad: '' };

@@ -2,12 +2,12 @@
 import { formatStamp } from '../../../util/units.ts';
 import { html, type Html, type Value } from './html.ts';
 
-/** A time by the clock of the machine that writes the page, to the minute. `at`: epoch ms. */
+/** A time in the time zone of the host that writes the page, to the minute. `at`: epoch ms. */
 export function time(at: number): Html {
   return html`<time datetime="${new Date(at).toISOString()}">${formatStamp(at).slice(0, -3)}</time>`;
 }
 
-/** The meaning of a colour. The text always says the same. */
+/** The meaning of a color. The text always conveys it too. */
 export type Severity = 'ok' | 'warn' | 'bad' | 'mute';
 
 export function badge(kind: Severity, text: string): Html {
@@ -15,18 +15,18 @@ export function badge(kind: Severity, text: string): Html {
 }
 
 interface Cards {
-  /** A class for the special look of this table. */
+  /** A CSS class for this table. */
   readonly kind?: string;
   readonly caption: string;
-  /** The caption is only for people who use a screen reader. */
+  /** The caption is only for screen readers. */
   readonly unseen?: boolean;
   /** The headings of the columns, and the classes of their cells. */
   readonly columns: Readonly<Record<string, string>>;
 }
 
 /**
- * A table that is laid out as cards on a phone. There browsers forget that it is a table, unless its parts say so. The first
- * cell of a row names it.
+ * A table that is laid out as cards on a phone. Browsers then drop its table semantics, hence the explicit ARIA roles.
+ * The first cell of a row is its header.
  */
 export function cards(
   { kind = '', caption, unseen = false, columns }: Cards,
@@ -57,10 +57,10 @@ export function cards(
 /** A command of this length fits on a line of a phone. A longer one may be broken, also before a `--`. */
 const LINE = 36;
 
-/** A sentence with its commands marked as such. In a log they are in backticks. */
+/** Renders a message, turning commands in backticks into `<code>`. */
 export function prose(text: string): Html {
   const parts = text.split('`');
-  // A backtick without a partner belongs to somebody's name for something.
+  // An unpaired backtick is part of a name, not markup.
   if (parts.length % 2 === 0) return html`${text}`;
   return html`<span
     >${parts.map((part, index) => (index % 2 === 0 ? part : html`<code class="${part.length > LINE ? '' : 'whole'}">${part}</code>`))}</span

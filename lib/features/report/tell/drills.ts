@@ -1,4 +1,4 @@
-/** The page of test restores, as a proof that backups work: each container, when it was last proven, and how. Pure. */
+/** The test restore report, as evidence that backups work: when and how each guest was last verified. Pure. */
 import type { DrillHistory, DrillResult } from '../../../model/copies/drill.ts';
 import type { ProtectedGuest, Inventory } from '../../../model/inventory/inventory.ts';
 import { formatDuration, formatStamp, zoneOf } from '../../../util/units.ts';
@@ -7,7 +7,7 @@ import { list, escapeMarkdown, table } from '../../../tell/formats/markdown.ts';
 export interface DrillsInput {
   readonly inventory: Pick<Inventory, 'guests'>;
   readonly drilled: Readonly<Record<string, DrillHistory>>;
-  /** Why containers could not be tested at the last try. */
+  /** Why guests could not be tested at the last attempt. */
   readonly untested: Readonly<Record<string, { readonly at: number; readonly why: string }>>;
   readonly only?: ReadonlySet<string> | undefined;
   readonly now: number;
@@ -15,12 +15,12 @@ export interface DrillsInput {
 
 export interface DrillLine {
   readonly container: string;
-  /** `proven`: the service answered. `starts`: the copy started and stayed up. `failed`: it did not come back in the last test. */
+  /** `proven`: the checks passed. `starts`: the copy started and stayed up. `failed`: the last test failed. */
   readonly result: 'proven' | 'starts' | 'failed' | 'never tested';
   readonly last: DrillResult | null;
-  /** The last test that the container has passed. */
+  /** The last test that the guest passed. */
   readonly passed: DrillResult | null;
-  /** Why the container could not be tested since; null: it could, or nobody has tried. */
+  /** Why the guest could not be tested since; null if it could, or if there was no attempt. */
   readonly untested: { readonly at: number; readonly why: string } | null;
 }
 
@@ -31,7 +31,7 @@ const RANK: Readonly<Record<DrillLine['result'], number>> = {
   proven: 3,
 };
 
-/** Every protected container. Those without a proof come first, then the oldest proof. */
+/** Every protected guest: unverified ones first, then by oldest verification. */
 export function drillLines({ inventory, drilled, untested, only }: DrillsInput): DrillLine[] {
   return Object.values(inventory.guests)
     .filter(({ name, mode }) => mode === 'protect' && (only?.has(name) ?? true))

@@ -1,4 +1,4 @@
-/** Calculates the availability and latency of a container over days. Pure. */
+/** Calculates a guest's availability and latency over days. Pure. */
 import { dateOf, type GuestDay, type DaySummary } from '../../../state/availability.ts';
 import { hoursOf } from '../../../state/hours.ts';
 import { percentile, sumOf, type Latencies } from '../../../state/latency.ts';
@@ -9,7 +9,7 @@ const DAY_MS = 24 * HOUR_MS;
 /** How many hours are shown, the present one included. */
 const HOURS = 72;
 
-/** The record of a day, by container. */
+/** A day's record, by guest. */
 interface DayOf<T> {
   readonly date: string;
   readonly containers: Readonly<Record<string, T>>;
@@ -17,19 +17,19 @@ interface DayOf<T> {
 
 /** Figures by hour, oldest first. */
 export interface Hours {
-  /** The share of runs that have found the container healthy, 0 to 1; null: there was no run. */
+  /** The share of runs that found the guest healthy, 0 to 1; null if there was no run. */
   readonly availability: readonly (number | null)[];
   /** The average latency of the healthy runs, milliseconds; null: there was none, or no check takes time. */
   readonly latencyMs: readonly (number | null)[];
 }
 
 export interface Averages {
-  /** The share of the watched time in which the container was healthy, 0 to 1; null: it was not watched. */
+  /** The share of the monitored time in which the guest was healthy, 0 to 1; null if it was not monitored. */
   readonly availability: number | null;
   readonly downMs: number;
   readonly runs: number;
   readonly healthy: number;
-  /** The latency of its slowest probe, milliseconds; null: it was never healthy. */
+  /** The latency of its slowest check in ms; null if it was never healthy. */
   readonly p50Ms: number | null;
   readonly p95Ms: number | null;
   readonly maxMs: number | null;
@@ -41,7 +41,7 @@ export interface DayFigures extends Averages {
   readonly latency: Latencies;
 }
 
-/** The last `count` days up to that of `now`, oldest first; days without a record have no containers. */
+/** The last `count` days up to that of `now`, oldest first. Days without a record have no guests. */
 export function lastDays<T>(days: readonly DayOf<T>[], count: number, now: number): DayOf<T>[] {
   const kept = new Map(days.map((day) => [day.date, day.containers]));
   return Array.from({ length: count }, (_, index) => {
@@ -50,7 +50,7 @@ export function lastDays<T>(days: readonly DayOf<T>[], count: number, now: numbe
   });
 }
 
-/** The figures of those days for one container; null: no run has seen it. */
+/** One guest's figures for those days; null if no run polled it. */
 export function daysOf(
   guest: string,
   days: readonly DayOf<GuestDay>[],
@@ -61,7 +61,7 @@ export function daysOf(
   });
 }
 
-/** The container's availability on each of these days; null: it was not watched. */
+/** The guest's availability on each of these days; null if it was not monitored. */
 export function availabilityOf(
   guest: string,
   days: readonly DayOf<DaySummary['containers'][string]>[],
@@ -98,7 +98,7 @@ function figuresOf({ runs, healthy, seenMs, downMs, latency, maxMs }: GuestDay):
   return { ...shared(latency, seenMs, downMs), downMs, runs, healthy, maxMs, seenMs, latency };
 }
 
-/** Joins several days into one. */
+/** Aggregates several days. */
 export function averages(days: readonly (DayFigures | null)[]): Averages {
   const known = days.filter((day) => day !== null);
   const total = (of: (day: DayFigures) => number): number => known.reduce((sum, day) => sum + of(day), 0);

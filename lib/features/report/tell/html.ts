@@ -11,7 +11,7 @@ export class Html {
 
 export type Value = Html | string | number | null | readonly Value[];
 
-/** The templates' own text without its layout, which readers don't need: each template is used for thousands of rows. */
+/** Caches each template's static text without its indentation, because a template serves thousands of rows. */
 const plain = new WeakMap<TemplateStringsArray, readonly string[]>();
 
 function plainOf(parts: TemplateStringsArray): readonly string[] {

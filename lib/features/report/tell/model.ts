@@ -40,25 +40,25 @@ import { groupBy } from '../../../util/lists.ts';
 
 /** How many operations are shown, the newest first. */
 const OPERATIONS = 20;
-/** After this many intervals without a run, the report says that nobody runs ProxWarden. */
+/** After this many intervals without a run, the report warns that ProxWarden is not running. */
 const STALE_INTERVALS = 3;
 
 export interface ReportInput {
   readonly inventory: Inventory;
   readonly state: State;
-  /** The facts of a look just now; null: there was none, and `last` is all there is. */
+  /** The results of a fresh poll; null if there was none, and only `last` is available. */
   readonly looked: { readonly facts: DoctorFacts; readonly diagnosis: Diagnosis } | null;
   readonly last: Observation | null;
   readonly days: readonly Day[];
   readonly older: readonly DaySummary[];
   /** The events, oldest first. */
   readonly events: readonly EventRecord[];
-  /** The results of the containers' last tests. */
+  /** The results of the guests' last tests. */
   readonly drilled?: Readonly<Record<string, DrillHistory>> | undefined;
   /** Stopped copies that a failover can start. */
   readonly standbys?: StandbyRecord | undefined;
   readonly operations: readonly Operation[];
-  /** Operations that have not ended, and that no process carries out. */
+  /** Interrupted operations: not ended, and not owned by any process. */
   readonly cut: readonly Operation[];
   readonly problems: readonly string[];
   readonly only?: ReadonlySet<string> | undefined;
@@ -72,14 +72,14 @@ export interface Report {
   readonly stale: boolean;
   /** false: the report is made from the state alone, without backups and predictions. */
   readonly looked: boolean;
-  /** There was a look, but no cluster could be seen. */
+  /** A poll was made, but no cluster was reachable. */
   readonly blind: boolean;
   readonly paused: State['paused'];
-  /** Important notes for the beginning, a sentence each. */
+  /** Important notes for the top of the report, one sentence each. */
   readonly notices: readonly string[];
   readonly nodes: readonly NodeRow[];
   readonly containers: readonly ReportGuest[];
-  /** By node: the containers that would come back if it died. */
+  /** By node: the guests that would recover if it failed. */
   readonly audit: readonly NodeAudit[];
   /** The predictions, by cluster. */
   readonly consequences: readonly { readonly cluster: string; readonly rows: readonly PredictionRow[] }[];
@@ -93,18 +93,18 @@ export interface ReportGuest extends Omit<StatusRow, 'cooldownUntil' | 'failover
   readonly cluster: string;
   readonly current: Copy | null;
   readonly averages: { readonly day: Averages; readonly week: Averages; readonly month: Averages };
-  /** The figures of the last 30 days, oldest first; null: no run has seen the container. */
+  /** The figures of the last 30 days, oldest first; null if no run polled the guest. */
   readonly days: readonly { readonly date: string; readonly figures: DayFigures | null }[];
-  /** The availability on each of the last 90 days, oldest first, 0 to 1; null: the container was not watched. */
+  /** The availability on each of the last 90 days, oldest first, 0 to 1; null if the guest was not monitored. */
   readonly history: readonly (number | null)[];
   /** The figures of the last 72 hours, the present one included. */
   readonly hours: Hours;
   /** The outages, newest first. */
   readonly outages: readonly Outage[];
   readonly backup: Backup;
-  /** The container's last tests; null: there was none. */
+  /** The guest's last tests; null if there were none. */
   readonly drilled: DrillHistory | null;
-  /** Null: the container should have no standby, and has none. */
+  /** Null if the guest has no standby and none is configured. */
   readonly standby: StandbyOverview | null;
   readonly nodeDies: PredictedOutcome | null;
   readonly serviceDies: PredictedOutcome | null;
@@ -120,7 +120,7 @@ export function buildReport(input: ReportInput): Report {
   const within = (name: string): boolean => only?.has(name) ?? true;
   const rows = statusOf(input).filter((row) => within(row.container));
   const backups = looked === null ? new Map<string, Backup>() : backupsOf(inventory, looked.facts);
-  // Grouped first: otherwise each of thousands of containers would search through those of all the others.
+  // Group first, to avoid a quadratic search with thousands of guests.
   const fates = groupBy(looked?.diagnosis.consequences ?? [], ({ container }) => container);
   const done = historyOf(operations.filter((op) => within(op.container)));
   const past = pastOf(input, done);
@@ -174,7 +174,7 @@ function nodesOf({ inventory, state, looked, last, only, now }: ReportInput): No
   return nodeRows({ inventory, state, observation: looked.facts.observation, fates, only, now });
 }
 
-/** The rows of `check` after a look, or of `status` without one. */
+/** The rows of `check` after a poll, or of `status` without one. */
 function statusOf({ inventory, state, looked, last, cut, now }: ReportInput): StatusRow[] {
   if (looked === null || looked.diagnosis.blind) return statusRows(inventory, state, last, cut, now);
   const { observation } = looked.facts;
@@ -192,7 +192,7 @@ function decisionsOf(inventory: Inventory, state: State, observation: Observatio
 
 type Past = Pick<ReportGuest, 'days' | 'history' | 'hours' | 'outages'>;
 
-/** Finds a container's past by its name. */
+/** Returns a lookup of a guest's history by name. */
 function pastOf(
   { days, older, events, state, now }: ReportInput,
   done: readonly HistoryRow[],
@@ -291,7 +291,7 @@ const RANKS: Readonly<Record<string, number>> = {
   'stopped-by-hand': 3,
 };
 
-/** The rank of a container. Those in trouble come first. */
+/** The sort rank of a guest. Those with problems come first. */
 function rankOf({ error, verdict }: ReportGuest): number {
   return error === null ? (RANKS[verdict] ?? 4) : 0;
 }

@@ -1,4 +1,4 @@
-/** Lists the outages that people were told of: when, how long, why, and what ProxWarden did. It uses events and journals. Pure. */
+/** Lists the reported outages from events and journals: start, duration, cause and ProxWarden's actions. Pure. */
 import type { EventRecord } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import { formatDuration } from '../../../util/units.ts';
@@ -7,10 +7,10 @@ import type { HistoryRow } from '../../../tell/views/history.ts';
 export interface Outage {
   /** Epoch ms. */
   readonly since: number;
-  /** null: the outage goes on, or another runner has seen its end. */
+  /** null: the outage is ongoing, or another ProxWarden host recorded its end. */
   readonly until: number | null;
   readonly lasts: boolean;
-  /** null: another runner has seen its beginning. */
+  /** null: another ProxWarden host recorded its start. */
   readonly cause: string | null;
   /** ProxWarden's actions, in order, a few words each. */
   readonly done: readonly string[];
@@ -19,7 +19,7 @@ export interface Outage {
 /** Operations that serve to end an outage; backups and deletions have other reasons. */
 const REMEDIES: ReadonlySet<HistoryRow['kind']> = new Set(['failover', 'restart', 'start', 'restore']);
 
-/** The outages by container, newest first. `events` are oldest first, `operations` newest first. */
+/** The outages by guest, newest first. `events` are oldest first, `operations` newest first. */
 export function outagesOf(
   events: readonly EventRecord[],
   operations: readonly HistoryRow[],
@@ -44,8 +44,8 @@ export function outagesOf(
 type RecordedOutage = Pick<Outage, 'since' | 'until' | 'cause'>;
 
 /**
- * The outages in the events, oldest first. Events of earlier versions don't say when an outage began or ended, which was some
- * runs before people were told.
+ * The outages in the events, oldest first. Events of earlier versions lack the real start and end, which came several
+ * runs before the notification.
  */
 function outagesInEvents(events: readonly EventRecord[]): Map<string, RecordedOutage[]> {
   const found = new Map<string, RecordedOutage[]>();
@@ -88,7 +88,7 @@ export interface OutageRow extends Outage {
   readonly lasted: string;
 }
 
-/** The outages of all containers together, newest first. */
+/** The outages of all guests, newest first. */
 export function outageRows(
   guests: readonly { readonly container: string; readonly outages: readonly Outage[] }[],
   now: number,

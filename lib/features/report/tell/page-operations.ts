@@ -12,7 +12,7 @@ const ENDS: Readonly<Record<HistoryRow['status'], Severity>> = {
   error: 'bad',
 };
 
-/** The operations, newest first; their steps are folded. */
+/** The operations, newest first, with their steps collapsed. */
 export function timeline(operations: readonly HistoryRow[]): Html {
   if (operations.length === 0) return html`<p class="soft">Nothing has been done yet.</p>`;
   return html`<ol class="timeline">

@@ -4,10 +4,10 @@ import type { Report } from './model.ts';
 import { outageRows, type OutageRow } from './outages.ts';
 import { badge, cards, prose, time } from './components.ts';
 
-/** How many outages are visible at once; the others are folded. */
+/** How many outages are visible at once; the others are collapsed. */
 const SHOWN = 10;
 
-/** The outages of all containers, newest first. */
+/** The outages of all guests, newest first. */
 export function outagesTable({ containers, at }: Pick<Report, 'containers' | 'at'>): Html {
   const rows = outageRows(containers, at);
   const older = rows.slice(SHOWN);

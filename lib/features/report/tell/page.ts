@@ -15,7 +15,6 @@ import { badge, cards, prose, time } from './components.ts';
 import { STYLE } from './style.ts';
 import { findingTexts, headline, stateOf, tiles } from './summary.ts';
 
-/** The whole page. */
 export function reportPage(report: Report): string {
   const { containers, consequences, findings, operations } = report;
   const guestWord = guestNoun(containers);

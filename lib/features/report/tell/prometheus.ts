@@ -1,6 +1,6 @@
 /**
- * Writes the report as metrics in Prometheus' text format, for the textfile collector of node_exporter. Unknown values have no
- * sample, since an alert on them would be about us. Pure.
+ * Formats the report in Prometheus' text format, for node_exporter's textfile collector. Unknown values have no sample,
+ * because an alert on them would be about ProxWarden, not the guest. Pure.
  */
 import { redact } from '../../../util/redact.ts';
 import type { HistoryRow } from '../../../tell/views/history.ts';

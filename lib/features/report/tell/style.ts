@@ -1,4 +1,4 @@
-/** The styles of the page: light or dark as the reader's system, one column on a phone, ink on paper. It makes no request. */
+/** The page's styles: light or dark by system setting, one column on a phone, and print styles. Loads no resources. */
 export const STYLE = `
 :root {
   color-scheme: light dark;

@@ -5,7 +5,7 @@ import { counted, listed } from '../../../util/text.ts';
 import type { Report } from './model.ts';
 import type { Severity } from './components.ts';
 
-/** The state of everything as one colour. `mute`: nobody knows the present state. */
+/** The overall state as one color. `mute`: the current state is unknown. */
 export function stateOf({ containers, nodes, looked, blind, stale, paused }: Report): Severity {
   if (blind || (stale && !looked)) return 'mute';
   const left = containers.filter((c) => c.maintenance === null);

@@ -1,4 +1,4 @@
-/** Removes the remains of a refresh of a standby that was cut off, unless the new standby was whole by then. */
+/** Cleans up after an interrupted standby refresh. A new standby that was complete by then is kept. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import { PveError, rethrowUnlessStepFailed } from '../../../util/errors.ts';
 import type { Operation } from '../../../model/operation.ts';
@@ -24,14 +24,14 @@ import { standbyRemovalStep } from './remove.ts';
 
 type OldStandby = NonNullable<Operation['data']['old']>[number];
 
-/** The step after which the new standby counts, and the old one may go. */
+/** After this step the new standby is valid, and the old one may be deleted. */
 export const READ_BACK_STEP = 'read back';
 
 export function isStandbyComplete({ steps }: Operation): boolean {
   return steps.some(({ name, status }) => name === READ_BACK_STEP && status === 'done');
 }
 
-/** Deletes the new standby, unless it is whole: then the older ones are deleted. Returns and throws as `cleanUpOrDefer`. */
+/** Deletes the new standby or, if it is complete, the older ones. Returns and throws like `cleanUpOrDefer`. */
 export async function cleanUpRefresh(context: OperationContext): Promise<string | null> {
   const { op } = context;
   const { target, vmid, old = [] } = op.data;
@@ -66,7 +66,7 @@ async function removeOld(context: OperationContext, old: readonly OldStandby[]):
   }
 }
 
-/** Clears up after refreshes that were cut off. */
+/** Cleans up after interrupted refreshes. */
 export async function cleanUpInterruptedRefreshes(context: ActContext, seen?: CleanupScope): Promise<void> {
   if (failoverUnderWay(context) !== null) return;
   const clear = async (own: OperationContext): Promise<string | null> => {
@@ -74,7 +74,7 @@ export async function cleanUpInterruptedRefreshes(context: ActContext, seen?: Cl
     if (left !== null) return left;
     const rest = own.op.data.remains ?? own.op.steps.at(-1)?.note ?? '';
     endManualOperation(own, 'cancelled', `its refresh was cut off${rest === '' ? '' : `: ${rest}`}`);
-    // Makes the container due for another refresh.
+    // Makes the guest due for another refresh.
     updateStandbys(context.state.dir, context.runtime.clock, ({ containers }) => ({
       containers: Object.fromEntries(
         Object.entries(containers).filter(([name]) => name !== own.op.container),

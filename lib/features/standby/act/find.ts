@@ -1,4 +1,4 @@
-/** Finds all standbys, by their own nodes' answers. */
+/** Finds all standbys by querying their nodes. */
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import pLimit from 'p-limit';
 import { standbyModification } from '../../../decide/standby/modified.ts';
@@ -14,13 +14,13 @@ import type { ActContext } from '../../../act/operation/context.ts';
 
 export interface StandbyScan {
   readonly standbys: readonly KnownStandby[];
-  /** Those that no failover can start now, since they are locked. A lock may soon be gone, so the record doesn't name it. */
+  /** Standbys that a failover cannot start now because they are locked. Locks are transient and not recorded. */
   readonly locked: readonly ObservedStandby[];
   /** Why some could not be read, in sentences. */
   readonly problems: readonly string[];
 }
 
-/** Reads all standbys and notes them in the record. For those that can't be read now, the last answer counts. */
+/** Reads and records all standbys. Those that cannot be read now keep their last recorded state. */
 export async function findStandbys(context: ActContext): Promise<StandbyScan> {
   const { apis, state, runtime } = context;
   const scans = await Promise.all([...apis.values()].map((api) => scanCluster(context, api)));
@@ -64,7 +64,7 @@ async function scanCluster({ signal }: ActContext, api: PveApi): Promise<Cluster
   try {
     const limit = pLimit(CONCURRENCY);
     const { guests } = await api.resources({ signal });
-    // A standby may have the tags of its backup, so only its notes can tell it from a copy.
+    // A standby may have the tags of its backup, so only its notes distinguish it from a copy.
     const own = guests.filter((guest) => isDrillVmid(guest.vmid) && roleOf(guest) !== 'test');
     await Promise.all(
       own.map(({ node, vmid, type }) =>

@@ -1,4 +1,4 @@
-/** Plans a container's standby: from which backup, and where. */
+/** Plans a guest's standby: from which backup, and where. */
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { capacityProblem } from '../../drill/decide/test-copy.ts';
 import { standbyCopyOf } from '../decide/copy.ts';
@@ -13,11 +13,11 @@ import { observeSideCopySource, placeSideCopy, type SideCopyPlacement } from '..
 import type { ActContext } from '../../../act/operation/context.ts';
 
 export interface StandbyPlan {
-  /** The restore to make; null: none. */
+  /** The restore to perform, or null. */
   readonly make: (SideCopyPlacement & { readonly guest: ProtectedGuest; readonly backup: BackupView }) | null;
   /** Standbys that are deleted afterwards. */
   readonly old: readonly Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>[];
-  /** Why there is to be no standby now; null: there is to be one. */
+  /** Why the guest should have no standby now; null if it should have one. */
   readonly none: string | null;
 }
 
@@ -39,7 +39,7 @@ export async function planStandby(
   const there = own.filter(({ node, lock }) => node === target.node && lock !== 'create');
   const fresh = there.find(({ source, backupAt }) => source === volid || backupAt > backup.at);
   if (fresh !== undefined) return { make: null, old: own.filter((standby) => standby !== fresh), none: null };
-  // The runner that starts a standby sets its tags, by which others find it.
+  // The host that starts a standby sets its tags, by which other hosts find it.
   const obstacle = await readTagObstacle(context, target.cluster);
   if (obstacle !== null)
     throw new BlockedError(
@@ -57,7 +57,7 @@ export async function planStandby(
     guest,
     bars,
     vmidOf: (taken) => standbyVmid(given, taken),
-    // A refresh needs room for two standbys. One that could never be refreshed would soon be worth nothing.
+    // A refresh needs space for two standbys. One that could never be refreshed would soon be useless.
     roomProblem: (input, to) => capacityProblem(input, to, there.length === 0 ? 2 : 1),
     only: target,
   });

@@ -1,5 +1,5 @@
 /**
- * Keeps a container's standby fresh: the new one is restored whole under another vmid before the old one is deleted. The
+ * Refreshes a guest's standby: the new one is fully restored under another vmid before the old one is deleted. The
  * original is not touched.
  */
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
@@ -38,8 +38,8 @@ import { standbyRemovalStep } from './remove.ts';
 import { yieldingToFailover } from '../../drill/act/yield-to-failover.ts';
 
 /**
- * Carries a plan out, and describes the result. Throws BlockedError when a failover has begun meanwhile, and FailedError when
- * the restore has failed or was interrupted: then the old standby is as it was.
+ * Executes a plan and describes the result. Throws BlockedError if a failover has started, and FailedError if the
+ * restore failed or was interrupted; the old standby is then unchanged.
  */
 export async function refreshStandby(
   context: ActContext,
@@ -179,7 +179,7 @@ async function restore(
   return `${volid} restored on ${copy.node} as ${guestLabel(copy)}`;
 }
 
-/** Checks that the standby is as it should be, whatever the requests were answered. */
+/** Verifies the standby's actual config, regardless of what the requests returned. */
 async function readBack(
   context: OperationContext,
   { copy }: NonNullable<StandbyPlan['make']>,
@@ -194,7 +194,7 @@ async function readBack(
   const path = config.mounts.find(({ kind }) => kind !== 'volume');
   const foreign = path?.key ?? rootHookSetting(config);
   if (foreign !== null) throw new FailedError(`${what} has ${foreign} of its node`);
-  // The protection came with the archive. From now on it means that a person wants to keep the standby.
+  // The protection flag came from the archive. From now on it means that an operator wants to keep the standby.
   if (there.protection) await setConfig(context, api, there, { protection: false });
   await detachFromSource(context, api, there);
   return `it waits: stopped, onboot=0, its network cards cut off`;

@@ -1,4 +1,4 @@
-/** Deletes standbys, but only those that are exactly as they were made. */
+/** Deletes standbys, but only unmodified ones. */
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
@@ -11,7 +11,7 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import type { OperationContext, Step } from '../../../act/operation/steps.ts';
 import type { StepNote } from '../../../model/step-note.ts';
 
-/** The step that deletes a standby which `operation` made. Its note says what happened; a standby that has changed stays. */
+/** The step that deletes a standby created by `operation`. Its note gives the result; a modified standby is kept. */
 export function standbyRemovalStep(
   standby: Pick<Standby, 'cluster' | 'node' | 'vmid' | 'type' | 'operation'>,
 ): Step {
@@ -39,8 +39,8 @@ async function remove(
 }
 
 /**
- * Tasks that a node may list for a standby which nobody has changed: backup jobs include it, its test has to stop it, and a
- * backup that was cut short leaves a QEMU that has to be stopped.
+ * Tasks that don't count as modifying a standby: backup jobs include it, its test has to stop it, and an interrupted
+ * backup leaves a QEMU process that has to be stopped.
  */
 const HARMLESS_TASKS = ['restore', 'dump', 'destroy', 'shutdown', 'stop'] as const;
 

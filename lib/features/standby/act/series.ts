@@ -1,4 +1,4 @@
-/** Refreshes several standbys, one after the other: one restore at a time leaves room for those that people need. */
+/** Refreshes standbys one at a time, to leave capacity for real restores. */
 import {
   BlockedError,
   InconclusiveError,
@@ -24,11 +24,11 @@ import { refreshStandby } from './refresh.ts';
 export interface StandbySeriesResult {
   readonly done: readonly { readonly container: string; readonly text: string }[];
   readonly failed: readonly { readonly container: string; readonly error: ProxwardenError }[];
-  /** Containers whose turn had not come when a failover began. */
+  /** Guests that were skipped because a failover started. */
   readonly left: readonly string[];
 }
 
-/** Refreshes the standbys of these containers, and notes why one has none. Throws as `each` does. */
+/** Refreshes these guests' standbys, and records why a guest has none. Throws like `runEach`. */
 export async function refreshStandbys(
   context: ActContext,
   guests: readonly ProtectedGuest[],
@@ -68,7 +68,7 @@ function isTransient(context: ActContext, error: ProxwardenError): boolean {
   );
 }
 
-/** Deletes these standbys, except for those that have changed. Throws as `each` does. */
+/** Deletes these standbys, except modified ones. Throws like `runEach`. */
 export async function removeStandbys(
   context: ActContext,
   standbys: readonly KnownStandby[],
@@ -92,14 +92,14 @@ export async function removeStandbys(
   });
 }
 
-/** The entry of a container that has left the inventory, as it was when its standby was made. */
+/** The entry of a guest that has left the inventory, as it was when its standby was created. */
 function entryFor(context: ActContext, old: readonly KnownStandby[]): ProtectedGuest | null {
   const { operations } = standbyJournals(context).list();
   const op = operations.find(({ id }) => old.some(({ operation }) => operation === id));
   return op === undefined ? null : guestFromJournal(op);
 }
 
-/** `again`: the refresh is due as soon as there is time for it. */
+/** `again`: the refresh is due again at the next opportunity. */
 function recordRefresh(
   { state, runtime }: ActContext,
   name: string,
@@ -113,10 +113,7 @@ function recordRefresh(
   });
 }
 
-/**
- * Runs the refreshes one after the other. If one fails, the others go on. Throws errors that say nothing about the world, and
- * when the signal aborts.
- */
+/** Runs the refreshes in sequence, and continues if one fails. Throws unexpected errors, and when the signal aborts. */
 async function runEach<T extends { readonly name: string }>(
   context: ActContext,
   those: readonly T[],

@@ -1,4 +1,4 @@
-/** Refreshes the standbys that check-and-failover keeps fresh, in a process of their own, so no check waits for it. */
+/** Starts the standby refreshes of check-and-failover, in a separate process so that no check is delayed. */
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
 import {
@@ -17,17 +17,17 @@ import { updateStandbys, readStandbys } from '../../../state/standbys.ts';
 import { directoryFlags } from '../../../cli/directories.ts';
 import type { Session } from '../../../cli/session.ts';
 
-/** How often new backups are looked for. */
+/** How often to poll for new backups. */
 const POLL_INTERVAL_MS = 10 * 60_000;
 
-/** Begins the refresh that is due, if nothing matters more now. Returns why it could not be begun; null: none is due. */
+/** Starts the due refresh, unless other work takes priority. Returns any errors, or null if none is due. */
 export async function startDueStandbyRefresh(session: Session, result: RunResult): Promise<string[] | null> {
   const { inventory, state, runtime, args, invocation } = session;
   const wanted = Object.values(inventory.guests).filter(({ standby }) => standby !== undefined);
   const tagged = Object.values(result.observation.clusters).flatMap((view) =>
     view.guests.flatMap((guest) => (roleInView(view, guest) === 'standby' ? [guest.vmid] : [])),
   );
-  // A refresh deletes the old standby.
+  // Not with a fallback inventory, because a refresh deletes the old standby.
   if (inventory.standIn !== undefined) return null;
   // Without any standby, nothing is read.
   if (wanted.length === 0 && tagged.length === 0) return null;
@@ -68,7 +68,7 @@ export async function startDueStandbyRefresh(session: Session, result: RunResult
   }
 }
 
-/** By container, the volid of the newest backup of its current copy: one listing for each storage. */
+/** By guest, the volid of its current copy's newest backup. Each storage is listed once. */
 async function newestBackups(
   { apis, signal }: Session,
   { observation, state }: RunResult,
@@ -105,7 +105,10 @@ async function newestBackups(
   return newest;
 }
 
-/** Whether a backup job is running. A job over all guests fails if a container is deleted before its turn, so the job comes first. */
+/**
+ * Whether a backup job is running. A job for all guests fails if a guest is deleted before its turn, so the job takes
+ * priority.
+ */
 async function isBackingUp({ apis, signal }: Session, { observation }: RunResult): Promise<boolean> {
   const running = await Promise.all(
     Object.values(observation.clusters).flatMap(({ cluster, nodes }) =>

@@ -139,7 +139,7 @@ async function drop(session: Session, names: ReadonlySet<string>, dryRun: boolea
   return code === EXIT.ok && kept.length > 0 ? EXIT.blocked : code;
 }
 
-/** Prints the results. If there was only one container, its error is thrown in the usual way. */
+/** Prints the results. If there was only one guest, its error is thrown in the usual way. */
 async function told(session: Session, { done, failed, left }: StandbySeriesResult): Promise<ExitCode> {
   const { io } = session.invocation;
   const [only] = failed;

@@ -1,4 +1,4 @@
-/** How a standby is restored, and why a container gets none. Pure. */
+/** Decides how a standby is restored, or why a guest gets none. Pure. */
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { guestIssues } from '../../../decide/target/guest-issues.ts';
@@ -6,9 +6,9 @@ import { hazardsOf } from '../../drill/decide/hazards.ts';
 import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
 
 export interface StandbyCopy {
-  /** The container's entry. The API restores the standby, whatever a failover uses. */
+  /** The guest's entry. A standby is always restored through the API, whatever a failover uses. */
   readonly guest: ProtectedGuest;
-  /** Why there is to be no standby; empty: there can be one. */
+  /** Why the guest cannot have a standby; empty if it can. */
   readonly bars: readonly RestoreIssue[];
 }
 

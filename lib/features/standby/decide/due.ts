@@ -8,11 +8,11 @@ import { apiResponds } from '../../../model/cluster/node-online.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Containers with a newer backup than at the last refresh. Failed ones are tried again a day later. */
+/** Guests with a newer backup than at the last refresh. Failed refreshes are retried a day later. */
 export function dueForRefresh(
   guests: readonly Pick<ProtectedGuest, 'name' | 'standby'>[],
   { containers: refreshed }: Pick<StandbyRecord, 'containers'>,
-  /** By name: the newest backup of the container's current copy. */
+  /** By name: the newest backup of the guest's current copy. */
   newest: ReadonlyMap<string, string>,
   now: number,
 ): string[] {
@@ -26,8 +26,8 @@ export function dueForRefresh(
 }
 
 /**
- * Returns the record without containers whose only standby somebody has started, migrated or deleted, so that they get another
- * one at once.
+ * Returns the record without the guests whose only standby was started, migrated or deleted by somebody, so that they
+ * get a new one at once.
  */
 export function withoutModifiedStandbys(
   { containers, standbys }: Pick<StandbyRecord, 'containers' | 'standbys'>,
@@ -36,7 +36,7 @@ export function withoutModifiedStandbys(
 ): StandbyRecord['containers'] {
   const waits = ({ container, cluster, node, vmid, kept }: StandbyRecord['standbys'][number]): boolean => {
     const view = clusters[cluster];
-    // A standby that has taken over runs as it should.
+    // A standby that has taken over is expected to be running.
     if (states[container]?.current?.vmid === vmid) return true;
     if (view === undefined || !apiResponds(view, node)) return kept === null;
     const there = guestsAt(view, vmid)[0];

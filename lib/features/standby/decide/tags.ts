@@ -1,6 +1,6 @@
 /**
- * Checks whether the token may set our tags. If only administrators may, no standby can take over, since other
- * runners find a copy by its tag. Pure.
+ * Checks whether the token may set our tags. If only administrators may, no standby can take over, because other
+ * ProxWarden hosts find a copy by its tag. Pure.
  */
 import { PROXWARDEN_TAG } from '../../../model/copies/lineage.ts';
 import { STANDBY_TAG } from '../../../model/copies/standby.ts';

@@ -1,4 +1,4 @@
-/** Shows standbys to people. Pure. */
+/** Formats the table of standbys. Pure. */
 import type { StandbyOverview } from '../../../decide/standby/overview.ts';
 import { guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { formatSize, formatSpan } from '../../../util/units.ts';
