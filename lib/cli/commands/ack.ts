@@ -56,7 +56,7 @@ export async function runAck(args: AckArgs, invocation: Invocation): Promise<Exi
         lastFailoverAt: record.error === null ? record.lastFailoverAt : null,
         autoFailovers: [],
         restartedAt: null,
-        // By acknowledging, the operator accepts that onboot stays off.
+        // If the earlier onboot value is unknown, acknowledging accepts that it stays off.
         onbootBefore: record.onbootBefore === 'on' ? 'on' : undefined,
         // The operator has inspected the guest, so the last backup from before the outage can be released.
         ...(record.kept !== undefined && record.verdict?.kind === 'healthy'
