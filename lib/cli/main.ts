@@ -190,8 +190,8 @@ const MAX_USAGE_MESSAGE_LENGTH = 400;
 const REPEATABLE_ARGS = new Set(['_', '--', 'names', 'endpoint', 'cleanup vmid']);
 
 /**
- * If a flag is given twice, the last one counts. (yargs' own setting for that, duplicate-arguments-array, would also keep only
- * the last of several names.)
+ * If a flag is given twice, the last value wins. yargs' own duplicate-arguments-array setting would also keep only the
+ * last of several names.
  */
 function keepLastValue(args: Record<string, unknown>): void {
   const command = Array.isArray(args['_']) ? String(args['_'][0]) : '';

@@ -107,8 +107,8 @@ const NOTIFY_BATCH_MS = 1_000;
 /** From this many guests on, trade a little time for lower memory use. */
 const LARGE_FLEET = 2_000;
 /**
- * By default V8 lets the heap grow to four times the memory in use before it collects garbage. Growing only by a third costs
- * hardly any time.
+ * By default V8 lets the heap grow to four times the memory in use before it collects garbage. Limiting the growth to
+ * about a third costs hardly any time.
  */
 const LOW_MEMORY_V8_FLAG = '--heap-growing-percent=30';
 

@@ -34,8 +34,8 @@ interface StatusArgs extends CommonArgs {
 }
 
 /**
- * `broken`: the problems of the inventory's files, if the last valid ones stand in for them; null: there are none. Throws
- * InventoryError when there are no valid ones, StateError when the state can't be read.
+ * `broken`: the inventory's errors while the last valid one is used instead; otherwise null. Throws InventoryError if
+ * there is no valid inventory, and StateError if the state cannot be read.
  */
 export async function readStatus(
   args: StatusArgs,

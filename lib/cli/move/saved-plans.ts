@@ -1,6 +1,6 @@
 /**
- * Stores the plans of `failover --dry-run` and `decide`, and executes them for `failover --plan ID`: exactly as they are, or
- * not at all.
+ * Stores the plans of `failover --dry-run` and `decide`, and executes them for `failover --plan ID`: exactly as
+ * planned, or not at all.
  */
 import { busyGuests } from '../../act/operation/running.ts';
 import { decideRequest, decideRequests } from '../../act/run/request.ts';

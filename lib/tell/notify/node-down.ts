@@ -7,7 +7,7 @@ import { counted } from '../../util/text.ts';
 import { formatMoment, formatSpan } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
-/** One guest's part of the alert. Title and command are the same for all guests of the node, so they make one message. */
+/** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(
   { inventory, state, now }: Situation,
   { cluster, node, requested }: NodeDown,

@@ -49,7 +49,7 @@ function purposeOf({ of, what }: Started): string {
   return DECIDED.has(of) ? '' : `: ${what}`;
 }
 
-/** The heading above an operation's steps. It has no verb, since it stays on the screen after the operation has ended. */
+/** The heading above an operation's steps. It has no verb, because it stays on screen after the operation ends. */
 export function operationTitle(event: Started): string {
   return oneLine(`${event.container}: ${event.operation}${purposeOf(event)}`);
 }

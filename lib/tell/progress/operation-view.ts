@@ -149,8 +149,8 @@ function createSlot(name: string): Slot {
 }
 
 /**
- * Matches an archive, `nas:backup/vzdump-lxc-101-2026_12_23-09_18_58.tar.zst`, which would fill the whole line; `history` shows
- * it in full.
+ * Matches an archive name such as `nas:backup/vzdump-lxc-101-2026_12_23-09_18_58.tar.zst`, which would fill the line.
+ * `history` shows it in full.
  */
 const ARCHIVE = /\S+\/vzdump-(?:lxc|qemu)-\d+-(\d{4})_(\d\d)_(\d\d)-(\d\d)_(\d\d)_\d\d\.[\w.]*\w/g;
 

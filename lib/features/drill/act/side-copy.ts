@@ -30,8 +30,8 @@ export interface SideCopySource {
 }
 
 /**
- * `backup`: a volid; undefined: the one that a failover would use. Throws LockedError, InconclusiveError or FailedError with
- * the obstacle.
+ * `named`: a backup's volid; undefined: the one that a failover would use. Throws LockedError, InconclusiveError or
+ * FailedError with the obstacle.
  */
 export async function observeSideCopySource(
   context: ActContext,

@@ -56,7 +56,10 @@ export async function waitForDrillChecks(
   const limitMs = Math.max(guest.failover.verifyMs, MIN_WAIT_MS);
   const passed = new Set<IsolatedCheck>();
   const failures = new Map<IsolatedCheck, string>();
-  /** Checks that the agent refuses, or for which the system has no program. This is known once the system is up, and doesn't change. */
+  /**
+   * Checks that the agent refuses, or for which the guest has no program. This is known once the guest has booted, and
+   * doesn't change.
+   */
   const silent = new Set<IsolatedCheck>();
   const barred = new Map<IsolatedCheck, string>();
   const wanted = (): IsolatedCheck[] => checks.filter((question) => question.sure && !barred.has(question));

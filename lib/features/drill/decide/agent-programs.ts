@@ -110,7 +110,10 @@ function httpPrograms(spec: HttpCheck, url: URL, host: string): CheckProgram[] {
   ];
 }
 
-/** Judges the first response, as the check itself does. wget's exit code can't: it fails on a 401, and may follow a redirect. */
+/**
+ * Evaluates the first response, as the regular check does. wget's exit code is unsuitable: wget fails on a 401, and may
+ * follow a redirect.
+ */
 function readWget(spec: HttpCheck, ended: ProgramExit, needsName: boolean): CheckOutcome {
   const [head, status = ''] = /HTTP\/\d(?:\.\d)? (\d{3})/.exec(ended.stderr) ?? [];
   const flaw =

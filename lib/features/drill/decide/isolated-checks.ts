@@ -97,7 +97,7 @@ export function toIsolatedCheck(
   }
 }
 
-/** Why the check does not pass; null: it does. `output`: what the script printed (lib/shell/check-container-copy.ts). */
+/** Why the check fails, or null. `output`: what the script printed (lib/shell/check-container-copy.ts). */
 export function isolatedCheckFailure({ spec }: Pick<IsolatedCheck, 'spec'>, output: string): string | null {
   const [state = '', encoded = ''] = output.split('\n');
   if (state !== 'open') return plainText(state.replace(/^closed /, ''), 120) || 'no answer';

@@ -54,7 +54,7 @@ export async function refreshStandbys(
   return series;
 }
 
-/** Whether the refresh may be tried again soon: something has to end first, or the next backup replaces a damaged one. */
+/** Whether the refresh may be retried soon: something must end first, or the next backup replaces a damaged one. */
 function isTransient(context: ActContext, error: ProxwardenError): boolean {
   const { cause } = error;
   return (
