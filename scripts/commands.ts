@@ -1,4 +1,4 @@
-/** All commands by name, in the order of the help. `load` keeps the start of each one as cheap as it can be. */
+/** All commands by name, in help order. `load` imports each one lazily, to keep startup fast. */
 import type { Commands } from '../lib/cli/main.ts';
 
 export const COMMANDS: Commands = {

@@ -1,4 +1,4 @@
-/** The entry: a list of commands, each loaded only when it runs. */
+/** The entry point. Each command is loaded only when it runs. */
 import { setMaxListeners } from 'node:events';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
@@ -23,28 +23,31 @@ process.on('uncaughtException', (error) => {
   process.exit(EXIT.failed);
 });
 const controller = new AbortController();
-// Every request and every probe in flight listens to this signal.
+// Every request and every check in flight listens to this signal.
 setMaxListeners(0, controller.signal);
 let signals = 0;
 for (const name of ['SIGINT', 'SIGTERM'] as const)
   process.on(name, () => {
     signals += 1;
     controller.abort(new Error(`stopped by ${name}`));
-    // A second Ctrl-C ends the process at once, whatever hangs. The journal is on disk.
+    // A second Ctrl-C exits immediately, even if something hangs. The journal is already on disk.
     if (signals > 1) process.exit(128 + constants.signals[name]);
   });
 let unsaid = false;
 /**
- * Notes that output could not be written. With `proxwarden check-and-failover | head -1` the reader has gone, which is fine.
- * With a log on a full disk, somebody misses the messages.
+ * Records that output could not be written. A closed pipe, as in `proxwarden check-and-failover | head -1`, is
+ * harmless. With a log on a full disk, the operator would miss messages.
  */
 function noteFailure(error: NodeJS.ErrnoException | null | undefined): void {
   if (error != null && error.code !== 'EPIPE') unsaid = true;
 }
-// The program's work goes on in any case.
+// An output error never interrupts the command.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', noteFailure);
 
-/** Prepares text for a stream. A terminal gets colours, and ASCII when it doesn't know UTF-8; a file or a pipe gets the text as it is. */
+/**
+ * Prepares text for a stream. A terminal gets colors, and ASCII if it lacks UTF-8 support. A file or a pipe gets the
+ * text unchanged.
+ */
 function written(stream: NodeJS.WriteStream, text: string): string {
   const known = stream.isTTY && !isUtf8(process.env) ? toAscii(text) : text;
   return supportsColor(stream, process.env) ? colorize(known) : known;
@@ -65,7 +68,7 @@ void main(process.argv.slice(2), COMMANDS, {
     out: (text) => print(process.stdout, text),
     err: (text) => print(process.stderr, text),
     tty,
-    // 0: the terminal does not know its width. A file or a pipe has none, and nothing is cut there.
+    // A width of 0 means unknown. A file or a pipe has no width, so nothing is truncated there.
     ascii: process.stdout.isTTY && !isUtf8(process.env),
     get columns() {
       return process.stdout.isTTY ? process.stdout.columns || 160 : 1000;
@@ -75,10 +78,10 @@ void main(process.argv.slice(2), COMMANDS, {
   cwd: process.cwd(),
 }).then(end);
 
-/** Not after an `await` above, since the bundle is CommonJS (build.mjs). */
+/** A callback instead of top-level `await`, since the bundle is CommonJS (build.mjs). */
 function end(code: ExitCode): void {
   process.exitCode = code;
-  // A name look-up or a connection that is still under way can't be cancelled, and would hold the process for seconds.
+  // A pending DNS lookup or connection can't be canceled, and would keep the process alive for seconds.
   process.stdout.write('', (outError) =>
     process.stderr.write('', (errError) => {
       noteFailure(outError);

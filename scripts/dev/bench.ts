@@ -12,7 +12,7 @@ const outdir = `.build/bench-${process.pid}`;
 
 async function bundle(): Promise<void> {
   await build({
-    // main.ts starts some of these as processes of their own.
+    // main.ts starts some of these as separate processes.
     entryPoints: ['main', 'ask-exporter', 'failing', 'labs', 'raw-failover', 'targets'].map(
       (name) => `test/bench/${name}.ts`,
     ),

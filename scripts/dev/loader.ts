@@ -1,7 +1,7 @@
 /**
- * Becomes dist/proxwarden.js. It loads the bundle's chunks with V8's code cache, so that the runs that cron starts need not
- * compile a megabyte each. (Node does this by itself from 22 on, module.enableCompileCache; this is for 20.) A cache that is
- * damaged, or was made of another file or by another Node, is not used: V8 itself would run it, and crash.
+ * The source of dist/proxwarden.js. It loads the bundle's chunks with V8's code cache, so that each cron run need not
+ * compile a megabyte. (Node 22 and later can do this with module.enableCompileCache; this is for Node 20.) A cache that
+ * is damaged, or was created from another file or by another Node, is ignored: V8 would run it and crash.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,21 +12,21 @@ import { crc32 } from 'node:zlib';
 declare const __dirname: string;
 declare const require: { (id: string): unknown; main: unknown };
 declare const module: unknown;
-/** The bundler fills this in: the file of each chunk that shares one with others. */
+/** Defined by the bundler: the file of each chunk that shares its file with other chunks. */
 declare const FILES: Readonly<Record<string, string>>;
 
 const HEAD_BYTES = 8;
-/** The functions that make the chunks of a file, by chunk. */
+/** For each file, the factory functions of its chunks. */
 const compiled = new Map<string, object>();
 const modules = new Map<string, { readonly exports: unknown }>();
 
 /** The scripts that this process has compiled, by file. code-cache.mjs writes their caches. */
 export const scripts = new Map<string, { readonly script: Script; readonly source: Buffer }>();
 
-/** V8 recognises its releases, but not its builds: the cache of another Node 20 would end this one with a segmentation fault. */
+/** V8 checks its version but not its build: a cache from another Node 20 build would cause a segmentation fault. */
 const NODE = crc32(JSON.stringify([process.arch, process.versions]));
 
-/** The head of a cache: checksums of its file, with the Node that made it, and of itself. */
+/** The header of a cache: a checksum of its source file and the Node build, and a checksum of the cached data. */
 export function sums(source: Buffer, data: Buffer): Buffer {
   const head = Buffer.alloc(HEAD_BYTES);
   head.writeUInt32LE(crc32(source, NODE), 0);
@@ -72,7 +72,7 @@ function chunksOf(file: string): object {
   return made;
 }
 
-/** An import whose code runs when the first of its names is used. */
+/** A lazy import: its code runs when one of its exports is first used. */
 class Later {
   readonly #run: () => unknown;
 
@@ -88,7 +88,7 @@ class Later {
   }
 }
 
-/** The exports of a chunk. The chunk runs when it is first asked for. Throws the errors of its code. */
+/** The exports of a chunk. The chunk runs on first use, and errors from its code propagate. */
 export function load(name: string): unknown {
   const known = modules.get(name);
   if (known !== undefined) return known.exports;
@@ -105,7 +105,7 @@ export function load(name: string): unknown {
   try {
     Reflect.apply(run, undefined, [chunk.exports, inner, chunk, join(__dirname, name), __dirname, later]);
   } catch (error) {
-    // Nobody may find a half-loaded module later.
+    // Don't leave a half-loaded module in the cache.
     modules.delete(name);
     throw error;
   }

@@ -1,4 +1,4 @@
-/** zx' `$` for the scripts here, in any POSIX sh. By default it needs bash, and quotes for it alone. */
+/** zx's `$` for these scripts, in any POSIX sh. By default zx requires bash, and uses bash-only quoting. */
 import { $ as zx } from 'zx/core';
 import { shellQuote } from '../../lib/system/sh.ts';
 

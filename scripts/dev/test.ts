@@ -18,12 +18,12 @@ const rest = process.argv.includes('--rest');
 const fast = process.argv.includes('--fast');
 const flags = process.argv.slice(2).filter((a) => a.startsWith('-') && a !== '--rest' && a !== '--fast');
 /**
- * Files that test nothing without an extra program: sshd, curl, ping, a browser, dpkg, network namespaces, or npm's cache. In the other
- * files, the few tests that need such a program skip where it is missing.
+ * Files that test nothing without an extra dependency: sshd, curl, ping, a browser, dpkg, network namespaces, or npm's
+ * cache. In the other files, the few tests that need one are skipped if it is missing.
  */
 const REST =
   /^test\/(act\/(ask-agent|ask-copy|ask-vm|root-shell)|ci\/release|e2e\/(deb|git-install|init-shapes|newcomer-installs)|tell\/report\/page)\./;
-/** Left out by `--fast`, which also plays only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
+/** Skipped by `--fast`, which also runs only a sample of the scenarios and kill points (PROXWARDEN_TESTS). */
 const SLOW = [
   /^test\/(ci|contract|fuzz|random|real|waits)\//,
   /^test\/e2e\/(?!cli\.)/,
@@ -39,7 +39,10 @@ if (files.length === 0) {
   console.error(`no test file matches ${words.join(' ')}`);
   process.exit(2);
 }
-/** The longest test files, the longest first. Each has a process of its own, and they begin first, so that none runs alone at the end. */
+/**
+ * The slowest test files, slowest first. Each gets a separate process, and they start first so that none is left
+ * running alone at the end.
+ */
 const LONGEST = [
   'scenarios/scenarios',
   'real/lab',
@@ -52,8 +55,8 @@ const LONGEST = [
   'scenarios/lost',
 ].map((name) => `test/${name}.test.ts`);
 /**
- * The others share a process by eight: each process costs half a second until it has loaded the program, and more until that is
- * fast. Those of these folders take longer than the rest, and begin before it.
+ * The other files run eight to a process, since each process needs half a second to load the program and longer to warm
+ * up. Files in these directories are slower than the rest, and start earlier.
  */
 const LONG = /^test\/(scenarios|e2e|doctor|state|rules)\//;
 const TOGETHER = 8;
@@ -83,7 +86,7 @@ const leaks = resolve(outdir, 'leaks');
 const beyond = resolve(outdir, 'beyond');
 const preload = resolve(outdir, 'preload.cjs');
 
-/** Makes the run fail if a watcher has noted something. */
+/** Fails the run if a preloaded monitor has recorded a violation. */
 function failFor(notes: string, what: string): void {
   const found = [...new Set(readFileSync(notes, 'utf8').split('\n').filter(Boolean))];
   if (found.length === 0) return;
@@ -124,7 +127,7 @@ function bundlePreload(): Promise<unknown> {
 async function run(): Promise<number> {
   const env = {
     ...process.env,
-    // The program prints times in this machine's zone.
+    // The program prints times in the local time zone.
     TZ: 'UTC',
     PROXWARDEN_COUNTS: counts,
     PROXWARDEN_LEAKS: leaks,

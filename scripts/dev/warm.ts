@@ -1,6 +1,6 @@
 /**
- * Runs the most frequent commands of cron and people in one process, so that their compiled code goes into the code cache
- * (code-cache.mjs).
+ * Runs the most frequent scheduled and interactive commands in one process, so that their compiled code goes into the
+ * code cache (code-cache.mjs).
  */
 import { join } from 'node:path';
 import { main } from '../../lib/cli/main.ts';

@@ -1,6 +1,6 @@
 /**
- * Builds proxwarden_VERSION_all.deb from the present build and the files of the npm package, into the given folder. Prints its
- * path. The same commit gives the same bytes.
+ * Builds proxwarden_VERSION_all.deb in the given directory, from the current build and the files of the npm package,
+ * and prints its path. The same commit gives the same bytes.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -56,7 +56,7 @@ Description: safe automatic failover of Proxmox VE guests
 `;
 }
 
-/** Builds the package in the empty folder `work`; returns its path. */
+/** Builds the package in the empty directory `work`, and returns its path. */
 async function build(work: string): Promise<string> {
   const [unpacked, root] = [join(work, 'package'), join(work, 'root')];
   const [lib, doc] = [join(root, 'usr/lib/proxwarden'), join(root, 'usr/share/doc/proxwarden')];
@@ -68,15 +68,15 @@ async function build(work: string): Promise<string> {
   await $`tar -xzf ${work}/proxwarden-*.tgz -C ${work}`;
   await $`mkdir -p ${lib}/inventory ${root}/usr/bin ${man} ${words} ${root}/usr/share/doc`;
 
-  // The package has the program, and the files that its lab copies. The caches of compiled code fit only the Node that made
-  // them.
+  // The package contains the program and the files that its lab copies. Code caches are valid only for the Node that
+  // created them.
   await $`rm -f ${unpacked}/dist/*.cache`;
   await $`mv ${unpacked}/dist ${unpacked}/package.json ${lib}`;
   await $`cp -r ${unpacked}/inventory/example ${lib}/inventory`;
   await $`ln -s ../lib/proxwarden/dist/proxwarden.js ${root}/usr/bin/proxwarden`;
   const proxwarden = async (...args: string[]): Promise<string> =>
     (await $`${process.execPath} ${lib}/dist/proxwarden.js ${args}`).stdout;
-  // A dash would begin Debian's own part, and 1.0.0~rc.1 comes before 1.0.0.
+  // A dash would start the Debian revision, and 1.0.0~rc.1 sorts before 1.0.0.
   const version = (await proxwarden('--version')).trim().replaceAll('-', '~');
 
   // The other files are documents. Their links to each other work as in the repository.

@@ -9,12 +9,12 @@ import { join } from 'node:path';
 import { $ } from '../dev/sh.ts';
 
 const { GITHUB_REF_NAME: tag = '', GITHUB_REPOSITORY: repository = '' } = process.env;
-/** The output of these commands belongs into the job's log. */
+/** The output of these commands goes to the job's log. */
 const shown = $({ stdio: 'inherit' });
 
-/** Puts all files of the release into the folder `out`; `context` is an empty folder for docker. */
+/** Builds all release files in the directory `out`. `context` is an empty directory for docker. */
 async function build(version: string, out: string, context: string): Promise<void> {
-  // The caches fit only the Node that made them.
+  // Code caches are valid only for the Node that created them.
   await $`rm -f dist/*.cache`;
   // As `prepack` does, but without building again.
   await $`npm pkg delete scripts.prepare`;
@@ -40,7 +40,7 @@ async function offer(out: string): Promise<void> {
   await $(there)`sha256sum -- ${readdirSync(out).toSorted()} >SHA256SUMS`;
   await shown(there)`cat SHA256SUMS`;
   const files = readdirSync(out);
-  // A release that somebody has written by hand keeps its text.
+  // A manually created release keeps its notes.
   if ((await $({ ...there, nothrow: true, quiet: true })`gh release view ${tag}`).ok)
     await shown(there)`gh release upload ${tag} --clobber -- ${files}`;
   else await shown(there)`gh release create ${tag} --verify-tag --generate-notes -- ${files}`;

@@ -1,6 +1,6 @@
 /**
- * Loaded before anything else into every process of a test run, and into every command that the end-to-end tests start
- * (NODE_OPTIONS). test.ts makes one file of it.
+ * Preloaded (NODE_OPTIONS) into every process of a test run, and into every command that the end-to-end tests start.
+ * test.ts bundles it into one file.
  */
 import './colours.ts';
 import './promises.ts';

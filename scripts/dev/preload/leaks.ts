@@ -1,7 +1,7 @@
 /**
- * Looks for the secrets of tests in everything that a process prints, writes to files, or hands to other programs. Findings go
- * to $PROXWARDEN_LEAKS, and make test.ts fail. Every secret of a test holds a mark (test/secrets.ts), and so does every ticket
- * that the lab gives out.
+ * Searches for test secrets in everything that a process prints, writes to files, or passes to other programs. Findings
+ * go to $PROXWARDEN_LEAKS, and make test.ts fail. Every test secret contains a marker (test/secrets.ts), and so does
+ * every ticket that the lab issues.
  */
 import childProcess from 'node:child_process';
 import fs from 'node:fs';
@@ -10,12 +10,12 @@ import { basename } from 'node:path';
 import { around } from './around.ts';
 
 const MARKS = ['5ec2e75ec2e7', 'LabTicket'];
-/** Files whose purpose is to hold a secret: `token`, `home.password`, and `token.4711`, which is renamed to it. */
+/** Files that are meant to contain a secret: `token`, `home.password`, and temporary files such as `token.4711`. */
 const KEPT_IN = /^(.+\.)?(token|password|secret)(\.\d+)?$/;
-/** This much of the previous text is searched together with the next: a secret may come in two pieces. */
+/** This much of the previous text is searched together with the next, since a secret may be split across writes. */
 const OVERLAP = 64;
 
-/** A mark as it is, and in base64 at each of the three places where it can begin. URLs and JSON change neither. */
+/** Each marker as plain text, and in base64 at each of the three alignments. URL and JSON encoding change neither. */
 const forms = MARKS.flatMap((mark) => [
   mark,
   ...[0, 1, 2].map((shift) => {
@@ -25,7 +25,7 @@ const forms = MARKS.flatMap((mark) => [
 ]);
 const { PROXWARDEN_LEAKS: report } = process.env;
 const isCommand = basename(process.argv[1] ?? '') === 'proxwarden.js';
-// The original functions, before they are watched.
+// The original functions, before they are wrapped.
 const { closeSync, openSync, readlinkSync, writeSync } = fs;
 
 function textOf(data: unknown): string {
@@ -39,7 +39,7 @@ function holds(text: string): boolean {
   return forms.some((form) => text.includes(form));
 }
 
-/** Notes a leak and the text around it, but without the secret, since this note ends up in the log of a test run. */
+/** Records a leak with its context but without the secret, since the record ends up in the test log. */
 function found(where: string, text: string): void {
   if (report === undefined) return;
   const at = Math.min(...forms.map((form) => text.indexOf(form)).filter((index) => index >= 0));
@@ -78,8 +78,8 @@ function pathOf(descriptor: number): string {
 }
 
 /**
- * Looks at a child process: its arguments may never hold a secret, and its environment only if it is our own command, which
- * reads `env:NAME` there.
+ * Inspects a child process. Its arguments must never contain a secret. Its environment may contain one only if the
+ * child is ProxWarden itself, which reads `env:NAME` from it.
  */
 function lookAtChild(program: unknown, ...more: unknown[]): void {
   const [file, words] = [String(program), Array.isArray(more[0]) ? more[0].map(String) : []];

@@ -1,7 +1,7 @@
 /**
- * Keeps tests on loopback (through which a machine reaches its own addresses, too). Connections, datagrams and name look-ups
- * beyond it are refused and noted in $PROXWARDEN_BEYOND, which makes test.ts fail. Programs that are not Node's (ping, ssh) are
- * not watched.
+ * Confines tests to loopback, which includes the machine's own addresses. Other connections, datagrams and DNS lookups
+ * are refused and recorded in $PROXWARDEN_BEYOND, which makes test.ts fail. Programs other than Node (ping, ssh) are
+ * not monitored.
  */
 import dgram from 'node:dgram';
 import dns from 'node:dns';
@@ -12,7 +12,7 @@ import { networkInterfaces } from 'node:os';
 import { around } from './around.ts';
 
 const { PROXWARDEN_BEYOND: report } = process.env;
-/** For this file's own test, which must not leave loopback either: addresses and names that count as beyond, with commas. */
+/** Comma-separated addresses and names to treat as external, so that this file's own test can stay on loopback. */
 const also = (process.env['PROXWARDEN_BEYOND_ALSO'] ?? '').split(',');
 
 const LOOPBACK = new net.BlockList();
@@ -29,7 +29,7 @@ function isBeyond(address: string): boolean {
   return family !== 0 && (also.includes(address) || !LOOPBACK.check(address, family === 6 ? 'ipv6' : 'ipv4'));
 }
 
-/** Notes the attempt, and returns the error for it: the one that a machine without a network gives. */
+/** Records the attempt, and returns the error that a machine without a network would give. */
 function refused(what: string, where: string): Error {
   const line = `${what} ${where} (${process.argv.slice(1, 4).join(' ')})`;
   if (report !== undefined) appendFileSync(report, `${line.replaceAll(/\s+/g, ' ')}\n`);
@@ -50,12 +50,12 @@ function watchSockets(): void {
     const host = hostOf(args);
     if (typeof host === 'string' && isBeyond(host)) {
       const error = refused('connection to', host);
-      // Fails as a real connection does: after the caller has had time to listen, while its writes wait.
+      // Fail as a real connection does: after the caller has attached its listeners, with its writes still queued.
       Reflect.set(socket, 'connecting', true);
       setImmediate(() => socket.destroy(error));
       return socket;
     }
-    // The host is a name, or the caller has its own look-up.
+    // The host is a name, or the caller has its own lookup function.
     socket.prependListener('lookup', (_error, address) => {
       if (typeof address === 'string' && isBeyond(address)) socket.destroy(refused('connection to', address));
     });
@@ -69,12 +69,12 @@ function watchSockets(): void {
     });
 }
 
-/** The error for a name that must not be looked up; null: looking it up asks nobody outside. */
+/** The error for a name that must not be resolved; null: resolving it needs no external query. */
 function unasked(name: unknown): Error | null {
   if (typeof name !== 'string') return null;
   if (also.includes(name)) return refused('look-up of', name);
   if (name === '' || name === 'localhost' || net.isIP(name) !== 0) return null;
-  // No name below it ever exists (RFC 6761), but name servers would be asked all the same.
+  // Names under .invalid never exist (RFC 6761), but the name servers would still be queried.
   if (/\.invalid\.?$/i.test(name))
     return Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: 'ENOTFOUND' });
   return refused('look-up of', name);
@@ -92,7 +92,7 @@ function watchNames(): void {
     if (error !== null) throw error;
     return lookUp();
   });
-  // A resolver asks the machine's name servers, unless it got others.
+  // A resolver queries the machine's name servers, unless others were set.
   for (const { Resolver } of [dns, dns.promises])
     for (const method of Object.getOwnPropertyNames(Resolver.prototype).filter((each) =>
       each.startsWith('re'),

@@ -1,8 +1,8 @@
 /**
- * Switches off a costly part of Node's test runner. It notes for each promise in which test it was made, which takes a fifth of
- * the processor time. Its only use is to say which test has left an error behind, and the file fails for that all the same. The
- * notes about tests themselves are needed: without them the tests of a `describe` belong to nobody, and a file whose `after`
- * has to close something never ends.
+ * Disables an expensive part of Node's test runner: recording which test created each promise, which takes a fifth of
+ * the CPU time. That only serves to attribute a stray error to a test, and the file fails either way. Tracking of the
+ * tests themselves must stay: without it the tests of a `describe` have no parent, and a file whose `after` has to
+ * close something never exits.
  */
 import asyncHooks from 'node:async_hooks';
 

@@ -1,6 +1,6 @@
 /**
- * The parts of undici that the product imports. undici's own index.js also loads fetch, web sockets and mocks, and makes Node
- * load its copy.
+ * The parts of undici that the product imports. undici's index.js also loads fetch, WebSockets and mocks, and makes
+ * Node load its built-in copy.
  */
 import send from 'undici/lib/api/api-request.js';
 import buildConnector from 'undici/lib/core/connect.js';

@@ -1,6 +1,6 @@
 /**
- * Replaces Node's `assert` for yargs in the bundle: loading the original takes a tenth of a bare start of Node, since it looks
- * at the terminal's colours.
+ * Replaces Node's `assert` for yargs in the bundle. Loading the original adds a tenth to Node's bare startup time,
+ * because it detects the terminal's color support.
  */
 
 /** Throws an Error with `message` unless both are the same. */

@@ -1,6 +1,6 @@
 /**
- * Replaces yargs' translations in the bundle. yargs would read them at each start from `../locales` beside itself, where
- * anybody may have put files. We only speak English, and yargs' phrases are in English already.
+ * Replaces yargs' translations in the bundle. yargs would read them at each start from `../locales`, where anyone may
+ * have put files. ProxWarden is English-only, and yargs' phrases are already in English.
  */
 import { format } from 'node:util';
 

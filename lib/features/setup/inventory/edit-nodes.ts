@@ -1,7 +1,10 @@
-/** Writes into the text of an inventory file where its guests may go, and which storages they get there. Pure. */
+/** Edits the text of an inventory file to add its guests' target nodes and their storages on those nodes. Pure. */
 import { isMap, isPair, isScalar, parseDocument } from 'yaml';
 
-/** Replaces `mode: observe`. Returns the new text; null if the entry is none of that kind: it names nodes already, or is an alias. */
+/**
+ * Replaces `mode: observe` with `nodes`. Returns the new text; null if the entry is not in that mode, already lists
+ * nodes, or is an alias.
+ */
 export function withTargetNodes(text: string, guest: string, nodes: readonly string[]): string | null {
   const document = parseDocument(text);
   const key = ['containers', 'guests'].find((section) => isMap(document.getIn([section, guest], true))) ?? '';
@@ -15,8 +18,8 @@ export function withTargetNodes(text: string, guest: string, nodes: readonly str
 }
 
 /**
- * Adds `restoreStorageIn` to the defaults, for those of `storages` (by cluster) that differ from their `restoreStorage`.
- * Defaults that name none, or have that key already, stay as they are.
+ * Adds `restoreStorageIn` to the defaults, for those `storages` (by cluster) that differ from `restoreStorage`.
+ * Defaults that have no `restoreStorage`, or already have `restoreStorageIn`, are left unchanged.
  */
 export function withRemoteStorages(text: string, storages: Readonly<Record<string, string>>): string {
   const failover: unknown = parseDocument(text).getIn(['defaults', 'failover'], true);

@@ -1,7 +1,7 @@
 /** Writes the choices of `init --pair` into the text of an inventory file, and changes nothing else there. Pure. */
 import { isMap, isScalar, parseAllDocuments } from 'yaml';
 
-/** Appends `pair`. `restoresLastState`: the owner has confirmed that for both plugs. */
+/** Appends `pair`. `restoresLastState`: the operator has confirmed that setting for both plugs. */
 export function withPair(text: string, clusters: readonly string[], restoresLastState: boolean): string {
   return [
     text.trimEnd(),

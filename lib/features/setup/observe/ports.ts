@@ -1,4 +1,4 @@
-/** Proposes checks for a host from the ports that answer: a small list of well-known ones, never a scan of all. */
+/** Proposes checks for a host based on its open ports. Tries a short list of well-known ports, never a full scan. */
 import type pLimit from 'p-limit';
 import { AGENT_CHECK } from '../inventory/draft/build.ts';
 import type { ProposedCheck } from '../inventory/draft/draft.ts';
@@ -8,7 +8,9 @@ import type { Runtime } from '../../../model/runtime.ts';
 
 type PortKind = 'dns' | 'http' | 'https' | 'tcp';
 
-/** Ports that show best that a service works come first. ssh is last: it proves that the machine runs, not its service. */
+/**
+ * The ports that best show that a service works come first. ssh is last: it only proves that the machine is running.
+ */
 const WELL_KNOWN_PORTS: readonly (readonly [port: number, kind: PortKind, what: string])[] = [
   [53, 'dns', 'name server'],
   [443, 'https', 'web'],
@@ -43,12 +45,12 @@ const WELL_KNOWN_PORTS: readonly (readonly [port: number, kind: PortKind, what: 
 ];
 const SSH = 22;
 
-/** With each further check there is one more reason to move a healthy container. */
+/** Each additional check is another chance of failing over a healthy guest. */
 const MAX_CHECKS = 4;
 const CONNECT_TIMEOUT_MS = 1_000;
 const RESPONSE_TIMEOUT_MS = 3_000;
 
-/** Names that a name server may know by itself come first, then those that it has to ask others for. */
+/** Names that a name server may resolve locally come first, then those that need an upstream server. */
 const DNS_QUERIES = [
   ['localhost', 'A'],
   ['.', 'NS'],
@@ -58,17 +60,17 @@ const DNS_QUERIES = [
 export interface PortsDeps {
   readonly runtime: Pick<Runtime, 'probe'>;
   readonly signal: AbortSignal;
-  /** Limits all connections of a survey together. */
+  /** The concurrency limit shared by all connections of a survey. */
   readonly limit: ReturnType<typeof pLimit>;
-  /** The host's guest agent answers. Without a service, that is a better check than ssh or a ping. */
+  /** The host's guest agent responds. If no service is found, that is a better check than ssh or a ping. */
   readonly hasAgent?: boolean;
-  /** The check to propose if nothing answers at all; undefined: a ping, which every host should answer. */
+  /** The check to propose if nothing responds at all; undefined: a ping, which every host should answer. */
   readonly otherwise?: ProposedCheck | undefined;
 }
 
 /**
- * Proposes checks for the ports that answer on `host`. `more`: further ports to try, before the well-known ones. Rejects only
- * when the signal aborts.
+ * Proposes checks for the open ports of `host`. `extraPorts` are tried before the well-known ones. Rejects only when
+ * the signal aborts.
  */
 export async function proposeChecks(
   host: string,
@@ -76,7 +78,7 @@ export async function proposeChecks(
   deps: PortsDeps,
 ): Promise<ProposedCheck[]> {
   const known = WELL_KNOWN_PORTS.map(([port]) => port);
-  // Unknown ports are asked whether they speak http; if not, they get a tcp check.
+  // Unknown ports are tried with HTTP first, and get a tcp check if that fails.
   const wanted = [
     ...extraPorts.filter((port) => !known.includes(port)).map((port) => [port, 'http', ''] as const),
     ...WELL_KNOWN_PORTS.toSorted(
@@ -105,7 +107,7 @@ export async function proposeChecks(
   return [await pingProposal(host, deps)];
 }
 
-/** Proposes a ping, or `otherwise`, when no port answers. */
+/** Proposes a ping, or `otherwise`, when no port is open. */
 async function pingProposal(host: string, { runtime, signal, otherwise }: PortsDeps): Promise<ProposedCheck> {
   const common = { label: `ping ${host}`, timeoutMs: RESPONSE_TIMEOUT_MS, attempts: 2 } as const;
   const { ok, reason } = await runtime.probe({ kind: 'ping', host, ...common }, signal);
@@ -185,14 +187,14 @@ async function httpProposal(
   );
   const status = answer.ok ? 200 : (answer.httpStatus ?? null);
   const tcp = { tcp: joinHostPort({ host, port }) };
-  // A port that only sounds like http is just open.
+  // The port is open but does not speak HTTP, so it gets a tcp check.
   if (status === null) return what === '' ? { check: tcp } : { check: tcp, note: what };
   if (status >= 500 || status < 200)
     return {
       check: tcp,
       review: `it answered ${url} with ${status}: is it well? An http check would say more`,
     };
-  // The certificate is not for this address, but a probe sends no secret.
+  // The certificate is not valid for this address, but a check sends no secret.
   const insecure = scheme === 'https' ? { insecure: true } : {};
   if (status > 399) return { check: { http: { url, status, ...insecure } }, note: httpNote(what, status) };
   return { check: { http: scheme === 'https' ? { url, ...insecure } : url }, note: httpNote(what, null) };

@@ -1,4 +1,4 @@
-/** Looks at a cluster that is not in an inventory yet: its nodes, storages, guests, and what answers on them. */
+/** Surveys a cluster that is not in an inventory yet: its nodes, storages, guests, and the guests' services. */
 import { haSid, storedKind, guestNoun } from '../../../model/cluster/guest-kind.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
@@ -22,7 +22,7 @@ import { proposeChecks } from './ports.ts';
 
 /** Parallel requests to the API. */
 const MAX_PARALLEL_REQUESTS = 8;
-/** Parallel connections to guests: quick, and no flood. */
+/** Parallel connections to guests: enough to be fast, without flooding the network. */
 const MAX_PARALLEL_CONNECTIONS = 32;
 const GATEWAYS_MAX = 3;
 
@@ -30,9 +30,9 @@ export interface SurveyDeps {
   readonly api: PveReads;
   readonly runtime: Pick<Runtime, 'probe' | 'route'>;
   readonly signal: AbortSignal;
-  /** Further ports to look at; null: none at all are looked at. */
+  /** Additional ports to try; null: no ports are tried at all. */
   readonly ports: readonly number[] | null;
-  /** The token that will run the checks may not ask guest agents, although this login may. */
+  /** The token that will run the checks may not query guest agents, although this login may. */
   readonly withoutAgentChecks?: boolean;
   /** vmids of guests to skip. */
   readonly except?: ReadonlySet<number>;
@@ -77,7 +77,7 @@ export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Prom
   };
 }
 
-/** Reads an optional part. If that fails, it returns undefined and notes the reason. */
+/** Reads an optional part. If that fails, records the reason and returns undefined. */
 async function optional<T>(
   read: () => Promise<T>,
   problems: string[],
@@ -137,9 +137,9 @@ async function readGuest(guest: GuestView, ha: boolean, deps: SurveyDeps): Promi
     return {
       ...base,
       hostname: facts.hostname === '' ? base.hostname : plainText(facts.hostname),
-      // If the token may not set the tag, only the notes show that this is a copy of ours.
+      // If the token may not set the tag, only the notes identify this guest as a ProxWarden copy.
       tags: lineage === null ? tags : [...new Set([...tags, PROXWARDEN_TAG])],
-      // A line found elsewhere than it says belongs to somebody's restore of our copy.
+      // A lineage line with another vmid or node means that someone else restored a backup of a ProxWarden copy.
       lineage: lineage?.vmid === vmid && lineage.node === node ? lineage : null,
       template: template || facts.template,
       lock: base.lock ?? (facts.lock === null ? null : plainText(facts.lock)),
@@ -173,7 +173,7 @@ function mainStorageOf({ mounts }: ConfigFacts['config']): string | undefined {
   return main === undefined ? undefined : storageOf(main.source);
 }
 
-/** The addresses that a guest got from the network; empty if the node doesn't say. */
+/** The addresses that a guest got from the network; empty if the node doesn't report them. */
 async function leasedAddresses(guest: GuestView, { api, signal }: SurveyDeps): Promise<string[]> {
   try {
     return await api.survey.addresses(guest.node, { ...guest, macs: [] }, { signal });
@@ -238,7 +238,10 @@ async function withChecks(guests: readonly SurveyedGuest[], deps: SurveyDeps): P
 /** The ports of network storages that hold backups. */
 const STORAGE_PORTS: Readonly<Record<string, number>> = { pbs: 8007, nfs: 2049, cifs: 445 };
 
-/** Proposes canaries, which answer as long as the runner's own network works: the guests' gateways, and the hosts of the backups. */
+/**
+ * Proposes canaries, which respond as long as the ProxWarden host's network works: the guests' gateways and the backup
+ * servers.
+ */
 async function findCanaries(
   guests: readonly SurveyedGuest[],
   servers: readonly StorageServer[],

@@ -1,10 +1,10 @@
-/** Writes a draft as the text of an inventory file, with the comments that a newcomer needs. Pure: the same draft gives the same text. */
+/** Renders a draft as an inventory file, with the comments that a new user needs. Pure and deterministic. */
 import { Document, isMap, isNode, isScalar, isSeq } from 'yaml';
 import { guestNoun } from '../../../../model/cluster/guest-kind.ts';
 import { plainText } from '../../../../util/text.ts';
 import type { Draft, DraftGuest, NodeStorages, ProposedCheck } from './draft.ts';
 
-/** The whole file. It loads without a problem. */
+/** The whole file, which is a valid inventory. */
 export function draftText(draft: Draft): string {
   return `${[
     header(draft),
@@ -23,7 +23,7 @@ export function draftText(draft: Draft): string {
     .join('\n\n')}\n`;
 }
 
-/** The text of a further file for the same cluster, with containers only. */
+/** The text of an additional file for the same cluster, with guests only. */
 export function additionalFileText(draft: Draft): string {
   const about = [
     '# yaml-language-server: $schema=./schema.json',
@@ -36,7 +36,7 @@ export function additionalFileText(draft: Draft): string {
   return `${[about.join('\n'), section([], { cluster: draft.cluster }), guests(draft)].join('\n\n')}\n`;
 }
 
-/** How many places in a file a person should look at. */
+/** The number of places in a file that the operator should review. */
 export function countReviewMarks(text: string): number {
   return text.match(/\bREVIEW:/g)?.length ?? 0;
 }
@@ -245,7 +245,7 @@ class Decorator {
     if (text !== '' && isNode(node)) node.comment = ` ${oneLine(text)}`;
   }
 
-  /** Adds comments on lines of their own, before the key. */
+  /** Adds comments on separate lines, before the key. */
   before(path: Path, texts: readonly string[], blank = false): void {
     const map = path.length === 1 ? this.#doc.contents : this.#doc.getIn(path.slice(0, -1), true);
     const pair = isMap(map)
@@ -281,7 +281,7 @@ function commentLines(texts: readonly string[]): string[] {
   return texts.map((text) => `# ${/^ */.exec(text)?.[0] ?? ''}${oneLine(text)}`);
 }
 
-/** Makes text from a cluster one line, so that it can't break out of its comment. */
+/** Reduces text from a cluster to one line, so that it can't break out of its comment. */
 function oneLine(text: string): string {
   return plainText(text, 400);
 }
