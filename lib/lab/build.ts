@@ -51,7 +51,7 @@ function addGuest(world: World, spec: GuestSpec): void {
     if (key !== 'rootfs' && volumeIn(value) !== volid) addVolume(world, spec, key, value);
   }
   const config = changedConfig({ description: '', values }, new Map(), spec.description ?? '');
-  // If the folder already has a config of the guest, a stopped lab is started again, and its state goes on.
+  // If the directory already contains the guest's config, a stopped lab is being restarted and keeps its state.
   if (cfs.find(spec.vmid) === null) cfs.write(spec.node, spec.vmid, formatConfig(config), spec.kind);
   if (world.spec.replicas?.includes(spec.vmid) === true)
     for (const { guest, target } of replicationJobs(world))
@@ -88,12 +88,15 @@ function vmValues(spec: GuestSpec, disk: string): [string, string][] {
   ];
 }
 
-/** A UUID that is always the same for a vmid. */
+/** A deterministic UUID for a vmid. */
 function uuidOf(vmid: number, what: number): string {
   return `${what.toString().padStart(8, '0')}-0000-4000-8000-${vmid.toString(16).padStart(12, '0')}`;
 }
 
-/** Adds a further disk from the specification's config lines, or an ISO or snippet, which only the guest's node has unless its storage is shared. */
+/**
+ * Adds an extra disk, ISO or snippet from the specification's config lines. Only the guest's node has it, unless its
+ * storage is shared.
+ */
 function addVolume({ core, storages }: World, spec: GuestSpec, key: string, value: string): void {
   if (key === 'cicustom') {
     for (const volid of snippetsIn(value)) storages.addFile(volid, spec.node);
@@ -130,7 +133,7 @@ function netOf(spec: GuestSpec): [string, string][] {
   return [['net0', formatNet(parts)]];
 }
 
-/** A MAC address that is always the same for a vmid. */
+/** A deterministic MAC address for a vmid. */
 export function macOf(vmid: number): string {
   const digits = vmid.toString(16).padStart(6, '0').slice(-6);
   return `BC:24:11:${digits.slice(0, 2)}:${digits.slice(2, 4)}:${digits.slice(4, 6)}`;

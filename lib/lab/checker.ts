@@ -10,30 +10,33 @@ export interface CheckedCopy {
   readonly word: string;
   readonly hostname: string;
   readonly identity: string;
-  /** Its link is down or its guest is paused, so it can't disturb anybody. */
+  /** The copy's link is down or the copy is paused, so it cannot cause a conflict. */
   readonly isolated: boolean;
 }
 
 type Place = Pick<CheckedCopy, 'node' | 'vmid'>;
 
-/** How long after `startall` has asked for a guest a start still counts as its work. The HA manager takes some ten seconds. */
+/**
+ * How long after `startall` requests a start the start is still attributed to it. The HA manager takes about ten
+ * seconds.
+ */
 const AUTOSTART_MS = 30_000;
 
-/**
- * Watches for the one thing that must never happen: two copies of one container running at the same time. Labs that share a
- * container are watched together.
- */
+/** Detects split-brain: two copies of one guest running at the same time. Labs that share a guest share a checker. */
 export class Checker {
   readonly violations: Violation[] = [];
   readonly #core: Core;
   /** The running copies of each lab. */
   readonly #copies = new Map<object, readonly CheckedCopy[]>();
-  /** The present overlaps, each with its index in the violations. */
+  /** The current overlaps, each with its index in `violations`. */
   readonly #overlaps = new Map<string, number>();
 
-  /** The starts that nodes have asked for at boot, by place. `outdated`: from a database that has missed the autostart block. */
+  /**
+   * The starts that nodes requested at boot, by node and vmid. `outdated`: requested from a config database that lacks
+   * the autostart block.
+   */
   readonly #asked = new Map<string, { readonly at: number; readonly outdated: boolean }>();
-  /** How each running copy was started, by place, in the order of their starts. */
+  /** How each running copy was started, by node and vmid, in start order. */
   readonly #started = new Map<string, 'outdated-boot' | 'boot' | 'other'>();
 
   constructor(core: Core) {
@@ -45,7 +48,7 @@ export class Checker {
     return [...this.#copies.values()].flat().filter(({ isolated }) => !isolated);
   }
 
-  /** Notes that a node is about to start a guest at boot. */
+  /** Records that a node is about to start a guest at boot. */
   autostarts(place: Place, { outdated }: { readonly outdated: boolean }): void {
     this.#asked.set(keyOf(place), { at: this.#core.now(), outdated });
   }

@@ -2,8 +2,8 @@ import type { Clock } from '../util/clock.ts';
 import type { LabEvent } from './types.ts';
 
 /**
- * Time, random digits and the event log for every part of the lab. All durations go through here, so that `speed` divides each
- * of them and `close` stops every timer.
+ * The clock, random source and event log of the whole lab. All delays go through this class, so that `speed` scales
+ * them and `close` stops every timer.
  */
 export class Core {
   readonly clock: Clock;
@@ -24,7 +24,7 @@ export class Core {
     return this.clock.now();
   }
 
-  /** Seconds since the epoch, as Proxmox counts. */
+  /** Seconds since the epoch, the unit of Proxmox timestamps. */
   seconds(): number {
     return Math.floor(this.now() / 1000);
   }

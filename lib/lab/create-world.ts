@@ -1,4 +1,4 @@
-/** Makes the parts of a simulated cluster, and connects them. */
+/** Creates and connects the parts of a simulated cluster. */
 import { Auth } from './api/auth.ts';
 import { catchUp, takeBacklog } from './api/daemons.ts';
 import { Attached } from './guests/attached.ts';
@@ -41,7 +41,7 @@ export function createWorld(options: LabOptions): World {
     auth: new Auth(core, spec),
     attached: new Attached(spec),
     locks: new ConfigLocks(core, (vmid) => lockFile(world.guests.kindOf(vmid), vmid)),
-    // These parts use the others through the world, which they are part of.
+    // Getters, because these parts belong to the world and also need it to reach the other parts.
     get guests() {
       return guests;
     },

@@ -4,7 +4,7 @@ import { NO_ROUTE_MS } from './cluster/power.ts';
 import { LabUnreachable } from './types.ts';
 import type { LabControl, LabResponse } from './types.ts';
 
-/** How long a request or its answer travels, so that time goes on in a loop that only asks. */
+/** The transit time of a request or response, so that virtual time advances in a loop that only sends requests. */
 const TRIP_MS = 2;
 
 /**
@@ -24,7 +24,7 @@ class ConnectionRefused extends Error {
   readonly code = 'ECONNREFUSED';
 }
 
-/** The error for a connection to a machine without power on the same network. */
+/** The error for a connection to a powered-off host on the same network. */
 class NoRoute extends Error {
   readonly code = 'EHOSTUNREACH';
   readonly syscall = 'connect';
@@ -90,7 +90,7 @@ class LabDispatcher extends Dispatcher {
       await this.#clock.sleep(TRIP_MS);
     } catch (error) {
       if (!(error instanceof LabUnreachable)) throw error;
-      // Nothing comes back at all, so only the caller's own deadline ends the request.
+      // No response arrives, so only the caller's timeout ends the request.
       if (error.how === 'timeout') return exchange.givenUp;
       if (error.how === 'no-route') {
         await Promise.race([this.#clock.sleep(NO_ROUTE_MS), exchange.givenUp]);
@@ -107,10 +107,10 @@ function settled(callback: (() => void) | undefined): Promise<void> | void {
   queueMicrotask(callback);
 }
 
-/** A request and its handler, of undici's new or old kind. */
+/** A request and its handler, which may use undici's new or legacy interface. */
 class Exchange implements Dispatcher.DispatchController {
   readonly #handler: Dispatcher.DispatchHandler;
-  /** Resolves when the caller has given up. */
+  /** Resolves when the caller aborts the request. */
   readonly givenUp: Promise<void>;
   #release: () => void = () => undefined;
   #reason: Error | null = null;
@@ -180,7 +180,7 @@ class Exchange implements Dispatcher.DispatchController {
     else this.#handler.onError?.(error);
   }
 
-  /** Whether the handler has aborted, which it may do in the middle of an answer. */
+  /** Whether the handler has aborted, which it may do in the middle of a response. */
   #stopped(): boolean {
     return this.done;
   }

@@ -10,7 +10,9 @@ export function followHosts(world: World): void {
     follow(world, spec.qdevice.host, (up) => nodes.setDevice(up ? 'votes' : 'away'));
 }
 
-/** Calls `apply` whenever the machine at `address` stops or starts responding. A machine outside of the lab never does. */
+/**
+ * Calls `apply` whenever the host at `address` stops or starts responding. Never calls it for a host outside the lab.
+ */
 function follow({ spec, core, nodes, guests }: World, address: string, apply: (up: boolean) => void): void {
   const node = spec.nodes.find(({ ip }) => ip === address);
   const guest = guestsOf(spec).find(({ services = [] }) => services.some(({ host }) => host === address));

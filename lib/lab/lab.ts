@@ -25,11 +25,11 @@ import { createWorld } from './create-world.ts';
 import type { World } from './world.ts';
 
 /**
- * A simulated Proxmox VE cluster. All durations run on the injected clock, divided by `speed`; nothing else depends on the
- * time. `handle` is the cluster's network; the other methods do what a person, or fate, would do to it.
+ * A simulated Proxmox VE cluster. All durations run on the injected clock, divided by `speed`; nothing else depends on
+ * time. `handle` is the cluster's network interface. The other methods simulate operator actions and faults.
  */
 export class Lab implements LabControl {
-  /** Smart plugs that are off. A node can be dead for other reasons while its plug is on. */
+  /** Smart plugs that are off. A node can also be down while its plug is on. */
   readonly #plugsOff = new Set<string>();
   readonly #world: World;
 
@@ -49,7 +49,7 @@ export class Lab implements LabControl {
     return this.#world.core.events;
   }
 
-  /** `onIt`: a program on that node asks, so no network is needed. */
+  /** `onIt`: the request comes from a program on that node, so it needs no network. */
   handle(node: string, request: LabRequest, onIt = false): Promise<LabResponse> {
     this.#world.statd.note();
     return serve(this.#world, node, request, onIt);
@@ -59,7 +59,7 @@ export class Lab implements LabControl {
     this.#world.nodes.kill(node);
   }
 
-  /** Powers a node on, and its plug first. */
+  /** Switches on a node's plug, then powers on the node. */
   revive(node: string): void {
     this.#plugsOff.delete(node);
     this.#world.nodes.revive(node);
@@ -73,7 +73,7 @@ export class Lab implements LabControl {
     shutdownNode(this.#world, node, { reboot: true, by: 'hand' });
   }
 
-  /** `ha-manager crm-command node-maintenance enable NODE`, typed by a person on a node. */
+  /** Runs `ha-manager crm-command node-maintenance enable|disable NODE` as an operator would. */
   maintain(node: string, how: 'enable' | 'disable'): void {
     this.#world.ha.maintain(node, how);
   }
@@ -127,7 +127,10 @@ export class Lab implements LabControl {
     core.changed();
   }
 
-  /** The guests whose configs the cluster doesn't show: only an absent node has them, or they were lost with a database. */
+  /**
+   * The guests whose configs the cluster does not show: only an offline node has them, or they were lost when a config
+   * database was replaced.
+   */
   missingConfigs(): { readonly node: string; readonly vmid: number }[] {
     const { databases } = this.#world;
     return [...databases.unseen(), ...databases.lost];
@@ -216,7 +219,7 @@ export class Lab implements LabControl {
     return pct(this.#world, node, args);
   }
 
-  /** Carries out a quick order as root in a node's shell. Rejects with LabUnreachable if the node is off. */
+  /** Runs a `QuickOrder` as root in a node's shell. Rejects with LabUnreachable if the node is off. */
   shell(node: string, order: QuickOrder): Promise<QuickResult> {
     const { power, network } = this.#world.nodes.get(node);
     if (power === 'off' || network === 'cut')
@@ -224,7 +227,7 @@ export class Lab implements LabControl {
     return carryOutOrder(this.#world, node, order);
   }
 
-  /** A guest ends by itself (`poweroff` inside, or killed for lack of memory): nobody asked for it, and there is no task. */
+  /** Stops a guest without a request or a task, like `poweroff` inside the guest or an out-of-memory kill. */
   crash(vmid: number): void {
     this.#world.guests.ended(this.#ownerOf(vmid), vmid, 'ended by itself');
   }
@@ -235,12 +238,12 @@ export class Lab implements LabControl {
     for (const task of tasks.running(this.#ownerOf(vmid), type, vmid)) tasks.kill(task);
   }
 
-  /** The QEMU of a VM stops answering. */
+  /** Makes a VM's QEMU process stop responding. */
   hangVm(vmid: number): void {
     this.#world.guests.hang(this.#ownerOf(vmid), vmid);
   }
 
-  /** The system in a running VM gets another address, which it keeps after a restart and in its later backups. */
+  /** Changes the IP address inside a running VM. The address persists across restarts and in later backups. */
   changeAddress(vmid: number, host: string): void {
     const disk = this.#world.guests.copy(this.#ownerOf(vmid), vmid)?.disk;
     if (disk == null) throw new Error(`VM ${vmid} does not run`);
@@ -260,17 +263,17 @@ export class Lab implements LabControl {
     this.#world.core.changed();
   }
 
-  /** Everything besides the config that names a guest by its vmid. */
+  /** Everything other than the config that refers to a guest by its vmid. */
   attachedTo(vmid: number): string[] {
     return attachedTo(this.#world, vmid);
   }
 
-  /** The files in a folder of /etc/pve. */
+  /** The files in a directory of /etc/pve. */
   files(folder: string): string[] {
     return this.#world.cfs.files(folder);
   }
 
-  /** How a write to /etc/pve by a program on a node goes now (nodes.ts). */
+  /** The outcome of a write to /etc/pve by a program on the node at this moment (see cluster/membership.ts). */
   clusterWrite(node: string): ReturnType<Nodes['clusterWrite']> {
     return this.#world.nodes.clusterWrite(node);
   }
@@ -314,7 +317,7 @@ export class Lab implements LabControl {
   }
 }
 
-/** Rejects if a person's task failed. */
+/** Waits for a manually started task, and rejects if it failed. */
 async function succeeded(task: Task): Promise<void> {
   await task.ended;
   if (task.exitstatus !== 'OK')

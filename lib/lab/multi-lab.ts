@@ -13,7 +13,7 @@ import type {
 import type { SharedArchives } from './storage/shared-archives.ts';
 import type { Lan } from './cluster/node-state.ts';
 
-/** Opens one lab for each world. The labs know nothing of each other, but see the same backups, and one object controls them all. */
+/** Opens one lab per world. The labs are independent but see the same backups, and one object controls them all. */
 export function openLabs(
   [world, ...more]: readonly WorldSpec[],
   options: Pick<LabOptions, 'clock' | 'speed' | 'randomHex'>,

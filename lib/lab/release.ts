@@ -8,7 +8,7 @@ const RELEASES = {
 } as const;
 
 export type Major = keyof typeof RELEASES;
-/** The simulated version if nobody chooses one. */
+/** The version that is simulated by default. */
 export const DEFAULT_PVE: Major = 9;
 
 interface Versioned {
@@ -25,7 +25,7 @@ export function majorOf(world: Versioned): number {
   return Number.parseInt(versionOf(world), 10);
 }
 
-/** The answer to GET /version and /nodes/X/version; `full`: another version than the cluster's. */
+/** The response to GET /version and /nodes/X/version. `full` overrides the cluster's version. */
 export function versionReply(world: Versioned, full = versionOf(world)): Record<string, string> {
   return { version: full, release: full.split('.').slice(0, 2).join('.'), repoid: repoidOf(full) };
 }
@@ -42,8 +42,8 @@ function repoidOf(version: string): string {
 }
 
 /**
- * The names of privileges in that release. Before 9, a single privilege allowed everything that a guest agent can do (Proxmox's
- * source).
+ * The privilege names in the given release. Before version 9, one privilege covered all guest agent operations (from
+ * the Proxmox source).
  */
 export function namesIn(major: number, privileges: readonly string[]): string[] {
   const named = privileges.map((name) =>

@@ -6,9 +6,9 @@ export interface ServiceSpec {
   /** The address of the service. In the lab, every address is a loopback one. */
   readonly host: string;
   readonly port: number;
-  /** Body of an http answer; default: the hostname and the vmid. */
+  /** The HTTP response body. Default: the hostname and the vmid. */
   readonly body?: string;
-  /** How long after its container's start the service answers. Default 0. */
+  /** The delay from the guest's start until the service responds. Default 0. */
   readonly startSeconds?: number;
 }
 
@@ -42,21 +42,24 @@ export interface ContainerSpec {
   readonly acl?: Readonly<Record<string, string>>;
   /** The text of its firewall file. */
   readonly firewall?: string;
-  /** Further config lines, for example `mp0: /srv/data,mp=/data`. An empty value removes a line. */
+  /** Additional config lines, for example `mp0: /srv/data,mp=/data`. An empty value removes a line. */
   readonly config?: Readonly<Record<string, string>>;
 }
 
-/** The behaviour of the system in a VM. Copies of its disk behave the same. */
+/** The behavior of a VM's operating system. Copies of the VM's disk behave the same way. */
 export interface SystemSpec {
-  /** From the start of QEMU until its system is up. Until then it answers nothing and ignores shutdowns. Default 0. */
+  /**
+   * The time from the start of QEMU until the OS is up. Until then the VM does not respond and ignores shutdown
+   * requests. Default 0.
+   */
   readonly bootSeconds?: number | undefined;
-  /** The guest agent: none (the default), one that answers, or one that is configured but silent. */
+  /** The guest agent: none (the default), responding, or configured but not responding (`silent`). */
   readonly agent?: boolean | 'silent' | undefined;
-  /** The system ignores the power button (ACPI), so only its agent can shut it down. */
+  /** The OS ignores the ACPI power button, so only the guest agent can shut it down. */
   readonly ignoresPowerButton?: boolean | undefined;
 }
 
-/** A virtual machine. Only its system and its agent know its address. */
+/** A virtual machine. Only its OS and its guest agent know its address. */
 export interface VmSpec extends ContainerSpec, SystemSpec {}
 
 /** A guest of either kind. */
@@ -72,7 +75,7 @@ export function guestsOf({ containers, vms = [] }: Pick<WorldSpec, 'containers' 
 
 export interface StorageSpec {
   readonly id: string;
-  /** Default `dir`. nfs, cifs, pbs and the like are always shared; a pbs holds only backups. */
+  /** Default `dir`. nfs, cifs, pbs and similar types are always shared; pbs stores only backups. */
   readonly type?: string;
   readonly path: string;
   readonly content: readonly string[];
@@ -83,11 +86,13 @@ export interface StorageSpec {
   readonly sparse?: boolean | undefined;
   /** `keep-last=3`. Default `keep-all=1`. */
   readonly pruneBackups?: string;
-  /** Labs with the same shelves see the same archives on storages with the same export. */
+  /** Labs that share `LabOptions.shelves` see the same archives on storages with the same export. */
   readonly export?: string;
   /** Host of a network storage. If a guest or a node has that address, the storage fails with it. */
   readonly server?: string;
-  /** How many protected backups a guest may have on the storage; -1: any number. Default: as in PVE, 5 without Datastore.Allocate. */
+  /**
+   * The maximum number of protected backups per guest; -1: unlimited. Default: as in PVE, 5 without Datastore.Allocate.
+   */
   readonly maxProtected?: number;
   /** For a pbs: the namespace in `storage.cfg`. Volids don't show it. */
   readonly namespace?: string;
@@ -101,7 +106,7 @@ export interface BackupJobSpec {
   readonly storage: string;
   readonly schedule: string;
   readonly vmids?: readonly number[];
-  /** Guests that `all` leaves out. */
+  /** Guests excluded from `all`. */
   readonly exclude?: readonly number[];
   readonly enabled?: boolean;
   /** Only guests on this node. */
@@ -113,10 +118,13 @@ export interface BackupJobSpec {
 export interface BackupSpec {
   readonly vmid: number;
   readonly storage: string;
-  /** How old it is when the lab starts. */
+  /** The backup's age when the lab starts. */
   readonly ageSeconds: number;
   readonly notes?: string;
-  /** An archive that was cut off: it is listed, but restoring it fails half-way. `header`: the restore of a VM's can't even begin. */
+  /**
+   * A truncated archive: it is listed, but its restore fails halfway. `header`: the restore of a VM archive fails
+   * before it starts.
+   */
   readonly truncated?: boolean | 'header';
   readonly protected?: boolean;
   /** For a pbs: the result of the last verification. */
@@ -125,7 +133,7 @@ export interface BackupSpec {
   readonly encrypted?: string;
   /** For a pbs: the writer was interrupted, but the server still lists the backup. */
   readonly unfinished?: boolean;
-  /** Another cluster that shares the datastore made the backup, of a container with this name and MAC. */
+  /** The backup belongs to another cluster that shares the datastore, and is of a container with this name and MAC. */
   readonly foreign?: { readonly hostname: string; readonly mac: string };
 }
 
@@ -133,7 +141,7 @@ export interface TokenSpec {
   /** `proxwarden@pve!cli` */
   readonly id: string;
   readonly secret: string;
-  /** Privileges by path; `'*'` alone means all. They also hold for the paths below. */
+  /** Privileges by path; `'*'` alone means all. They propagate to subpaths. */
   readonly privileges: Readonly<Record<string, readonly string[]>>;
   /** Epoch seconds; 0 (the default): never. The lab does not enforce it. */
   readonly expire?: number;
@@ -144,7 +152,7 @@ interface NodeSpec {
   readonly name: string;
   readonly ip: string;
   readonly memoryMiB?: number;
-  /** How far the node's clock is off. */
+  /** The offset of the node's clock. */
   readonly clockOffsetSeconds?: number;
   /** `exclude-path` in the node's /etc/vzdump.conf, comma-separated. */
   readonly excludePath?: string;
@@ -156,7 +164,7 @@ interface NodeSpec {
   readonly version?: string;
   /** Default: vmbr0 with a port and without VLANs. */
   readonly bridges?: readonly BridgeSpec[];
-  /** The node's version of QEMU, which knows machine types up to that version. Default 10.2.2. */
+  /** The node's QEMU version, which is also the newest machine type that it supports. Default 10.2.2. */
   readonly qemu?: string;
   /** The processor architecture. Default `x86_64`. */
   readonly machine?: string;
@@ -166,7 +174,7 @@ interface NodeSpec {
   readonly cpus?: number | undefined;
   /** Default 0. */
   readonly swapMiB?: number | undefined;
-  /** The node's PCI devices. Default: none is listed, and a VM may name any. */
+  /** The node's PCI devices. Default: none is listed, and a VM may refer to any device. */
   readonly pci?: readonly PciSpec[] | undefined;
 }
 
@@ -207,45 +215,45 @@ export interface UserSpec {
   /** As for a token. */
   readonly privileges: TokenSpec['privileges'];
   readonly disabled?: boolean;
-  /** The password alone gives only half a ticket. */
+  /** The user has a second factor, so the password alone yields only a partial ticket. */
   readonly secondFactor?: boolean;
 }
 
 export interface WorldSpec {
   /** The name of the cluster; null: a single stand-alone node. */
   readonly cluster: string | null;
-  /** The major version, which stands for its measured release: 8.4.21 or 9.1.10. */
+  /** The major version, which selects the measured release: 8.4.21 or 9.1.10. */
   readonly pve?: 8 | 9;
-  /** Another release than the measured one. */
+  /** Overrides the measured release. */
   readonly version?: string;
   readonly nodes: readonly NodeSpec[];
-  /** The third vote of a cluster of two, from outside: the host of its qnetd. */
+  /** The QDevice of a two-node cluster. `host` runs its qnetd. */
   readonly qdevice?: { readonly host: string; readonly connected?: boolean };
   /**
-   * `two_node: 1` in corosync.conf: one node of two has quorum alone. The lab does not simulate that both write while their
-   * link is cut.
+   * `two_node: 1` in corosync.conf: either node has quorum alone. The lab does not simulate both nodes writing while
+   * their link is down.
    */
   readonly twoNode?: boolean;
   readonly storages: readonly StorageSpec[];
   readonly containers: readonly ContainerSpec[];
   readonly vms?: readonly VmSpec[];
-  /** A mapping that a VM's config names, and that is not listed here, exists on all nodes. */
+  /** A mapping that a VM's config uses but that is not listed here exists on all nodes. */
   readonly mappings?: readonly MappingSpec[];
   readonly backups?: readonly BackupSpec[];
   readonly jobs?: readonly BackupJobSpec[];
-  /** Pools in addition to those that containers name. */
+  /** Pools in addition to those that guests refer to. */
   readonly pools?: readonly string[];
   /** The vmids that have a storage replication job. */
   readonly replicated?: readonly number[];
-  /** Those of them whose job has run: their target has a replica, synchronized at the last half hour. */
+  /** The `replicated` vmids whose job has run: the target has a replica, synchronized at the last half hour. */
   readonly replicas?: readonly number[];
   readonly tokens: readonly TokenSpec[];
   readonly users?: readonly UserSpec[];
   /** The speed of vzdump and restore in MiB per second. Default 100. */
   readonly throughputMiB?: number;
   /**
-   * Who may set which tags, according to the datacenter's options `registered-tags` and `user-tag-access`. Default: everybody
-   * may set any.
+   * Who may set which tags, as in the datacenter options `registered-tags` and `user-tag-access`. Default:
+   * unrestricted.
    */
   readonly tagAccess?: {
     readonly registered?: readonly string[];
@@ -254,10 +262,10 @@ export interface WorldSpec {
   };
   /** How long a container takes to start; longer on a busy node. Default 1.5. */
   readonly startSeconds?: number;
-  /** The nodes' time zone, `Europe/Berlin`. The names of archives still have UTC. Default UTC. */
+  /** The nodes' time zone, for example `Europe/Berlin`. Archive names still use UTC. Default UTC. */
   readonly zone?: string;
   /** The share of its memory limit that each container uses. Default 1. */
   readonly memoryUse?: number;
-  /** How much memory the file system cache of each node takes, as long as nobody else needs it. Default 0. */
+  /** The memory that each node's file system cache uses while nothing else needs it. Default 0. */
   readonly cacheMiB?: number;
 }

@@ -1,11 +1,11 @@
-/** The true state of a lab, for `lab status`, the scenarios and the checks of tests. */
+/** The actual state of a lab, for `lab status`, scenarios and test assertions. */
 import { backupJobs } from './api/backup-jobs.ts';
 import { parseConfig } from './guests/config.ts';
 import { nameOf } from './guests/kind.ts';
 import type { LabStatus } from './types.ts';
 import type { World } from './world.ts';
 
-/** Returns the lab's true state. */
+/** Returns the lab's actual state. */
 export function statusOf({ cfs, checker, guests, nodes, storages }: World): LabStatus {
   return {
     qdevice: nodes.device,
@@ -38,7 +38,7 @@ export function statusOf({ cfs, checker, guests, nodes, storages }: World): LabS
   };
 }
 
-/** Lists everything besides the config that names a guest by its vmid. */
+/** Lists everything other than the config that refers to a guest by its vmid. */
 export function attachedTo(world: World, vmid: number): string[] {
   const { attached, spec } = world;
   const pool = attached.pools.get(vmid);

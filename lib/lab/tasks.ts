@@ -10,7 +10,7 @@ export class TaskFailure extends Error {
   }
 }
 
-/** A worker's sleep rejects with this if a person stops the task. */
+/** A worker's sleep rejects with this error when the task is stopped. */
 export class TaskAborted extends Error {}
 
 export interface Task {
@@ -28,7 +28,7 @@ export interface Task {
   warnings: number;
   exitstatus: string | null;
   endtime: number | null;
-  /** Resolves when the worker has ended; never, if its node dies. */
+  /** Resolves when the worker has ended. Never resolves if its node fails. */
   readonly ended: Promise<void>;
 }
 
@@ -37,17 +37,23 @@ export interface Worker {
   readonly task: Task;
   log(line: string): void;
   warn(line: string): void;
-  /** Waits for simulated milliseconds. Never resolves if the node dies; rejects with TaskAborted if the task is stopped. */
+  /**
+   * Waits for simulated milliseconds. Never resolves if the node fails; rejects with TaskAborted if the task is
+   * stopped.
+   */
   sleep(ms: number): Promise<void>;
   /** Waits for simulated milliseconds while a stopped worker cleans up. Never resolves if it is killed meanwhile. */
   tidyUp(ms: number): Promise<void>;
-  /** Waits for something else under the same rules. `undo` withdraws the request if the wait ends otherwise. */
+  /**
+   * Waits for an event under the same rules as `sleep`. `start` returns a function that cancels the request if the wait
+   * is interrupted.
+   */
   wait(start: (resume: () => void) => () => void): Promise<void>;
 }
 
 interface Running {
   readonly task: Task;
-  /** Called once, if a person stops the task or it dies with its node. */
+  /** Called once, when the task is stopped or killed, for example by a node failure. */
   interrupt: ((how: 'abort' | 'kill') => void) | null;
   aborted: boolean;
   dead: boolean;
@@ -60,10 +66,10 @@ export class Tasks {
   readonly #running = new Map<string, Running>();
   readonly #all: Task[] = [];
   readonly #pids = new Map<string, number>();
-  /** By node: the tasks that its last power loss has ended. */
+  /** The tasks that each node's last power loss ended. */
   readonly #lost = new Map<string, readonly Task[]>();
 
-  /** Called when only a worker was killed: the system frees the locks of its process. */
+  /** Called when a worker is killed while its node stays up: the OS releases the locks of its process. */
   onKill: (task: Task) => void = () => undefined;
 
   constructor(core: Core) {
@@ -102,7 +108,7 @@ export class Tasks {
     this.#running.set(upid, running);
     this.#all.push(task);
     this.#run(running, work).catch((error: unknown) => {
-      // A bug of the lab, which must not stay hidden in a task's log.
+      // A bug in the lab. Rethrow it so that it is not hidden in a task log.
       this.#finish(task, 'lab bug');
       end();
       throw error;
@@ -138,7 +144,7 @@ export class Tasks {
     running.interrupt?.('abort');
   }
 
-  /** Kills a task's worker at once, so that it leaves everything as it is. */
+  /** Kills a task's worker immediately, without cleanup. */
   kill(task: Task): void {
     const running = this.#running.get(task.upid);
     if (running === undefined) return;
@@ -147,7 +153,7 @@ export class Tasks {
     this.onKill(task);
   }
 
-  /** Power loss: every worker of the node is gone, and its log ends in the middle. */
+  /** Power loss: kills every worker on the node, leaving its log incomplete. */
   killNode(node: string): void {
     const lost = [...this.#running.values()].filter(({ task }) => task.node === node);
     for (const running of lost) this.#kill(running);

@@ -1,7 +1,7 @@
 /**
- * The interface of the simulated cluster; its specification is in spec.ts. The lab is one object, `Lab` (lab.ts), that holds
- * the world and answers API requests. server.ts puts real sockets in front of it, dispatcher.ts an in-memory connection for
- * virtual time.
+ * The interface of the simulated cluster; its specification is in spec.ts. One object, `Lab` (lab.ts), contains the
+ * world and handles API requests. sockets/server.ts exposes it on real sockets, and dispatcher.ts through an in-memory
+ * connection for virtual time.
  */
 import type { Clock } from '../util/clock.ts';
 import type { Checker } from './checker.ts';
@@ -27,8 +27,8 @@ export interface LabResponse {
 }
 
 /**
- * A request does not reach the API: the machine is off (`no-route`), the API is not up yet (`refused`), or no packet comes
- * through (`timeout`).
+ * A request did not reach the API: the node is off (`no-route`), the API is not up yet (`refused`), or all packets are
+ * dropped (`timeout`).
  */
 export class LabUnreachable extends Error {
   readonly how: 'refused' | 'no-route' | 'timeout';
@@ -38,14 +38,17 @@ export class LabUnreachable extends Error {
   }
 }
 
-/** Two copies of one container ran at the same time, which must never happen. */
+/** Split-brain: two copies of one guest ran at the same time, which must never happen. */
 export interface Violation {
   readonly at: number;
   readonly rule: 'never-two';
   readonly text: string;
-  /** It is the known risk: a node with an outdated config database started one copy at boot, and no command started the other. */
+  /**
+   * The violation is the known risk: a node with an outdated config database started one copy at boot, and no command
+   * started the other.
+   */
   readonly outdatedBoot: boolean;
-  /** When it ended; null: both are still running. */
+  /** When the overlap ended; null: both copies are still running. */
   readonly until: number | null;
 }
 
@@ -58,17 +61,20 @@ export interface LabEvent {
 export interface LabOptions {
   readonly clock: Clock;
   readonly world: WorldSpec;
-  /** Divides all durations in the lab. It doesn't change the wall clock. Default 1. */
+  /** Divides all durations in the lab. Does not affect the wall clock. Default 1. */
   readonly speed?: number;
-  /** Makes deterministic ids (UPIDs' pids, digests) for golden logs. */
+  /** The source of deterministic IDs (pids in UPIDs, digests) for golden logs. */
   readonly randomHex: (bytes: number) => string;
-  /** The folder for guests' config files (like /etc/pve), so that they can be moved by hand. Default: they are kept in memory. */
+  /**
+   * The directory for guest config files (like /etc/pve), so that they can be moved manually. Default: they are kept in
+   * memory.
+   */
   readonly configDir?: string;
-  /** Storages that several labs share. Default: the lab's storages are its own. */
+  /** Storages that several labs share. Default: none are shared. */
   readonly shelves?: SharedArchives;
   /** The nodes that this lab's nodes can connect to, by address. Labs that share it are on one network. */
   readonly lan?: Lan;
-  /** A checker that watches several labs together. Default: the lab's own. */
+  /** A checker shared by several labs. Default: a separate checker for this lab. */
   readonly checker?: Checker;
 }
 
@@ -78,7 +84,7 @@ export interface NodeStatus {
   readonly network: 'up' | 'cut';
   /** The node has booted, and its API is up. */
   readonly api: boolean;
-  /** Its API accepts connections but never answers. */
+  /** The node's API accepts connections but never responds. */
   readonly hung: boolean;
   readonly quorate: boolean;
 }
@@ -87,14 +93,14 @@ export interface RunningCopy {
   readonly vmid: number;
   readonly node: string;
   readonly hostname: string;
-  /** The identity of the container, which an original shares with every copy restored from it. */
+  /** The identity of the guest, which the original shares with every copy restored from it. */
   readonly mac: string;
   readonly services: readonly (ServiceSpec & { readonly up: boolean })[];
 }
 
-/** The true state, for `lab status`, the scenarios and the checker. */
+/** The actual state, for `lab status`, the scenarios and the checker. */
 export interface LabStatus {
-  /** null: there is none. */
+  /** null: the cluster has no QDevice. */
   readonly qdevice: 'votes' | 'away' | null;
   readonly nodes: readonly NodeStatus[];
   readonly containers: readonly {
@@ -119,52 +125,54 @@ export interface LabStatus {
 
 /** The interface of `class Lab` in lab.ts. */
 export interface LabControl {
-  /** Answers an API request that reached `node`'s port 8006. Rejects with LabUnreachable. */
+  /** Handles an API request to port 8006 of `node`. Rejects with LabUnreachable. */
   handle(node: string, request: LabRequest): Promise<LabResponse>;
-  /** The node dies: its board has no power, but its plug is still on. */
+  /** Simulates a node failure: the mainboard loses power, but the plug stays on. */
   kill(node: string): void;
   revive(node: string): void;
-  /** A person shuts the node down or reboots it: its containers first, then the machine (some 20 s). */
+  /** Shuts down or reboots the node as an operator would: first its guests, then the node itself (about 20 s). */
   shutdown(node: string): void;
   reboot(node: string): void;
-  /** Cuts the node's network. The node lives on without quorum and its containers run on, but nothing reaches it. */
+  /** Disconnects the node's network. The node and its guests keep running, but it is unreachable and has no quorum. */
   cut(node: string): void;
   mendNetwork(node: string): void;
-  /** Types `pvecm expected 1` as root on a node. Its own vote is then enough until another node joins it. */
+  /** Runs `pvecm expected 1` as root on a node, which then has quorum alone until another node joins it. */
   expectOne(node: string): void;
-  /** The QDevice's machine goes away or comes back. */
+  /** Takes the QDevice host offline or brings it back online. */
   setDevice(device: 'votes' | 'away'): void;
-  /** The node's API daemon hangs: it accepts connections but never answers. The rest of the node goes on. */
+  /**
+   * Makes the node's API daemon hang: it accepts connections but never responds. The rest of the node keeps running.
+   */
   hang(node: string): void;
-  /** The daemon goes on, and carries out the requests that it got meanwhile. */
+  /** Resumes the API daemon, which then processes the requests that it received while hung. */
   unhang(node: string): void;
-  /** Makes a container's services (by hostname) fail while it runs on, or mends them. */
+  /** Breaks or restores the services of a guest (by hostname) while the guest keeps running. */
   breakService(hostname: string): void;
   mendService(hostname: string): void;
   fill(storage: string): void;
   drain(storage: string): void;
-  /** `node`, or all nodes, can't reach a storage any more. Lists still call it available for a while. */
+  /** Makes a storage unreachable from `node`, or from all nodes. Lists still show it as available for a while. */
   unmount(storage: string, node?: string): void;
   mount(storage: string, node?: string): void;
-  /** Sets the result of the backup server's verification. Throws for a backup that is on no pbs. */
+  /** Sets the result of the backup server's verification. Throws if the backup is not on a pbs storage. */
   verify(volid: string, result: 'ok' | 'failed'): void;
-  /** The smart plug of a node, which a fence reads and switches. Switching it off is a power loss. */
+  /** The node's smart plug, which fencing reads and switches. Switching it off causes a power loss. */
   plug(node: string): 'on' | 'off';
   setPlug(node: string, power: 'on' | 'off'): void;
-  /** A person starts or stops a container on its node in the GUI. */
+  /** Starts or stops a guest as an operator would in the GUI. */
   startByHand(vmid: number, node?: string): Promise<void>;
   stopByHand(vmid: number, node?: string): Promise<void>;
-  /** Types `pct unlock` as root on its node. */
+  /** Runs `pct unlock` as root on the guest's node. */
   unlockByHand(vmid: number): Promise<void>;
-  /** Runs `pct restore …` as root in a node's shell, to its end. Rejects with LabUnreachable. */
+  /** Runs `pct restore …` to completion as root in a node's shell. Rejects with LabUnreachable. */
   pct(node: string, args: readonly string[]): Promise<{ readonly exitCode: number; readonly output: string }>;
-  /** Carries out a quick order as root in a node's shell. Rejects with LabUnreachable. */
+  /** Runs a `QuickOrder` as root in a node's shell. Rejects with LabUnreachable. */
   shell(node: string, order: QuickOrder): Promise<QuickResult>;
   running(): readonly RunningCopy[];
   /** Calls the listener whenever the running copies, their services or their reachability change. */
   onChange(listener: () => void): void;
   status(): LabStatus;
-  /** Only the nodes of `status`, since containers and backups take longer. */
+  /** Only the `nodes` part of `status`, because listing guests and backups is slower. */
   nodeStatus(): LabStatus['nodes'];
   readonly violations: readonly Violation[];
   readonly events: readonly LabEvent[];

@@ -8,8 +8,8 @@ interface Timer {
 }
 
 /**
- * How many turns of the event loop must pass without work before nothing more is expected to happen by itself. What follows a
- * timer begins in the first one; the others are for safety.
+ * How many event loop turns without work count as idle. Work triggered by a timer starts in the first turn; the others
+ * are a safety margin.
  */
 const QUIET_TURNS = 4;
 
@@ -19,8 +19,8 @@ const POOL_WORK = /^(FSReq|CloseReq|GetAddrInfoReq|GetNameInfoReq|QueryReq|Zlib)
 const DAY_MS = 86_400_000;
 
 /**
- * A clock that stands still while anything happens, and jumps to the next timer when nothing does. It sees the work of Node's
- * thread pool (files); other real work, such as a child process, must be announced by `hold`.
+ * A clock that stands still while work is in progress, and jumps to the next timer when the process is idle. It detects
+ * work in Node's thread pool (file I/O). Register other real work, such as a child process, with `hold`.
  */
 export class VirtualClock implements Clock {
   #now: number;
@@ -64,7 +64,7 @@ export class VirtualClock implements Clock {
     });
   }
 
-  /** Announces real work: time stands still until the returned function is called (once). */
+  /** Registers real work: time stands still until the returned function is called. Further calls have no effect. */
   hold(): () => void {
     this.#held += 1;
     let released = false;
@@ -77,7 +77,7 @@ export class VirtualClock implements Clock {
     };
   }
 
-  /** Lets `ms` pass, and fires every timer on the way. */
+  /** Advances the clock by `ms`, firing every timer that becomes due. */
   advance(ms: number): Promise<void> {
     return this.advanceTo(this.#now + ms);
   }
@@ -113,7 +113,7 @@ export class VirtualClock implements Clock {
     }
   }
 
-  /** Resolves when nothing has happened for a while, or as soon as `enough` returns true. */
+  /** Resolves when the event loop is idle, or as soon as `enough` returns true. */
   #quiet(enough: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       let turns = 0;

@@ -6,7 +6,7 @@ import { connected, type NodeState } from './node-state.ts';
 
 /** Measured (PROXMOX.md, “Outdated config database”), in milliseconds. */
 const TIMES = {
-  /** From a node's joining in corosync, which may give quorum, until the databases are compared. */
+  /** From a node joining corosync, which may establish quorum, until the databases are compared. */
   sync: 1_900,
   /** How often a node with quorum writes its LRM's status. Most of a database's writes are these. */
   status: 5_000,
@@ -16,15 +16,16 @@ const TIMES = {
 interface Database {
   readonly files: ReadonlyMap<string, string>;
   readonly ha: HaFiles;
-  /** The number of all writes. */
+  /** The total number of writes. */
   readonly version: number;
   /** The serial numbers of its changes to configs and HA entries, oldest first. */
   readonly changes: readonly number[];
 }
 
 /**
- * Each node's own copy of /etc/pve: guest configs and HA files. The nodes that are in sync share the live one, `world.cfs` and
- * `world.ha`. A node that leaves takes a copy with it. When nodes meet, the database with more writes replaces the other whole.
+ * Each node's copy of /etc/pve: guest configs and HA files. Nodes that are in sync share the live database, `world.cfs`
+ * and `world.ha`. A node that leaves keeps a snapshot. When it rejoins, the database with more writes replaces the
+ * other entirely.
  */
 export class Databases {
   /** Guests whose configs were lost when their database was replaced. */
@@ -49,18 +50,18 @@ export class Databases {
     this.#changes.push(this.#serial);
   }
 
-  /** A file as a node has it in its own database; null: it doesn't have it. */
+  /** Returns a file from the node's own database, or null if it is not there. */
   fileOn(node: string, path: string): string | null {
     const own = this.#own.get(node);
     return own === undefined ? this.#world.cfs.file(path) : (own.files.get(path) ?? null);
   }
 
-  /** The guests that the live database has missed, and that only an absent node's database has. */
+  /** The guests that are missing from the live database and exist only in an offline node's database. */
   unseen(): { readonly node: string; readonly vmid: number }[] {
     return this.#ahead().flatMap((database) => this.#onlyIn(database.files));
   }
 
-  /** Whether the live database has missed a change that keeps a guest from starting at boot. */
+  /** Whether the live database lacks a change that blocks the guest's autostart. */
   missedBlock(node: string, vmid: number): boolean {
     const path = configPath(this.#world.guests.kindOf(vmid), node, vmid);
     return this.#ahead().some(
@@ -70,7 +71,7 @@ export class Databases {
     );
   }
 
-  /** Follows the nodes as they leave and join. Call it after every change. */
+  /** Tracks nodes that leave and join. Call it after every change. */
   update(): void {
     const { core, nodes } = this.#world;
     if (nodes.standalone) return;
@@ -92,7 +93,7 @@ export class Databases {
     this.#writers.count = this.#inSync().filter(({ name }) => nodes.quorate(name)).length;
   }
 
-  /** Whether a node uses the live database: as a member, or alone with a quorum of its own. */
+  /** Whether a node uses the live database: as a cluster member, or because it has quorum alone. */
   #takesPart(node: NodeState): boolean {
     return node.member ? connected(node) : node.corosync && this.#world.nodes.quorate(node.name);
   }
@@ -107,7 +108,10 @@ export class Databases {
     this.#writers.since = core.now();
   }
 
-  /** Compares a node's database with the live one. If no other node is there, the node's own becomes the live one. */
+  /**
+   * Compares a node's database with the live one. If no other node is in sync, the node's database becomes the live
+   * one.
+   */
   #sync({ name }: NodeState): void {
     const own = this.#own.get(name);
     if (own === undefined) return;

@@ -6,16 +6,16 @@ import type { World } from '../world.ts';
 const TASK_MS = 300;
 
 /**
- * Starts a guest as the API or the GUI asks. If the HA manager has an entry for the guest, the task only changes the wanted
- * state, and ends long before anything runs.
+ * Starts a guest as the API or the GUI does. If the guest has an HA entry, the task only changes the requested state,
+ * and ends long before the guest runs.
  */
 export function requestStart(world: World, order: Order): Task {
   return asked(world, order, { verb: 'start', state: 'started' }, () => spawnStart(world, order));
 }
 
 /**
- * Stops a guest in the same way. With an inert entry, the task ends with OK and the container runs on (PROXMOX.md, “Keep a dead
- * node’s container from starting”).
+ * Stops a guest in the same way. With an inert entry, the task ends with OK but the guest keeps running (PROXMOX.md,
+ * “Keep a dead node’s container from starting”).
  */
 export function requestStop(world: World, order: Order): Task {
   return asked(world, order, { verb: 'stop', state: 'stopped' }, () => spawnStop(world, order));

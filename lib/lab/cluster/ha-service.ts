@@ -4,15 +4,15 @@ import type { World } from '../world.ts';
 
 /** Measured (PROXMOX.md, “Keep a dead node’s container from starting”, and its recordings' timelines), in milliseconds. */
 const TIMES = {
-  /** How often the CRM looks at its entries. */
+  /** How often the CRM processes its entries. */
   round: 10_000,
-  /** From the entry for a dead node's container until the CRM gives up waiting for that node's LRM. */
+  /** From adding an entry for a guest on a failed node until the CRM stops waiting for that node's LRM. */
   stopWait: 60_000,
-  /** From the death of a node with an active LRM until the CRM fences the services on it. */
+  /** From the failure of a node with an active LRM until the CRM fences the node's services. */
   fence: 69_000,
 } as const;
 
-/** The CRM's state for an entry; null: the CRM has not looked at it yet, or ignores it. */
+/** The CRM's state for an entry; null: the CRM has not processed the entry yet, or ignores it. */
 export function crmState({ core, cfs, nodes, guests }: World, resource: HaResource): string | null {
   const owner = cfs.find(resource.vmid);
   const node = owner === null ? undefined : nodes.find(owner);

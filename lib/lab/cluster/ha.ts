@@ -13,9 +13,9 @@ export interface HaResource {
   maxRelocate: number | undefined;
   /** The entry was added while its node was up, so that node's LRM is active and has a watchdog. */
   enrolledAlive: boolean;
-  /** Nobody carries out the entry, because its node has no active LRM. */
+  /** The entry has no effect, because its node has no active LRM. */
   inert: boolean;
-  /** When the entry was added or its wanted state changed. */
+  /** When the entry was added or its requested state changed. */
   since: number;
 }
 
@@ -48,11 +48,16 @@ export interface HaFiles {
 
 /** Measured (PROXMOX.md, “Keep a dead node’s container from starting”), in milliseconds. */
 const TIMES = {
-  /** From the entry or the death, whichever is later, until the CRM "fences" the node and moves the config. */
+  /**
+   * From the entry's creation or the node's failure, whichever is later, until the CRM "fences" the node and moves the
+   * config.
+   */
   recovery: 70_000,
-  /** As `recovery`, for a container that was enrolled while its node was up: the node's agent lock must expire first. */
+  /**
+   * Like `recovery`, for a guest that was added to HA while its node was up: the node's agent lock must expire first.
+   */
   fencedRecovery: 139_000,
-  /** How long the CRM waits for a dead node's LRM to stop a service. */
+  /** How long the CRM waits for a failed node's LRM to stop a service. */
   stopWait: 60_000,
   /** A round of the CRM and a round of the LRM. */
   act: 10_000,
@@ -92,14 +97,17 @@ export class Ha {
     for (const resource of this.resources.values()) this.schedule(resource);
   }
 
-  /** The entry that keeps a vmid under HA. An ignored entry doesn't. */
+  /** The entry through which HA manages a vmid. Ignored entries do not count. */
   managing(vmid: number): HaResource | undefined {
     const resource = this.resources.get(`ct:${vmid}`) ?? this.resources.get(`vm:${vmid}`);
     const passed = resource?.state === 'ignored' || this.disarmed === 'ignore';
     return passed ? undefined : resource;
   }
 
-  /** Arms or disarms HA at once; the genuine manager takes 15 to 30 s. Changes to entries while HA is frozen are not simulated. */
+  /**
+   * Arms or disarms HA immediately; the real manager takes 15 to 30 s. Changes to entries while HA is frozen are not
+   * simulated.
+   */
   arm(mode: 'freeze' | 'ignore' | null): void {
     this.disarmed = mode;
     this.#world.core.event(mode === null ? 'HA: armed' : `HA: disarmed, resource mode: ${mode}`);
@@ -136,11 +144,11 @@ export class Ha {
     this.schedule(added);
   }
 
-  /** Changes the wanted state, as a person or the API does. */
+  /** Changes the requested state, as an operator or the API does. */
   setState(resource: HaResource, state: string): void {
     resource.state = state === 'enabled' ? 'started' : state;
     resource.since = this.#world.core.now();
-    // Only a start makes a node's LRM active for an entry that the LRM did not know.
+    // For an entry that the node's LRM does not know, only a start activates the LRM.
     if (resource.state === 'started') resource.inert = false;
     this.#world.core.event(`HA: ${resource.sid} set to ${resource.state}`);
     this.onChange();
@@ -162,7 +170,7 @@ export class Ha {
     }
   }
 
-  /** The nodes that an entry should run on, and whether it may run nowhere else; null: no group or rule says so. */
+  /** The preferred nodes of an entry, and whether it is restricted to them; null: no group or rule applies. */
   #affinity(resource: HaResource): { readonly nodes: readonly string[]; readonly strict: boolean } | null {
     const group = resource.group === undefined ? undefined : this.groups.get(resource.group);
     if (group !== undefined) return { nodes: group.nodes, strict: group.restricted };
@@ -194,20 +202,20 @@ export class Ha {
     });
   }
 
-  /** Looks at every entry again, since a node has left or joined. */
+  /** Re-evaluates every entry after a node has left or joined. */
   membershipChanged(): void {
     const { cfs, core, nodes } = this.#world;
     for (const resource of this.resources.values()) {
       const owner = cfs.find(resource.vmid);
-      // The CRM still waits for an LRM to carry out the entry. The LRM of a node that comes back in this time becomes active,
-      // even for a guard.
+      // The CRM is still waiting for an LRM to process the entry. If the node recovers during this time, its LRM
+      // becomes active, even for an autostart block.
       const waits = core.since(resource.since) < TIMES.stopWait;
       if (owner !== null && nodes.get(owner).member && waits) resource.inert = false;
       this.schedule(resource);
     }
   }
 
-  /** Lets the manager act on an entry after the measured time. */
+  /** Schedules the manager's action on an entry after the measured delay. */
   schedule(resource: HaResource): void {
     const { core, cfs, nodes } = this.#world;
     if (resource.state === 'ignored' || this.disarmed !== null) return;
@@ -231,7 +239,7 @@ export class Ha {
     const belongs = this.#affinity(resource);
     const preferred = online.filter((node) => belongs?.nodes.includes(node.name) === true);
     const target = preferred[0] ?? (belongs?.strict === true ? undefined : online[0]);
-    // The entry may run only on nodes that are gone, so it stays where it is as long as the rule holds.
+    // The entry is restricted to offline nodes, so the guest stays in place while the rule applies.
     if (target === undefined) {
       core.after(TIMES.act, () => {
         const same = this.resources.get(resource.sid) === resource && cfs.find(resource.vmid) === owner;

@@ -6,13 +6,16 @@ import type { NodeStatus } from '../types.ts';
 import { connected, runningNodes, type NodeState } from './node-state.ts';
 import { Votes } from './votes.ts';
 
-/** How long the nodes take to notice that one is gone, in milliseconds. Measured (PROXMOX.md, “A node dies”); shorter since 9. */
+/**
+ * How long the cluster takes to detect the loss of a node, in milliseconds. Measured (PROXMOX.md, “A node dies”);
+ * shorter since version 9.
+ */
 const TIMES = { loss: 8_000, loss9: 6_700 } as const;
 
-/** Corosync's view of the nodes: who is online for whom, and who has quorum. nodes.ts changes it. */
+/** Corosync's view of the nodes: which nodes each one sees online, and which have quorum. nodes.ts updates it. */
 export class Membership {
   readonly standalone: boolean;
-  /** The time until a loss is noticed, for this release of Proxmox VE. */
+  /** The time to detect the loss of a node in this release of Proxmox VE. */
   protected readonly loss: number;
   protected readonly votes: Votes;
   /** Whether each node has quorum according to /cluster/status, which is updated only when nodes join or leave. */
@@ -37,14 +40,14 @@ export class Membership {
     return this.#nodes.get(name);
   }
 
-  /** Returns a node. Throws for a name that the lab doesn't have, which is a bug of the caller. */
+  /** Returns a node. Throws for an unknown name, which is a bug in the caller. */
   get(name: string): NodeState {
     const node = this.#nodes.get(name);
     if (node === undefined) throw new Error(`the lab has no node '${name}'`);
     return node;
   }
 
-  /** The nodes that `viewer` believes online. */
+  /** The nodes that `viewer` sees as online. */
   onlineFor(viewer: string): ReadonlySet<string> {
     if (!this.get(viewer).member) return new Set([viewer]);
     return new Set(this.members());
@@ -52,19 +55,19 @@ export class Membership {
 
   quorate(viewer: string): boolean {
     if (this.standalone) return true;
-    // A QDevice votes for only one side: here, never the side of the cut-off nodes.
+    // A QDevice votes for only one partition. In the lab, that is never the partition of the disconnected nodes.
     return this.votes.enough({
       nodes: [...this.onlineFor(viewer)],
       withDevice: this.get(viewer).member,
     });
   }
 
-  /** Throws the error that Proxmox returns at once to most calls that write. */
+  /** Without quorum, throws the error that Proxmox returns immediately for most write calls. */
   demandQuorum(viewer: string): void {
     if (!this.quorate(viewer)) throw new ApiError(500, 'cluster not ready - no quorum?');
   }
 
-  /** Whether the node has quorum according to /cluster/status, which is not always the truth. */
+  /** Whether the node has quorum according to /cluster/status, which can be out of date. */
   toldQuorate(viewer: string): boolean {
     return this.#told.get(viewer) ?? true;
   }
@@ -88,7 +91,7 @@ export class Membership {
     }));
   }
 
-  /** Waits until a change of membership is over, since pmxcfs blocks every write until then. */
+  /** Waits for a membership change to complete, because pmxcfs blocks all writes until then. */
   async settled(viewer: string): Promise<void> {
     for (;;) {
       const pending = this.all().find(
@@ -100,8 +103,8 @@ export class Membership {
   }
 
   /**
-   * How a write to pmxcfs by a program on `viewer` goes now: how long a change of membership blocks it (epoch ms; null: not at
-   * all), and whether the node has quorum then.
+   * The outcome of a write to pmxcfs by a program on `viewer` at this moment: until when a membership change blocks it
+   * (epoch ms; null: not blocked), and whether the node has quorum afterwards.
    */
   clusterWrite(viewer: string): { readonly heldUntil: number | null; readonly quorate: boolean } {
     const node = this.get(viewer);

@@ -8,25 +8,25 @@ export interface NodeState {
   readonly memoryBytes: number;
   power: 'on' | 'off';
   network: 'up' | 'cut';
-  /** Whether the cable between the nodes works. All others reach the node by `network`. */
+  /** Whether the corosync link between the nodes works. All other traffic depends on `network`. */
   linked: boolean;
   api: boolean;
-  /** Its API accepts connections but never answers. */
+  /** The node's API accepts connections but never responds. */
   hung: boolean;
-  /** The node is shutting down, and its API is gone. */
+  /** The node is shutting down, and its API has stopped. */
   goingDown: boolean;
   /** Corosync is running. */
   corosync: boolean;
-  /** Whether the node is on the majority's side; false while it is alone, as corosync sees it. */
+  /** Whether the node is in the majority partition; false while corosync sees it as isolated. */
   member: boolean;
   bootedAt: number;
-  /** When the other nodes last heard from this one; null: they still do. */
+  /** When the node stopped responding to the other nodes; null: it is responding. */
   silentSince: number | null;
   /** pvestatd has reported since the last boot. */
   reporting: boolean;
   /** The node was removed from the cluster. */
   removed: boolean;
-  /** The node has the boot hold: `startall` begins only after 15 s of unbroken quorum. */
+  /** The boot hold is installed: `startall` runs only after 15 s of uninterrupted quorum. */
   bootHold: boolean;
   /** `startall-onboot-delay`, in seconds. */
   onbootDelay: number;
@@ -37,7 +37,7 @@ export interface NodeState {
 /** The nodes on one network, by address, whichever lab they belong to. */
 export type Lan = Map<string, NodeState>;
 
-/** All nodes in the state that they have after a quiet day. */
+/** All nodes in their state after a day of normal operation. */
 export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
   return spec.nodes.map((node, index) => ({
     name: node.name,

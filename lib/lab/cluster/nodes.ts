@@ -1,7 +1,7 @@
 import { Membership } from './membership.ts';
 import { connected, type NodeState } from './node-state.ts';
 
-/** Measured on the genuine cluster (PROXMOX.md, “A node dies”), in milliseconds. */
+/** Measured on a real cluster (PROXMOX.md, “A node dies”), in milliseconds. */
 const TIMES = {
   /** From power-on until corosync has joined, until the API is up, and until pvestatd has reported. */
   join: 7_000,
@@ -14,17 +14,17 @@ const TIMES = {
   /** From power-on until the API is up on a node that gets no quorum. */
   apiAlone: 105_000,
   /**
-   * From `pvecm expected 1` until /etc/pve is writable, and until the vote of a QDevice counts that has come back or that a
-   * booted node looks for.
+   * `expectOne`: from `pvecm expected 1` until /etc/pve is writable. `device`: until the QDevice's vote counts, after
+   * the QDevice recovers or a node boots.
    */
   expectOne: 500,
   device: 5_700,
 } as const;
 
-/** What happens to the nodes' power, network and votes. The rest of the lab reacts to the `on…` hooks. */
+/** Simulates the nodes' power, network and votes. The rest of the lab reacts through the `on…` hooks. */
 export class Nodes extends Membership {
   readonly #timers = new Map<string, (() => void)[]>();
-  /** Called when a node has lost power: its containers and tasks are gone. */
+  /** Called when a node has lost power, which ends its guests and tasks. */
   onPowerLoss: (node: string) => void = () => undefined;
   /** Called when a node has stopped reporting: its last report stays frozen. */
   onSilent: (node: string) => void = () => undefined;
@@ -32,26 +32,26 @@ export class Nodes extends Membership {
   onReporting: (node: string) => void = () => undefined;
   /** Called when a node that has booted has its API up, with or without quorum. pve-guests starts then. */
   onBooted: (node: string) => void = () => undefined;
-  /** Called when a node's API goes on after it had hung. */
+  /** Called when a node's API resumes after a hang. */
   onUnhung: (node: string) => void = () => undefined;
   /** Called when the membership has changed. */
   onMembership: () => void = () => undefined;
 
-  /** Types `pvecm expected 1` as root on a node. */
+  /** Runs `pvecm expected 1` as root on a node. */
   expectOne(name: string): void {
     if (this.get(name).power === 'off') return;
     this.core.event(`node ${name}: pvecm expected 1`);
     this.#later(name, TIMES.expectOne, () => this.#revote(() => this.votes.expectOne(name)));
   }
 
-  /** `pvecm delnode` for a node that is off. Its folder in /etc/pve stays. */
+  /** `pvecm delnode` for a node that is off. Its directory in /etc/pve remains. */
   remove(name: string): void {
     this.get(name).removed = true;
     this.core.event(`node ${name}: removed from the cluster`);
     this.#revote(() => this.votes.removed());
   }
 
-  /** The machine with the third vote goes away or comes back. */
+  /** Takes the QDevice host offline or brings it back online. */
   setDevice(device: 'votes' | 'away'): void {
     if (this.device === null || device === this.device) return;
     this.core.event(`QDevice: ${device === 'away' ? 'gone' : 'back'}`);
@@ -62,7 +62,9 @@ export class Nodes extends Membership {
     );
   }
 
-  /** Ends corosync-qdevice on a node until somebody starts it or the node reboots, or starts it again. */
+  /**
+   * Starts or stops corosync-qdevice on a node. Once stopped, it stays stopped until it is started or the node reboots.
+   */
   runDaemon(name: string, runs: boolean): void {
     this.core.event(`node ${name}: corosync-qdevice ${runs ? 'started' : 'has ended'}`);
     const { deaf } = this.votes;
@@ -88,7 +90,7 @@ export class Nodes extends Membership {
     this.core.changed();
   }
 
-  /** The last part of a clean shutdown: the API ends while the machine is still on. */
+  /** The last phase of a clean shutdown: the API stops while the node is still powered on. */
   goDown(name: string): void {
     const node = this.get(name);
     node.goingDown = true;
@@ -107,9 +109,9 @@ export class Nodes extends Membership {
     this.core.event(`node ${name}: power on`);
     this.#later(name, TIMES.join, () => {
       node.corosync = true;
-      // The node may be back before the others have missed it.
+      // The node may be back before the other nodes have detected its loss.
       if (node.member) this.votes.joined(this.members());
-      // A node whose link is cut stays alone; any other joins the cluster at once.
+      // A node whose link is down stays isolated; any other node joins the cluster immediately.
       this.#setMember(node, connected(node));
       this.core.changed();
     });
@@ -149,7 +151,7 @@ export class Nodes extends Membership {
     this.core.changed();
   }
 
-  /** Cuts or mends only corosync's link to the other nodes. The rest of the network still reaches all nodes. */
+  /** Disconnects or restores only the corosync link to the other nodes. All nodes stay reachable over the network. */
   link(name: string, linked: boolean): void {
     const node = this.get(name);
     if (node.linked === linked) return;
@@ -182,7 +184,7 @@ export class Nodes extends Membership {
   }
 
   #leave(node: NodeState): void {
-    // A short loss goes unnoticed.
+    // A brief outage is not detected.
     if (!this.standalone && !connected(node)) this.#setMember(node, false);
   }
 
@@ -198,7 +200,7 @@ export class Nodes extends Membership {
       this.#later(node.name, TIMES.lateApi, () => this.#tryBoot(node));
   }
 
-  /** Applies a change to the votes, and tells who has gained or lost quorum. */
+  /** Applies a change to the votes, and reports any gain or loss of quorum. */
   #revote(change: () => void): void {
     const before = this.quorateSide();
     change();

@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { configPath, KINDS, parseConfigPath, type Kind } from '../guests/kind.ts';
 
 /**
- * The cluster file system, with guests' configs: `nodes/NODE/lxc/ID.conf`, `nodes/NODE/qemu-server/ID.conf`. If it is kept in a
- * folder, files are read again each time, so that moving one by hand has the same effect as on a genuine cluster. Each vmid
- * exists at most once, whatever its kind.
+ * The cluster file system with the guest configs: `nodes/NODE/lxc/ID.conf`, `nodes/NODE/qemu-server/ID.conf`. When it
+ * is backed by a directory, files are reread on every access, so moving one manually has the same effect as on a real
+ * cluster. Each vmid exists at most once, whatever its kind.
  */
 export class Pmxcfs {
   /** Called after each write. */
@@ -36,8 +36,8 @@ export class Pmxcfs {
   }
 
   /**
-   * Writes a config. Throws if the vmid exists on another node, as pmxcfs answers EEXIST. A new guest is a container unless
-   * `kind` says otherwise.
+   * Writes a config. Throws if the vmid exists on another node, where pmxcfs returns EEXIST. A new guest is a container
+   * unless `kind` is given.
    */
   write(node: string, vmid: number, text: string, kind = this.kindOf(vmid) ?? 'lxc'): void {
     const owner = this.find(vmid);
@@ -66,7 +66,7 @@ export class Pmxcfs {
     return existsSync(file) ? readFileSync(file, 'utf8') : null;
   }
 
-  /** The paths of all files in a folder. */
+  /** The paths of all files in a directory. */
   files(folder: string): string[] {
     if (this.#dir === undefined)
       return [...this.#memory.keys()].filter((path) => path.startsWith(`${folder}/`)).toSorted();
@@ -78,7 +78,7 @@ export class Pmxcfs {
       : [];
   }
 
-  /** Moves a file and creates the folders it needs. Throws EEXIST if the vmid would then have two configs. */
+  /** Moves a file, creating directories as needed. Throws EEXIST if the vmid would then have two configs. */
   rename(from: string, to: string): void {
     const text = this.file(from);
     if (text === null) throw new Error(`ENOENT: there is no ${from}`);
@@ -105,7 +105,9 @@ export class Pmxcfs {
     for (const [path, text] of files) this.#put(path, text);
   }
 
-  /** Writes the part of `.members` that scripts read, if the files are kept in a folder. null: there is no cluster. */
+  /**
+   * Writes the part of `.members` that scripts read, if the files are backed by a directory. null: there is no cluster.
+   */
   setQuorate(quorate: boolean | null): void {
     if (this.#dir === undefined) return;
     const cluster = `,\n"cluster": { "name": "lab", "version": 3, "nodes": ${this.#nodes.length}, "quorate": ${Number(quorate)} },\n"nodelist": {\n  }`;
@@ -115,7 +117,7 @@ export class Pmxcfs {
     );
   }
 
-  /** The node whose folder has the config of the vmid, or null. */
+  /** The node whose directory contains the vmid's config, or null. */
   find(vmid: number): string | null {
     return this.#nodes.find((node) => this.read(node, vmid) !== null) ?? null;
   }

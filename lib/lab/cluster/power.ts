@@ -3,18 +3,18 @@ import { spawnShutdown } from '../guests/power.ts';
 import type { World } from '../world.ts';
 
 /**
- * How long a connection to a machine without power takes to fail with "no route": nobody refuses it, and the search for the
- * machine's address takes this time. Measured.
+ * How long a connection to a powered-off host takes to fail with "no route". Nothing refuses the connection, so it
+ * fails when address resolution times out. Measured.
  */
 export const NO_ROUTE_MS = 3_070;
 
-/** Measured on the genuine cluster (PROXMOX.md, “Power”), in milliseconds from the order. */
+/** Measured on a real cluster (PROXMOX.md, “Power”), in milliseconds after the command. */
 const TIMES = { act: 2_000, lrm: 12_000, apiGone: 15_000, off: 20_000, backOn: 21_000 } as const;
 
 /**
- * Shuts down or reboots a node cleanly, as a person at the node or the API does. A `stopall` task, always of root@pam, shuts
- * the guests down, each in its own task. Then the API ends, and then the power goes, and with it any copies without a config. A
- * node that dies meanwhile is not powered on again. Returns at once.
+ * Shuts down or reboots a node cleanly, as an operator or the API does. A `stopall` task, always owned by root@pam,
+ * shuts down each guest in a separate task. Then the API stops and the node powers off, which also ends any copies
+ * without a config. A node that fails meanwhile is not powered on again. Returns immediately.
  */
 export function shutdownNode(
   world: World,

@@ -1,14 +1,17 @@
-/** How a node sees another one: whether a connection gets there, and which report it shows. */
+/** How one node sees another: whether it can connect, and which status report it shows. */
 import { ApiError } from '../api/http.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
-/** Measured on the genuine cluster (PROXMOX.md, “A node dies”), in milliseconds. */
+/** Measured on a real cluster (PROXMOX.md, “A node dies”), in milliseconds. */
 const TIMES = {
-  /** How long the last report of a silent node is shown. */
+  /** How long the last report of an unresponsive node is shown. */
   forget: 297_000,
   forget9: 301_000,
-  /** A connection to a node that has just died takes its full timeout; later the neighbour cache knows that the node is gone. */
+  /**
+   * A connection to a node that has just failed takes the full timeout. Later, the neighbor cache marks the node as
+   * unreachable.
+   */
   freshDeath: 5_000,
   connectTimeout: 30_000,
   noRoute: 3_000,

@@ -6,7 +6,10 @@ import type { Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { requestStart } from './ha-requests.ts';
 
-/** How often `startall` and the boot hold check for quorum, and how long the hold needs it without a break, in milliseconds. */
+/**
+ * How often `startall` and the boot hold check for quorum, and how long the hold requires uninterrupted quorum, in
+ * milliseconds.
+ */
 const TIMES = { poll: 1_000, hold: 15_000 } as const;
 
 /** Runs `startall` on a node that has booted, after its start delay and the boot hold, if it has them. */

@@ -3,7 +3,7 @@ import { guestFigures, nodeUsage } from '../guests/view.ts';
 import { majorOf } from '../release.ts';
 import type { World } from '../world.ts';
 
-/** How often pvestatd reports its node to the others. A report is shown for five minutes at most. */
+/** How often pvestatd reports its node's status to the other nodes. A report is shown for at most five minutes. */
 const ROUND_MS = 10_000;
 const FORGET_MS = 300_000;
 
@@ -14,19 +14,19 @@ interface Report {
 }
 
 /**
- * The guests as /cluster/resources shows them: not their present state, but each node's last report. Reports are kept by vmid,
- * whoever owns the config meanwhile. So a list can show a stopped copy as running, a running one as stopped, and a new one as
- * unknown.
+ * The guests as /cluster/resources shows them: from each node's last report, not their current state. Reports are keyed
+ * by vmid, regardless of which node owns the config now. A list can therefore show a stopped copy as running, a running
+ * one as stopped, and a new one as unknown.
  */
 export class Statd {
   readonly #world: World;
   readonly #origin: number;
-  /** The last reported round of each node, and what it said about the node's guests. */
+  /** The last round in which each node reported, and the guest states that it reported. */
   readonly #rounds = new Map<string, number>();
   readonly #told = new Map<string, Map<number, Report>>();
   /** The memory in bytes that each node reported in the same round as its guests. */
   readonly #memory = new Map<string, number>();
-  /** The reports of each silent node, from when it fell silent. */
+  /** The last reports of each unresponsive node. */
   readonly #frozen = new Map<string, ReadonlyMap<number, Report>>();
 
   constructor(world: World) {
@@ -35,8 +35,8 @@ export class Statd {
   }
 
   /**
-   * Updates all reports to the last round. Call it before any change and before anything is shown: until something changes, the
-   * present state is also that of the last round.
+   * Brings all reports up to the latest round. Call it before every change and every read: until something changes, the
+   * current state is also the state at the latest round.
    */
   note(): void {
     for (const node of this.#world.nodes.all())
@@ -44,7 +44,7 @@ export class Statd {
         this.report(node.name);
   }
 
-  /** The node reports its guests. */
+  /** Records a node's report of its guests. */
   report(name: string): void {
     const { cfs, core, nodes } = this.#world;
     const { nodeid } = nodes.get(name);
@@ -56,13 +56,13 @@ export class Statd {
       told.set(vmid, { entry: statusOf(this.#world, name, vmid), at: core.now() });
   }
 
-  /** A node has fallen silent: the others keep its last report. */
+  /** A node has stopped responding: the other nodes keep its last report. */
   silent(name: string): void {
     this.note();
     this.#frozen.set(name, new Map(this.#told.get(name)));
   }
 
-  /** A node has lost power, and with it all the reports that it had. */
+  /** A node has lost power, which discards all its reports. */
   lost(name: string): void {
     this.#told.delete(name);
     this.#memory.delete(name);
@@ -90,7 +90,7 @@ export class Statd {
     return newest?.entry;
   }
 
-  /** The last round of a node. The nodes don't report at the same moment. */
+  /** The latest round of a node. The nodes report at staggered times. */
   #roundOf(nodeid: number): number {
     return Math.floor((this.#world.core.since(this.#origin) + nodeid * 3_000) / ROUND_MS);
   }

@@ -1,23 +1,26 @@
 import type { WorldSpec } from '../spec.ts';
 
-/** Nodes that see each other. */
+/** A partition: nodes that can reach each other. */
 interface Side {
   readonly nodes: readonly string[];
-  /** Whether the QDevice votes for this side, if it can. */
+  /** Whether the QDevice votes for this partition when it is available. */
   readonly withDevice: boolean;
 }
 
 /** Corosync's votes, which decide which nodes may write. */
 export class Votes {
-  /** A third vote that is no node; null: there is none. */
+  /** The state of the QDevice; null: the cluster has none. */
   device: 'votes' | 'away' | null;
   #all: number;
   readonly #twoNode: boolean;
-  /** Nodes on which somebody has typed `pvecm expected 1` since another node last joined them. */
+  /** Nodes on which `pvecm expected 1` was run since another node last joined them. */
   readonly #alone = new Set<string>();
-  /** Nodes that have booted and not seen all others since. With `two_node: 1` they wait for that, otherwise for the QDevice's answer. */
+  /**
+   * Nodes that have not seen all other nodes since they booted. With `two_node: 1` they wait for all nodes, otherwise
+   * for the QDevice's response.
+   */
   readonly #waiting = new Set<string>();
-  /** Nodes whose corosync-qdevice has ended, so they don't ask the QDevice. */
+  /** Nodes whose corosync-qdevice has stopped, so they do not contact the QDevice. */
   readonly deaf = new Set<string>();
 
   constructor({ nodes, qdevice, twoNode = false }: WorldSpec) {
@@ -36,7 +39,7 @@ export class Votes {
     return given > expected / 2;
   }
 
-  /** `pvecm expected 1`. The QDevice's vote is still expected, so this doesn't help without it. */
+  /** `pvecm expected 1`. The QDevice's vote is still expected, so this has no effect while the QDevice is offline. */
   expectOne(node: string): void {
     this.#alone.add(node);
   }

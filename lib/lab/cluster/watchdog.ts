@@ -2,14 +2,17 @@ import type { World } from '../world.ts';
 
 /** Measured (PROXMOX.md, “Keep a dead node’s container from starting”), in milliseconds. */
 const TIMES = {
-  /** From the loss of the link until the node resets itself. The loss itself is noticed after eight seconds. */
+  /** From the loss of the link until the node resets itself. The loss is detected after eight seconds. */
   reset: 66_000,
   loss: 8_000,
   /** How long an LRM stays active, with its watchdog armed, after its last resource is gone. */
   idle: 600_000,
 } as const;
 
-/** The status that a node's LRM last wrote to the cluster's file system. A silent node's status stays as it was. */
+/**
+ * The status that a node's LRM last wrote to the cluster file system. It stays unchanged while the node is not
+ * responding.
+ */
 export interface LrmReport {
   readonly state: 'active' | 'wait_for_agent_lock';
   readonly mode: 'active' | 'shutdown' | 'restart';
@@ -53,7 +56,7 @@ export class Watchdog {
       const owns = [...ha.resources.values()].some(
         (resource) => resource.state !== 'ignored' && !resource.inert && cfs.find(resource.vmid) === name,
       );
-      // Without quorum the node hears of nothing new and can't take a lock.
+      // Without quorum, the node receives no updates and cannot acquire a lock.
       if (owns && quorate) this.#armed.set(name, null);
       else if (quorate && this.#armed.get(name) === null) this.#armed.set(name, core.now());
       if (quorate) {
@@ -68,7 +71,7 @@ export class Watchdog {
     }
   }
 
-  /** The other nodes have heard from this one for the last time. */
+  /** The node has stopped responding: freezes its LRM status as the other nodes see it. */
   silent(node: string): void {
     this.look();
     if (!this.#frozen.has(node)) this.#frozen.set(node, this.#live(node));
@@ -79,7 +82,10 @@ export class Watchdog {
     this.#modes.set(node, mode);
   }
 
-  /** `systemctl restart pve-ha-lrm`: the LRM closes the watchdog, and takes the lock again only if it has an entry to carry out. */
+  /**
+   * `systemctl restart pve-ha-lrm`: the LRM closes the watchdog, and reacquires the lock only if it has an entry to
+   * process.
+   */
   restart(node: string): void {
     this.lost(node);
     this.look();
