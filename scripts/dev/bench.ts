@@ -1,8 +1,8 @@
 /**
- * Bundles test/bench and runs it: all benchmarks, or those whose name holds one of the words.
+ * Bundles test/bench and runs it: all benchmarks, or those whose name contains one of the words.
  *   npm run bench                 everything; writes the tables into test/README.md
- *   npm run bench -- --quick      small sizes, judges nothing: CI
- *   npm run bench -- probes       one
+ *   npm run bench -- --quick      small sizes, no thresholds (for CI)
+ *   npm run bench -- probes       one benchmark
  */
 import { build } from 'esbuild';
 import { rmSync } from 'node:fs';

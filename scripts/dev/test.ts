@@ -1,7 +1,8 @@
 /**
- * Bundles every test file (shared chunks, source maps) and runs them with Node's own test runner. Their output and files are
- * searched for secrets, and they stay on loopback (preload/). `npm test` runs all files but REST, `--rest` runs those, and
- * `--fast` leaves out SLOW as well. `npm test -- inventory decide` runs all files whose path contains one of the words.
+ * Bundles every test file (shared chunks, source maps) and runs them with Node's own test runner. Their output and
+ * files are searched for secrets, and they stay on loopback (preload/). `npm test` runs all files but REST, `--rest`
+ * runs those, and `--fast` leaves out SLOW as well. `npm test -- inventory decide` runs all files whose path contains
+ * one of the words.
  */
 import { build } from 'esbuild';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Builds what a release offers from a tag and puts it there: npm package, Debian package, container images, checksums.
- * GITHUB_REF_NAME is the tag, GITHUB_REPOSITORY its repository, GH_TOKEN may write that one's releases.
+ * Builds and uploads the release files for a tag: npm package, Debian package, container images, checksums.
+ * GITHUB_REF_NAME is the tag, GITHUB_REPOSITORY its repository, GH_TOKEN a token that may write its releases.
  *   node scripts/dev/run.mjs scripts/package/release.ts
  */
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -33,7 +33,8 @@ async function build(version: string, out: string, context: string): Promise<voi
 
 /** Adds the checksums and uploads everything to GitHub. */
 async function offer(out: string): Promise<void> {
-  // GitHub replaces the `~` in the Debian version of a pre-release with a dot. The checksums need the names of the downloads.
+  // GitHub replaces the `~` in the Debian version of a pre-release with a dot. The checksums need the names of the
+  // downloads.
   for (const file of readdirSync(out)) renameSync(join(out, file), join(out, file.replaceAll('~', '.')));
   // gh can't find the repository in a checkout here, so it needs the variable.
   const there = { cwd: out, env: { ...process.env, GH_REPO: repository } };

@@ -10,7 +10,9 @@ export interface Dependency {
   readonly kind: 'host' | 'qdevice' | 'endpoint' | 'fence' | 'storage' | 'canary' | 'notification';
   /** Null: the dependency belongs to no cluster. */
   readonly cluster: string | null;
-  /** The endpoint's URL, the fenced node, the storage, the canary's label or the notification target; otherwise empty. */
+  /**
+   * The endpoint's URL, the fenced node, the storage, the canary's label or the notification target; otherwise empty.
+   */
   readonly name: string;
   /** The host name or address; empty: the ProxWarden host, or a host that the inventory does not show. */
   readonly host: string;

@@ -36,7 +36,10 @@ type Cause = Pick<Loss, 'role' | 'machine'>;
 /** Another host of a shared state counts as running if it has polled this recently. */
 const RECENT_POLL_MS = 600_000;
 
-/** The only machine with one of these MAC addresses, else the only one with one of these addresses; null: none, or several. */
+/**
+ * The only machine with one of these MAC addresses, else the only one with one of these addresses; null: none, or
+ * several.
+ */
 export function locate<T extends Identity>(machines: readonly T[], { addresses, macs }: Identity): T | null {
   const wanted = addresses.filter((address) => !isLoopback(address));
   const byMac = machines.filter((machine) => machine.macs.some((mac) => macs.includes(mac)));

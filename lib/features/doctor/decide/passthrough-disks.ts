@@ -1,4 +1,7 @@
-/** Advice for disks that are passed through to a VM: vzdump copies them whole, often terabytes, unless they have `backup=0`. Pure. */
+/**
+ * Advice for disks that are passed through to a VM: vzdump copies them whole, often terabytes, unless they have
+ * `backup=0`. Pure.
+ */
 import type { Mount } from '../../../model/cluster/guest-config.ts';
 import { listed } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';

@@ -1,6 +1,6 @@
 /**
- * Reads a calendar event of Proxmox VE, `[WEEKDAYS] [[YEARS-]MONTHS-DAYS] [[HOURS:]MINUTES[:SECONDS]] [UTC]`, and calculates the
- * time between its runs. Pure.
+ * Reads a calendar event of Proxmox VE, `[WEEKDAYS] [[YEARS-]MONTHS-DAYS] [[HOURS:]MINUTES[:SECONDS]] [UTC]`, and
+ * calculates the time between its runs. Pure.
  */
 const MINUTE_MS = 60_000;
 const DAY_MINUTES = 1440;

@@ -1,6 +1,6 @@
 /**
- * Finds clusters or stand-alone nodes that write backups of the same vmid into one directory. Proxmox VE prunes by vmid, so
- * each would delete the other's backups. Pure.
+ * Finds clusters or stand-alone nodes that write backups of the same vmid into one directory. Proxmox VE prunes by
+ * vmid, so each would delete the other's backups. Pure.
  */
 import type { GuestKind } from '../../../model/cluster/guest-kind.ts';
 import type { BackupView, StorageDefinition } from '../../../model/cluster/storage.ts';

@@ -5,7 +5,9 @@ import { roleOf } from '../../../model/copies/guest-role.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 
-/** The active storages to which the inventory or an enabled job sends backups of the cluster's guests. Throws PveError. */
+/**
+ * The active storages to which the inventory or an enabled job sends backups of the cluster's guests. Throws PveError.
+ */
 export async function backupDirectories(
   cluster: string,
   api: PveReads,

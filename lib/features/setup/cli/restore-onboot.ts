@@ -1,4 +1,7 @@
-/** Part of `uninstall`: turns onboot on again for guests with `autostart: proxwarden`, which nothing else would start after a boot. */
+/**
+ * Part of `uninstall`: turns onboot on again for guests with `autostart: proxwarden`, which nothing else would start
+ * after a boot.
+ */
 import { observeGuestsFresh } from '../../../act/operation/observe-fresh.ts';
 import { setConfig } from '../../../act/operation/read-back.ts';
 import { busyGuests } from '../../../act/operation/running.ts';

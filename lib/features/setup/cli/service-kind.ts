@@ -19,8 +19,8 @@ export function kindFlags<T>(yargs: Argv<T>) {
 }
 
 /**
- * Chooses between systemd and cron: the requested one, else the installed one, else the one that this machine has. Throws
- * InputError if both were requested.
+ * Chooses between systemd and cron: the requested one, else the installed one, else the one that this machine has.
+ * Throws InputError if both were requested.
  */
 export function kindOf(args: { readonly systemd: boolean; readonly cron: boolean }): SchedulerKind {
   if (args.systemd && args.cron) throw new InputError('choose one: --systemd or --cron');

@@ -1,4 +1,6 @@
-/** Plans the backup job that a cluster lacks: more guests for an existing job that suits them, or else a new one. Pure. */
+/**
+ * Plans the backup job that a cluster lacks: more guests for an existing job that suits them, or else a new one. Pure.
+ */
 import { extendJob } from '../../../decide/backups/job-coverage.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
 import { maxRetainedCount, retentionPolicyOf, retentionText } from '../../doctor/decide/retention.ts';

@@ -12,8 +12,8 @@ export interface SizedGuest extends Pick<GuestView, 'vmid' | 'type' | 'node' | '
 }
 
 /**
- * The bytes of one backup of all these guests. A guest's last archive is the best evidence. Without one the estimate is an
- * upper bound, before compression: the size of its disks, but no more than their storage contains.
+ * The bytes of one backup of all these guests. A guest's last archive is the best evidence. Without one the estimate is
+ * an upper bound, before compression: the size of its disks, but no more than their storage contains.
  */
 export function bytesPerRun(guests: readonly SizedGuest[], storages: readonly StorageView[]): number {
   // A backup server lists the nominal size of a VM's disks.

@@ -8,7 +8,10 @@ export interface SecretLocations {
   readonly files: readonly string[];
 }
 
-/** All references have the same forms everywhere: `{ kind: 'env', name }`, `{ kind: 'file', path }`, `{ kind: 'ca', path }`. */
+/**
+ * All references have the same forms everywhere: `{ kind: 'env', name }`, `{ kind: 'file', path }`, `{ kind: 'ca', path
+ * }`.
+ */
 export function secretLocations({ clusters, guests, notify, heartbeat }: Inventory): SecretLocations {
   const [variables, files] = [new Set<string>(), new Set<string>()];
   const visit = (value: unknown): void => {

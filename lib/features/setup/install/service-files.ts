@@ -29,7 +29,10 @@ export interface InstalledFile {
   readonly text: string;
 }
 
-/** The file with the secrets for `env:NAME`. systemd reads it as root, so it may belong to root alone. It need not exist. */
+/**
+ * The file with the secrets for `env:NAME`. systemd reads it as root, so it may belong to root alone. It need not
+ * exist.
+ */
 export const ENVIRONMENT_FILE = '/etc/proxwarden/environment';
 /** Many cron jobs start on the full minute, so each installation picks its own offset within the first ten seconds. */
 const SPREAD_S = 10;

@@ -16,7 +16,9 @@ export function withPair(text: string, clusters: readonly string[], restoresLast
   ].join('\n');
 }
 
-/** Adds `autostart: proxwarden` to the cluster's `defaults.failover`; null: there is no such mapping, or it has the key. */
+/**
+ * Adds `autostart: proxwarden` to the cluster's `defaults.failover`; null: there is no such mapping, or it has the key.
+ */
 export function withOwnAutostart(text: string, cluster: string): string | null {
   const document = parseAllDocuments(text).find((part) => part.get('cluster') === cluster);
   const failover: unknown = document?.getIn(['defaults', 'failover'], true);

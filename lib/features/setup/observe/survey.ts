@@ -40,7 +40,9 @@ export interface SurveyDeps {
   readonly progress: (text: string) => void;
 }
 
-/** Reads everything. Throws PveError when the cluster's own lists can't be read; other missing parts are in `problems`. */
+/**
+ * Reads everything. Throws PveError when the cluster's own lists can't be read; other missing parts are in `problems`.
+ */
 export async function surveyCluster(names: ClusterNames, deps: SurveyDeps): Promise<SurveyedCluster> {
   const { api, signal } = deps;
   const problems: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * Offers the backup job that guests lack, since a guest without backups can't be failed over. `init` shows the job and its
- * cost, asks, and creates it as root.
+ * Offers the backup job that guests lack, since a guest without backups can't be failed over. `init` shows the job and
+ * its cost, asks, and creates it as root.
  */
 import { jobCommand } from '../../../../decide/backups/job-coverage.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
@@ -20,8 +20,8 @@ export interface BackupJobOffer extends BackupJobRequest {
 }
 
 /**
- * Creates or extends a job, or else prints the commands or the obstacle. `init` continues either way, so this throws PveError
- * only when interrupted. Returns whether a job was changed.
+ * Creates or extends a job, or else prints the commands or the obstacle. `init` continues either way, so this throws
+ * PveError only when interrupted. Returns whether a job was changed.
  */
 export async function offerBackupJob(
   api: PveApi,

@@ -21,7 +21,9 @@ export interface DeviceEntry {
 
 const TRIAL_VARIABLE = 'PROXWARDEN_TRIAL_SECRET';
 
-/** The parsed entry, and a runtime in which its secret can be read. Throws InputError when the schema refuses the entry. */
+/**
+ * The parsed entry, and a runtime in which its secret can be read. Throws InputError when the schema refuses the entry.
+ */
 export function trialOf<T>(
   { secret, withReference }: DeviceEntry,
   parse: (entry: object) => z.ZodSafeParseResult<T>,

@@ -9,8 +9,8 @@ import { eligibleForAuto, manualFailoverGuests } from '../../../doctor/cli/trial
 import type { InitContext } from './types.ts';
 
 /**
- * Writes `auto: true` into their entries; an entry with `auto: false` keeps that. Returns a report, with the patch if the
- * inventory is in a git work tree. Throws InputError when there is no entry to write.
+ * Writes `auto: true` into their entries; an entry with `auto: false` keeps that. Returns a report, with the patch if
+ * the inventory is in a git work tree. Throws InputError when there is no entry to write.
  */
 export async function enableAutoFailover(
   inventory: Inventory,

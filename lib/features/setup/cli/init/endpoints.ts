@@ -73,8 +73,8 @@ export async function chooseEndpoints(
 }
 
 /**
- * A publicly trusted certificate is accepted by its name, since ACME replaces it every few weeks. The endpoints keep their
- * addresses, since the name server may be a guest of the node that fails.
+ * A publicly trusted certificate is accepted by its name, since ACME replaces it every few weeks. The endpoints keep
+ * their addresses, since the name server may be a guest of the node that fails.
  */
 function pinsAndNames(pins: readonly string[], certificates: readonly PeerCertificateInfo[]): Tls {
   const named = certificates.filter(({ vouchedNames = [] }) => vouchedNames.length > 0);

@@ -15,7 +15,10 @@ interface PlugAddress {
   readonly outlet: number | undefined;
 }
 
-/** Digest authentication comes first, since the others send the password itself. Later Shellys have the API of generation 2. */
+/**
+ * Digest authentication comes first, since the others send the password itself. Later Shellys have the API of
+ * generation 2.
+ */
 const MODELS = [
   { kind: 'shelly', schema: shelly, firstRelay: 0, options: { gen: 2 } },
   { kind: 'shelly', schema: shelly, firstRelay: 0, options: { gen: 1 } },

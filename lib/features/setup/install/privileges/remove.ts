@@ -137,7 +137,10 @@ async function readRole(
   }
 }
 
-/** Removes everything that still exists, except for a role that another user has. Returns what was removed. Throws PveError. */
+/**
+ * Removes everything that still exists, except for a role that another user has. Returns what was removed. Throws
+ * PveError.
+ */
 export async function removeCreatedResources(
   { accounts }: Pick<PveApi, 'accounts'>,
   created: CreatedResources,

@@ -15,8 +15,8 @@ export function isValidName(kind: keyof typeof NAME_SCHEMAS, name: string): bool
 }
 
 /**
- * Chooses a name for each guest, by vmid: the first label of its hostname, more of the hostname if that is taken, or else its
- * vmid. `taken`: names in other files of the inventory. The same input gives the same names.
+ * Chooses a name for each guest, by vmid: the first label of its hostname, more of the hostname if that is taken, or
+ * else its vmid. `taken`: names in other files of the inventory. The same input gives the same names.
  */
 export function chooseGuestNames(
   guests: readonly (GuestRef & { readonly hostname: string })[],
@@ -74,8 +74,8 @@ const EXPLICIT_POOL_START = 990_000_000;
 const EXPLICIT_POOL_SIZE = 9;
 
 /**
- * Chooses vmids for copies, by the original's vmid, where the derived ones can't be used: they are too large, or another guest
- * has one already. `others`: all vmids that the cluster knows.
+ * Chooses vmids for copies, by the original's vmid, where the derived ones can't be used: they are too large, or
+ * another guest has one already. `others`: all vmids that the cluster knows.
  */
 export function explicitVmidPools(
   originals: readonly number[],
